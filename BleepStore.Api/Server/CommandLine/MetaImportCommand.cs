@@ -129,7 +129,7 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         return ExitCodes.Success;
     }
 
-    // A dry run must not create the store. If the store does not exist yet, plan the import against an empty in-memory store.
+    // A dry run must not create the metadata store. If that store does not exist yet, plan the import against an empty in-memory store.
     private static async Task<IMetadataStore> OpenMetadataAsync(MetadataOptions options, HostEnvironmentValues environment, bool isDryRun, CancellationToken cancellationToken)
     {
         if (isDryRun && options.IsOnDisk && !Path.Exists(options.Location))
@@ -162,8 +162,8 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
     }
 
     /// <summary>
-    /// Opens the storage that holds the exported store's object data, in read-only mode. Warns and returns null if the storage is
-    /// unavailable, for example because the object data has not been copied yet.
+    /// Opens the configured object storage read-only, so that the import can check that each object's data exists. Warns and returns null
+    /// if the storage is unavailable or does not hold the data of the exported store, for example because the data has not been copied yet.
     /// </summary>
     private async Task<IObjectStorage?> TryOpenStorageAsync(
         BleepStoreOptions options, string storeId, IMetadataStore emptyMetadata, HostEnvironmentValues environment, CancellationToken cancellationToken)
@@ -174,8 +174,8 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         {
             try
             {
-                // Give the disk pool empty metadata. The pool then looks for each blob only at the location that the export records, even
-                // if the configured database records that the blob has moved.
+                // The disk pool normally checks the metadata to see whether a blob has moved to other disks. Give the pool an empty
+                // metadata store, so that it looks for each blob only at the location listed in the export.
                 var request = new PoolStorageFactory.Request(options, emptyMetadata, DiskAccess.ReadOnly, environment) { StoreId = storeId };
                 await using var storageFactory = await PoolStorageFactory.TryAcquireAsync(request, cancellationToken)
                     ?? await StorageFactory.AcquireForCheckAsync(options.Storage, mayRepair: false, environment, cancellationToken);

@@ -19,7 +19,7 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
 
     /// <summary>Runs a backup and returns the exit code.</summary>
     /// <param name="reason">
-    /// Why the store could not be opened in this process. If no server responds, this method throws that exception.
+    /// The exception from a failed attempt to open the store in this process, if any. It is rethrown if no server responds either.
     /// </param>
     public async Task<int> RunAsync(CancellationToken stop, StartException? reason = null)
     {
@@ -111,8 +111,8 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
         var access = arguments.Access();
         request = request with { EndpointUrl = access.EndpointUrl, Region = access.Region };
 
-        // Send the S3 credentials only over TLS or loopback. If none are sent, the server uses its own credentials.
-        // Never send a managed identity's credentials, because the server can renew only credentials that it obtained itself.
+        // Send the backup target's S3 credentials to the server only over TLS or loopback. If none are sent, the server uses its own. Never
+        // send the credentials of a managed identity: they expire, and the server can renew only credentials that it obtained itself.
         if (access.Credentials is null || options.Backup.UseManagedIdentity || !(server.Scheme == Uri.UriSchemeHttps || server.IsLoopback))
         {
             return request;

@@ -9,7 +9,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Server.CommandLine;
 
-/// <summary>Restores an entire snapshot into the configured metadata and storage locations, which must be empty.</summary>
+/// <summary>Restores an entire backup snapshot into the configured metadata and storage locations, which must be empty.</summary>
 internal static class RestoreCommand
 {
     public static async Task<int> RunAsync(
@@ -49,14 +49,14 @@ internal static class RestoreCommand
             await destination.FinishAsync();
             if (options.Cluster is not null)
             {
-                await errors.WriteLineAsync("bleepstore: Start this node with only itself in cluster.peers. Then add the other nodes with 'bleepstore cluster add'.");
+                await errors.WriteLineAsync("bleepstore: List only this node in cluster.peers, and start the node. Then add the other nodes with 'bleepstore cluster add'.");
             }
         }
     }
 
     /// <summary>
-    /// Checks up front that the restored store will have its root key, which decrypts its secrets. Returns the key if it must be installed
-    /// from the backup, and null otherwise.
+    /// Checks before the restore that the root key is available. The root key decrypts the secrets in the snapshot. Returns the key if it
+    /// must be installed from the backup, and null otherwise.
     /// </summary>
     private static async Task<RootKey?> RequireRootKeyAsync(
         BackupRepository repository, SnapshotManifest manifest, BleepStoreOptions options, IReadOnlyDictionary<string, string> environment, CancellationToken cancellationToken)
@@ -71,8 +71,8 @@ internal static class RestoreCommand
         {
             var key = RootKeyFile.Open(options, environment, mayCreate: false);
 
-            // On a cluster node, the snapshot's root key may be in the node's key file while the cluster uses a different root key. The
-            // restore can proceed in that case, because the node re-encrypts the secrets at its first startup.
+            // A cluster node can have two root keys: the key that the cluster uses, and a different key in the node's key file. The
+            // snapshot may need either key. At its first startup, the node re-encrypts the secrets with the cluster's key.
             var fileKey = options.Cluster is not null && File.Exists(options.RootKeyPath) ? RootKeyFile.Open(options.RootKeyPath, fromEnvironment: null, mayCreate: false) : null;
             if (key.Includes(needed) || fileKey?.Includes(needed) == true)
             {
@@ -98,8 +98,8 @@ internal static class RestoreCommand
             + "restore with a cluster configuration that has the original cluster.secret.");
     }
 
-    // A backup that ran without access to the root key has no key ID in its manifest. Read the ID from an encrypted secret instead. Secrets are the first
-    // rows of a snapshot.
+    // If a backup ran without access to the root key, its manifest has no key ID. Each encrypted secret also records that ID. Secrets come
+    // first in a snapshot, so only the first row needs to be read.
     private static async Task<string?> FindWrappingKeyIdAsync(BackupRepository repository, SnapshotManifest manifest, CancellationToken cancellationToken)
         => (await repository.ReadRowsAsync(manifest.Metadata, cancellationToken).FirstAsync(cancellationToken)).Record switch
         {

@@ -26,7 +26,7 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
         var options = CommonOptions.Load(_common.GetConfigFile(parsed), cli.Environment, _common.GetOverrides(parsed), cli.Errors);
         if (options is not { Cluster: null, Metadata.IsOnDisk: true })
         {
-            throw new ConfigurationException("Only a single node with the sqlite or local metadata engine keeps metadata snapshots on its disks. See docs/disaster-recovery.md.");
+            throw new ConfigurationException("This command requires a standalone server with the sqlite or local metadata engine. Other servers keep no metadata snapshots. See docs/disaster-recovery.md.");
         }
 
         var environment = new HostEnvironmentValues { Variables = cli.Environment };
@@ -56,7 +56,7 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
             : $"""
                 Restored the metadata as of {DiskTable.Time(info.Time)} from {DiskTable.Escape(directory)}.
                 Later changes are lost, including uploads, deletions, and changes to users and access keys.
-                The data of later uploads is kept. To see it, start the server, replace any failed disks, and run 'bleepstore orphans list'.
+                The data of later uploads remains on the disks. To list that data, start the server, replace any failed disks, and run 'bleepstore orphans list'.
                 """);
     }
 

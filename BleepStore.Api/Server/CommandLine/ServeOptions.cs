@@ -46,7 +46,7 @@ internal sealed class ServeOptions
     /// <summary>All options, in the order of the help text.</summary>
     public IEnumerable<Option> All => [.. _common.All, .. _keys.Select(key => key.Option), _readOnly, _readyFile];
 
-    /// <summary>Adds the positional argument that takes the data directory or the disks.</summary>
+    /// <summary>Adds the positional argument, which is either the data directory or a list of disk directories.</summary>
     public void AddDirectoryArgument(Command command) => _common.AddDirectoryArgument(command);
 
     public ServeArguments Read(ParseResult parsed, IReadOnlyDictionary<string, string> environment)

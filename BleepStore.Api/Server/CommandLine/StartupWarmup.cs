@@ -11,7 +11,9 @@ namespace BleepStore.Api.Server.CommandLine;
 /// </summary>
 internal static class StartupWarmup
 {
-    /// <summary>Starts the work and returns immediately. Failures are ignored, because each one recurs when the library is first used.</summary>
+    /// <summary>
+    /// Starts the work and returns immediately. Failures are ignored: a library that fails here fails again when the server uses it.
+    /// </summary>
     public static void Start(BleepStoreOptions options) => _ = Task.Run(() =>
     {
         if (options.Metadata.Engine == MetadataEngine.Sqlite)

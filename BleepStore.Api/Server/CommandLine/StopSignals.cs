@@ -26,7 +26,9 @@ internal sealed class StopSignals : IDisposable
     /// <summary>Canceled by the second signal.</summary>
     public CancellationToken Abort => _abort.Token;
 
-    /// <summary>Returns true on the first signal, or false if <paramref name="ended"/> is canceled first.</summary>
+    /// <summary>
+    /// Waits for the first signal and returns true. Returns false if <paramref name="ended"/> is canceled before a signal arrives.
+    /// </summary>
     public async Task<bool> WaitAsync(CancellationToken ended)
     {
         await using var link = ended.Register(() => _stopped.TrySetResult());
