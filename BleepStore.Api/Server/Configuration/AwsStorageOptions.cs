@@ -5,7 +5,7 @@ namespace BleepStore.Api.Server.Configuration;
 /// <summary>The <c>storage.aws</c> section: stores object data in Amazon S3 or an S3-compatible service.</summary>
 /// <param name="Region">The bucket's region, or null to read it from the environment.</param>
 /// <param name="Prefix">The prefix for all object names.</param>
-/// <param name="EndpointUrl">A custom endpoint. If null, it is read from the environment and defaults to AWS.</param>
+/// <param name="EndpointUrl">A custom endpoint, or null to read it from the environment. If the environment has none, AWS is used.</param>
 /// <param name="UsePathStyle">Whether to use path-style requests. Defaults to true for custom endpoints.</param>
 /// <param name="AccessKeyId">The access key, or null to use credentials from the environment.</param>
 internal sealed record AwsStorageOptions(

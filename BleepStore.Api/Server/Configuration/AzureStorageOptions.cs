@@ -39,7 +39,10 @@ internal sealed record AzureStorageOptions(string? Container, string? Account, s
         return options with { UseManagedIdentity = ManagedIdentitySetting.Read(settings, "storage.azure", options.ConnectionString is null ? null : "connection_string") };
     }
 
-    /// <summary>Returns the configured connection string or builds one from the Azure CLI environment variables. Null if there are no credentials.</summary>
+    /// <summary>
+    /// Returns the configured connection string. If none is configured, builds one from the Azure CLI's environment variables. Returns null
+    /// if there are no credentials.
+    /// </summary>
     public string? FindConnectionString(IReadOnlyDictionary<string, string> environment)
         => ConnectionString
             ?? (Account is null && EndpointUrl is null ? environment.GetValueOrDefault("AZURE_STORAGE_CONNECTION_STRING") : null)

@@ -48,13 +48,18 @@ internal sealed record BleepStoreOptions
     /// <summary>Warnings about settings that have no effect. A warning never includes the setting's value.</summary>
     public ImmutableArray<string> Warnings { get; init; } = [];
 
-    /// <summary>Warnings about <c>MINIO_</c> environment variables that have no effect. Only the server prints them.</summary>
+    /// <summary>
+    /// Warnings about <c>MINIO_</c> environment variables that have no effect. They are printed only at server startup, not by other
+    /// commands.
+    /// </summary>
     public ImmutableArray<string> MinioWarnings { get; init; } = [];
 
     public string RootKeyPath => Encryption.RootKeyFile
         ?? Path.Join(Path.GetDirectoryName(Path.GetFullPath(Metadata.SqlitePath)), "root.key");
 
-    /// <summary>Returns the options for the same directories without clustering.</summary>
+    /// <summary>
+    /// Returns a copy of these options with clustering turned off. The copy uses the same directories and keeps its metadata in SQLite.
+    /// </summary>
     public BleepStoreOptions AsStandalone()
         => Cluster is null ? this : this with { Cluster = null, Metadata = Metadata with { Engine = MetadataEngine.Sqlite, Etcd = Metadata.Etcd with { Cluster = null } } };
 }

@@ -12,7 +12,7 @@ internal static class ByteSizes
         ("B", 1),
     ];
 
-    /// <summary>Reads <c>1048576</c>, <c>64MiB</c>, <c>5 GB</c>.</summary>
+    /// <summary>Parses values such as <c>1048576</c>, <c>64MiB</c> and <c>5 GB</c>.</summary>
     public static bool TryParse(string text, out long value)
     {
         var number = text.AsSpan().Trim();

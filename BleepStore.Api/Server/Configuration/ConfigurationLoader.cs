@@ -41,7 +41,8 @@ internal static class ConfigurationLoader
             return Read(new SettingReader(configuration), environment);
         }
 
-        // MinIO's variables override the ASP.NET Core address variables, but none of the other sources above.
+        // Precedence of the MINIO_ environment variables: above the ASP.NET Core address variables, but below the YAML file, the
+        // BLEEPSTORE__ variables and the flags.
         var sources = ((IConfigurationRoot)configuration).Providers.Except(addresses).ToArray();
         var minio = new MinioSettings(environment, path => sources.Any(source => source.TryGet(path, out _) || source.GetChildKeys([], path).Any()));
         builder.Add(new FixedSource(minio.Translate(flags)));

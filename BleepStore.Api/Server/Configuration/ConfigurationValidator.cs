@@ -19,7 +19,7 @@ internal static class ConfigurationValidator
     {
         for (var index = 0; index < encryption.KmsKeys.Length; index++)
         {
-            // Look each key up as a request would, so that different spellings of one ID, such as its ARN, count as duplicates.
+            // Find duplicates with the same lookup that S3 requests use, so that a key ID and its ARN count as the same KMS key.
             if (new KmsKeyRing(encryption.KmsKeys[..index]).Find(encryption.KmsKeys[index].Id) is not null)
             {
                 settings.Reject($"encryption.kms.keys.{index}.id", "duplicates an earlier key.");
@@ -78,7 +78,7 @@ internal static class ConfigurationValidator
 
         foreach (var user in auth.Users.Where(user => user.SecretKey == CredentialOptions.DefaultSecretKey))
         {
-            settings.Reject($"{user.Entry}.secret_key", "must not be the well-known default secret when the server is not on loopback.", isSecret: true);
+            settings.Reject($"{user.Entry}.secret_key", "must not be the well-known default secret when the server listens on a non-loopback address.", isSecret: true);
         }
     }
 
@@ -95,7 +95,7 @@ internal static class ConfigurationValidator
             }
             else if (user.Account is null && !accounts.Add(user.Id))
             {
-                settings.Reject($"{user.Entry}.id", $"is already an account; to add a user to it, set account: {user.Id}.");
+                settings.Reject($"{user.Entry}.id", $"is the ID of another account; to make this entry a user of that account, set account: {user.Id}.");
             }
             else if (user.Email is not null && !emails.Add(user.Email))
             {

@@ -7,7 +7,7 @@ namespace BleepStore.Api.Server.Configuration;
 
 /// <summary>The <c>console.oidc</c> section, which enables console sign-in with an OpenID Connect provider.</summary>
 /// <param name="ClientSecret">The secret of a confidential client, or null for a public client.</param>
-/// <param name="Roles">The roles that users can assume, as ARNs or as names in the root account.</param>
+/// <param name="Roles">The roles that users can assume. Each is a role ARN or the name of a role in the root account.</param>
 /// <param name="DisplayName">The provider's name on the sign-in page.</param>
 internal sealed record ConsoleOidcOptions(string Issuer, string ClientId, string? ClientSecret, ImmutableArray<string> Roles, ImmutableArray<string> Scopes, string DisplayName)
 {
@@ -38,6 +38,6 @@ internal sealed record ConsoleOidcOptions(string Issuer, string ClientId, string
         return new(issuer, clientId ?? "", string.IsNullOrEmpty(secret) ? null : secret, roles, scopes.IsEmpty ? ["profile", "email"] : scopes, displayName);
     }
 
-    /// <summary>Omits the secret.</summary>
+    /// <summary>Returns only the issuer, so that the client secret is never printed.</summary>
     public override string ToString() => Issuer;
 }

@@ -15,7 +15,9 @@ internal sealed record ConsoleOptions
     /// <summary>The console's public URL, without a trailing slash. Null to use the admin listener's address.</summary>
     public required string? Url { get; init; }
 
-    /// <summary>The public S3 URL for share links, without a trailing slash. Null to share through the console's address.</summary>
+    /// <summary>
+    /// The public S3 URL to use in share links (presigned URLs), without a trailing slash. If null, the links use the console's URL.
+    /// </summary>
     public required string? S3Url { get; init; }
 
     /// <summary>The OpenID Connect provider for sign-in, or null if there is none.</summary>

@@ -9,10 +9,14 @@ namespace BleepStore.Api.Server.Configuration;
 /// <summary>The <c>auth</c> section: root credentials, additional accounts and users, and accepted signature versions.</summary>
 internal sealed record CredentialOptions
 {
-    /// <summary>The well-known default access key, accepted only on loopback.</summary>
+    /// <summary>
+    /// The well-known default access key. By default, it is allowed only if the server listens only on loopback addresses.
+    /// </summary>
     public const string DefaultAccessKey = "bleepstore";
 
-    /// <summary>The well-known default secret key, accepted only on loopback.</summary>
+    /// <summary>
+    /// The well-known default secret key. By default, it is allowed only if the server listens only on loopback addresses.
+    /// </summary>
     public const string DefaultSecretKey = AccessKeys.DefaultSecret;
 
     /// <summary>The root access key. A new store also uses it as the permanent ID of the root account.</summary>
@@ -20,7 +24,10 @@ internal sealed record CredentialOptions
 
     public required string SecretKey { get; init; }
 
-    /// <summary>True if the <c>server</c> command uses MinIO's well-known root keys because no keys are configured.</summary>
+    /// <summary>
+    /// True if the root credentials are MinIO's well-known defaults. The MinIO-compatible <c>server</c> command uses them if no credentials
+    /// are configured.
+    /// </summary>
     public bool UsesFallbackKeys { get; init; }
 
     public required ImmutableArray<UserOptions> Users { get; init; }
@@ -60,7 +67,9 @@ internal sealed record UserOptions
 
     public required string SecretKey { get; init; }
 
-    /// <summary>Canonical id of the account, or id of the user within its account.</summary>
+    /// <summary>
+    /// If this entry defines an account, the canonical ID of that account. Otherwise, the ID of the user within <see cref="Account"/>.
+    /// </summary>
     public required string Id { get; init; }
 
     public required string DisplayName { get; init; }

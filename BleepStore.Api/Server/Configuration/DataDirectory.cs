@@ -1,8 +1,8 @@
 namespace BleepStore.Api.Server.Configuration;
 
 /// <summary>
-/// Resolves paths such as <c>metadata.db</c> and <c>objects</c> under the data directory (the <c>data</c> setting). Each path also has a setting of
-/// its own.
+/// Resolves paths such as <c>metadata.db</c> and <c>objects</c> under the data directory (the <c>data</c> setting). Each path can also be
+/// set individually, for example with <c>metadata.sqlite.path</c>.
 /// </summary>
 internal sealed class DataDirectory
 {
@@ -77,8 +77,9 @@ internal sealed class DataDirectory
     }
 
     /// <summary>
-    /// Resolves a store path. If no store exists there, falls back to a store under the project directory, where an earlier <c>dotnet run</c> may
-    /// have created it. Creating an empty store instead would look like data loss.
+    /// Resolves a store's path when the server is started by <c>dotnet run</c>. If no store exists at that path, looks for one under the
+    /// BleepStore.Api project directory, where an earlier run may have created it. Without this fallback, the server would create an empty
+    /// store, and the data would appear to be lost.
     /// </summary>
     private static (string Path, string? Notice) Locate(string checkout, string path, string start, Func<string, bool> exists)
     {

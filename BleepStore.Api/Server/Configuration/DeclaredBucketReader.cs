@@ -8,7 +8,9 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>Reads and validates a <c>server.buckets</c> entry that has settings as well as a name. Every error names the bucket.</summary>
+/// <summary>
+/// Reads and validates a <c>server.buckets</c> entry that has settings, not just a bucket name. Every error includes the bucket name.
+/// </summary>
 internal sealed class DeclaredBucketReader(SettingReader settings, string entry, string name)
 {
     public static readonly SettingType<string> Name = SettingTypes.TextWhere(BucketName.IsValid, "a bucket name: 3 to 63 lower-case letters, digits, hyphens and dots");
@@ -99,7 +101,10 @@ internal sealed class DeclaredBucketReader(SettingReader settings, string entry,
         return new DefaultRetention(mode, days, years);
     }
 
-    /// <summary>Reads a document that is given inline or as a path. The word <c>none</c> removes the bucket's document.</summary>
+    /// <summary>
+    /// Reads a policy, CORS or lifecycle document, given inline or as a file path. The value <c>none</c> removes that document from the
+    /// bucket.
+    /// </summary>
     /// <param name="convert">Validates the document and returns its stored form.</param>
     private void ReadDocument(string setting, Func<string, string> convert)
     {

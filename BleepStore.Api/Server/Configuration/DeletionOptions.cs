@@ -7,8 +7,8 @@ internal static class DeletionOptions
 {
     public static DeletionSettings Read(SettingReader settings, BleepStoreOptions options)
     {
-        // With an external database or cloud storage, a failover or point-in-time recovery can roll back the metadata but not the storage. The grace
-        // period keeps recently deleted blobs, which the older metadata still references.
+        // With an external database or cloud storage, a failover or point-in-time recovery can roll back the metadata but not the object
+        // data. The older metadata then references blobs that were deleted recently. The grace period keeps those blobs available.
         var hasExternalDatabase = options is { Cluster: null, Metadata: { IsOnDisk: false, Engine: not MetadataEngine.Memory } };
         var needsGrace = (hasExternalDatabase || options.Storage.IsRemote)
             && options is { Metadata.Engine: not MetadataEngine.Memory, Storage.Backend: not StorageBackend.Memory };

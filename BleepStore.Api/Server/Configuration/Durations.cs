@@ -44,7 +44,7 @@ internal static class Durations
     public static bool TryParseOrSeconds(string text, out TimeSpan value)
         => TryParse(text, out value) || TryParse(text.Trim() + "s", out value);
 
-    /// <summary>The shortest text that <see cref="TryParse"/> reads as this duration.</summary>
+    /// <summary>Formats a duration in the largest unit that divides it evenly. <see cref="TryParse"/> accepts the result.</summary>
     public static string Format(TimeSpan value)
     {
         var unit = Units[0];

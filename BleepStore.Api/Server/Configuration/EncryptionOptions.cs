@@ -10,7 +10,7 @@ internal enum DefaultEncryption
     SseS3,
 }
 
-/// <summary>The <c>encryption</c> section: object encryption at rest, and the root key, which encrypts stored secrets.</summary>
+/// <summary>The <c>encryption</c> section. It configures object encryption at rest and the root key that encrypts stored secrets.</summary>
 internal sealed record EncryptionOptions
 {
     /// <summary>The root key file, or null for <c>root.key</c> next to the metadata database.</summary>

@@ -26,8 +26,8 @@ internal static class EnvironmentSettings
     }
 
     /// <summary>
-    /// Reads the host and port from <c>ASPNETCORE_URLS</c>. If it is not set, <c>HTTP_PORTS</c> supplies the port and the server listens on all
-    /// interfaces.
+    /// Reads the host and port from <c>ASPNETCORE_URLS</c>. If that variable is not set but <c>HTTP_PORTS</c> is, the server listens on
+    /// that port on all interfaces.
     /// </summary>
     public static IReadOnlyDictionary<string, SourcedValue> ReadAddresses(IReadOnlyDictionary<string, string> environment)
     {

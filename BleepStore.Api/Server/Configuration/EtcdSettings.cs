@@ -26,8 +26,8 @@ internal static class EtcdSettings
         return endpoints.IsEmpty ? null : Create(settings, section, endpoints, prefix, name is null ? null : new EtcdUser(name, password ?? ""), files);
     }
 
-    // The JIT compiler loads the assemblies that a method refers to when it compiles the method. Keeping Create and Load out of Read
-    // avoids loading the TLS assemblies when etcd is not configured.
+    // Create and Load are separate from Read so that the TLS assemblies are not loaded unless etcd is configured. (The JIT compiler loads
+    // all assemblies that a method refers to, even in branches that never run.)
     private static EtcdOptions Create(SettingReader settings, string section, ImmutableArray<Uri> endpoints, string prefix, EtcdUser? user, TlsFiles files)
         => new(endpoints, prefix, files is { Authority: null, Certificate: null } ? null : Load(settings, section, files), user);
 

@@ -22,7 +22,7 @@ internal sealed record GcpStorageOptions(string? Bucket, string Prefix, string? 
         {
             Naming = StorageOptions.ReadNaming(settings, "storage.gcp.naming"),
         };
-        // Ignored: a project is needed only to create buckets.
+        // The project setting is accepted but ignored, because Google Cloud Storage needs a project only to create buckets.
         settings.IgnoreKey("storage.gcp.project");
         if (isUsed && options.Bucket is null)
         {

@@ -9,6 +9,6 @@ internal interface ISettingOrigin
     /// </summary>
     string OriginOf(string path);
 
-    /// <summary>Paths that appear without a value. They are still checked for misspellings.</summary>
+    /// <summary>The paths of settings that are named but have no value. They are still checked for misspellings.</summary>
     IEnumerable<string> EmptyKeys => [];
 }

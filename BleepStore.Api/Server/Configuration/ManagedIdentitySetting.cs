@@ -19,6 +19,6 @@ internal static class ManagedIdentitySetting
         return isEnabled;
     }
 
-    /// <summary>Returns whether the text is an HTTPS URL. Tokens must not be sent without TLS.</summary>
+    /// <summary>Returns whether the text is an HTTPS URL. The access tokens of a managed identity must not be sent without TLS.</summary>
     public static bool IsHttpsUrl(string? text) => Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme == Uri.UriSchemeHttps;
 }

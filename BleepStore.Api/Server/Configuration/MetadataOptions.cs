@@ -78,7 +78,7 @@ internal sealed record MetadataOptions
             settings.Reject("metadata.engine", "must be omitted in a cluster, which manages its own metadata.");
         }
 
-        // Ignored, for compatibility with other implementations' configuration files.
+        // This section is accepted but ignored, so that configuration files written for other implementations still load.
         settings.IgnoreSection("metadata.raft");
 
         // Ignored: the "local" engine always compacts its journal at startup.

@@ -27,7 +27,8 @@ internal static class NearestName
         return nearest;
     }
 
-    // A valid setting name in the wrong section counts as an edit distance of one. The name "enabled" is excluded, because too many sections have it.
+    // Detects a setting in the wrong section, such as storage.region for server.region. Find counts that mistake as one edit.
+    // Names of up to four characters are excluded. So is "enabled", which too many sections have.
     private static bool SameLastPart(string input, string name)
         => name.Split('.')[^1] is { Length: > 4 } last and not "enabled" && input.Split('.')[^1] == last;
 

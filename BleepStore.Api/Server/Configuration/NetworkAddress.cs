@@ -37,7 +37,9 @@ internal static class NetworkAddress
         return true;
     }
 
-    /// <summary>Normalizes an address for comparison by converting an IPv4-mapped address to IPv4 or removing the IPv6 scope ID.</summary>
+    /// <summary>
+    /// Normalizes an address for comparison. An IPv4-mapped address becomes an IPv4 address, and an IPv6 address loses its scope ID.
+    /// </summary>
     public static IPAddress Normalize(IPAddress address)
         => address.IsIPv4MappedToIPv6 ? address.MapToIPv4()
             : address.AddressFamily == AddressFamily.InterNetworkV6 && address.ScopeId != 0 ? new IPAddress(address.GetAddressBytes())

@@ -16,7 +16,7 @@ internal sealed record LimitsOptions
     /// </summary>
     public required int MaxConnections { get; init; }
 
-    /// <summary>The memory budget for request buffers, in bytes. Zero derives it from the heap limit.</summary>
+    /// <summary>The memory budget for request buffers, in bytes. If zero, the budget is derived from the .NET heap limit.</summary>
     public long RequestMemory { get; init; }
 
     public RateLimitSettings Rates { get; init; } = RateLimitSettings.None;
@@ -77,7 +77,8 @@ internal static class ScrubSection
     private static readonly TimeSpan ReplicaInterval = TimeSpan.FromDays(30);
 
     /// <summary>
-    /// Reads the section. By default, scrubs are scheduled only if the store has redundant data from which a scrub can repair corruption.
+    /// Reads the section. A scrub checks stored data for corruption. By default, scrubs are scheduled only if the store has redundant data,
+    /// which a scrub needs for repairs.
     /// </summary>
     public static ScrubOptions Read(SettingReader settings, bool hasReplicas) => new()
     {
@@ -105,7 +106,7 @@ internal sealed record ObservabilityOptions
     /// <summary>When false, metrics are not collected and <c>/metrics</c> returns 404.</summary>
     public required bool Metrics { get; init; }
 
-    /// <summary>Allows unauthenticated scraping from remote hosts.</summary>
+    /// <summary>Allows remote hosts to read <c>/metrics</c> without authentication.</summary>
     public required bool MetricsPublic { get; init; }
 
     /// <summary>When false, <c>/health</c> omits details and the probe endpoints are disabled.</summary>
@@ -148,7 +149,9 @@ internal sealed record LoggingOptions
     /// <summary>Whether to log every request.</summary>
     public required bool AccessLog { get; init; }
 
-    /// <summary>Whether to log changes and failed sign-ins, regardless of <see cref="Level"/>.</summary>
+    /// <summary>
+    /// Whether to write the audit log, which records changes and failed sign-ins. <see cref="Level"/> does not affect the audit log.
+    /// </summary>
     public required bool AuditLog { get; init; }
 
     /// <summary>How often bucket access logs are delivered to their target buckets.</summary>

@@ -11,7 +11,10 @@ internal static class QueueOptions
     /// <summary>The name of the target that receives all events.</summary>
     private const string GlobalTargetName = "queue";
 
-    /// <summary>Settings that only event consumers use. The server ignores them, so both can use the same configuration file.</summary>
+    /// <summary>
+    /// Settings that only event consumers use. The server accepts and ignores them, so that it can share a configuration file with a
+    /// consumer.
+    /// </summary>
     private static readonly string[] ConsumerKeys =
         ["consumer_group", "consumer_name", "block_timeout_ms", "batch_size", "prefetch_count", "partitions", "replication_factor", "auto_commit"];
 

@@ -15,7 +15,8 @@ namespace BleepStore.Api.Server.Configuration;
 /// </summary>
 internal static class RuleDocuments
 {
-    // These names only improve the error for a misspelled field. S3's parsers reject such a document without naming the field.
+    // The field lists exist only so that an error can name a misspelled field. The parsers for S3 requests also reject such a field, but do
+    // not name it.
     private static readonly string[] CorsFields = ["ID", "AllowedHeaders", "AllowedMethods", "AllowedOrigins", "ExposeHeaders", "MaxAgeSeconds"];
 
     private static readonly string[] LifecycleFields =
@@ -25,7 +26,7 @@ internal static class RuleDocuments
         "DaysAfterInitiation", "Transitions", "NoncurrentVersionTransitions", "StorageClass",
     ];
 
-    // In XML, each item of these lists is an element with the singular name.
+    // XML has no wrapper element for these lists. Each item becomes an element with the singular name, such as AllowedHeader.
     private static readonly string[] Lists = ["AllowedHeaders", "AllowedMethods", "AllowedOrigins", "ExposeHeaders", "Tags", "Transitions", "NoncurrentVersionTransitions"];
 
     public static string ReadCors(string text)
@@ -71,7 +72,7 @@ internal static class RuleDocuments
         var rules = json.RootElement.ValueKind == JsonValueKind.Object && json.RootElement.TryGetProperty(ruleName + "s", out var list) ? list : json.RootElement;
         return rules.ValueKind == JsonValueKind.Array
             ? [.. rules.EnumerateArray().Select(rule => ToXml(ruleName, rule, fields))]
-            : throw new FormatException($"It must be a list of rules, or an object with the list {ruleName}s.");
+            : throw new FormatException($"It must be a list of rules, or an object whose {ruleName}s field is a list of rules.");
     }
 
     private static XmlNode ToXml(string name, JsonElement value, string[] fields) => value.ValueKind switch
@@ -90,7 +91,8 @@ internal static class RuleDocuments
             throw new FormatException($"{field.Name} is not a known field{NearestName.Suggestion(field.Name, fields)}");
         }
 
-        // Reject a filter or prefix of the wrong JSON type. S3's parser would read it as empty, and the rule would expire every object.
+        // Reject a filter or prefix of the wrong JSON type. The lifecycle parser would treat it as empty, and the rule would expire every
+        // object.
         if (field.Name == "Filter" && field.Value.ValueKind != JsonValueKind.Object)
         {
             throw new FormatException("Filter must be an object, such as {Prefix: logs/}, or {} for all objects.");

@@ -3,7 +3,7 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>The product whose behavior the server follows where AWS and MinIO differ.</summary>
+/// <summary>Selects whether the server behaves like AWS or like MinIO in cases where the two differ.</summary>
 internal enum Compatibility
 {
     Aws,
@@ -52,7 +52,7 @@ internal sealed record ServerOptions
     /// <summary>PEM file with the certificate's private key.</summary>
     public required string? TlsKey { get; init; }
 
-    /// <summary>How long shutdown waits for in-flight requests once <see cref="DrainDelay"/> has passed.</summary>
+    /// <summary>How long shutdown waits for in-flight requests. This time starts after <see cref="DrainDelay"/>.</summary>
     public required TimeSpan ShutdownTimeout { get; init; }
 
     /// <summary>During shutdown, how long the server keeps accepting requests after its readiness probe starts failing.</summary>

@@ -28,8 +28,11 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     public IReadOnlyList<string> Errors => _errors;
 
     /// <summary>Returns a key's value, or <paramref name="fallback"/> if it is missing or invalid.</summary>
-    /// <param name="isSecret">True if the value must not be shown. A secret can also come from the file named by <c>KEY_file</c>.</param>
-    /// <param name="allowsFile">True to also accept <c>KEY_file</c> for a value that is not secret.</param>
+    /// <param name="isSecret">
+    /// True if the value must not be shown. A secret can also be read from a file: for example, <c>auth.secret_key_file</c> names the file
+    /// for <c>auth.secret_key</c>.
+    /// </param>
+    /// <param name="allowsFile">True if the value can be read from a file in the same way, even though it is not secret.</param>
     public T Read<T>(string key, T fallback, SettingType<T> type, bool isSecret = false, bool allowsFile = false)
     {
         _known.Add(Pattern(key));
@@ -138,7 +141,10 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     }
 
     /// <summary>Reads a section whose keys the user chooses. Keys are returned in lowercase, with nested keys joined by dots.</summary>
-    /// <remarks>Underscores also become dots, because environment variables cannot contain dots. Later sources override earlier ones.</remarks>
+    /// <remarks>
+    /// Underscores also become dots, because the name of an environment variable cannot contain dots. If several sources set a key, the
+    /// source with the highest precedence wins.
+    /// </remarks>
     public Dictionary<string, string> ReadMap(string key, bool isSecret)
     {
         _known.Add(Pattern(key) + ".NAME");
@@ -172,7 +178,10 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     /// <summary>Returns whether any key is set below the given one.</summary>
     public bool IsSection(string key) => configuration.GetSection(PathOf(key)).GetChildren().Any();
 
-    /// <summary>Checks the key of an unsupported feature. The only accepted values are those that disable the feature.</summary>
+    /// <summary>
+    /// Records an error if the setting of an unsupported feature has a value other than <paramref name="allowedValues"/>, which are the
+    /// values that disable the feature.
+    /// </summary>
     public void RejectUnsupported(string key, params string[] allowedValues)
     {
         _known.Add(key);
@@ -212,7 +221,8 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
             var pattern = Pattern(leaf);
             if (FindScalarAncestor(leaf) is { } value)
             {
-                // Omit the rest of the path: it may be an unquoted secret that was parsed as a collection.
+                // Report only the ancestor key. YAML parses an unquoted secret that begins with a bracket as a collection, so the rest of
+                // the path could contain the secret.
                 AddError($"{value} ({OriginOf(leaf)}) takes one value; quote strings that begin with a bracket.");
                 continue;
             }
@@ -250,8 +260,8 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
                 && !_known.Any(known => known.StartsWith(pattern + ".", StringComparison.Ordinal)));
     }
 
-    // The fields of a list entry, such as auth.users.*.id, become known keys only when an entry is read. If the list name is misspelled, no
-    // entry is read, so the fields are unknown and cannot be suggested. In that case, suggest only the list name.
+    // If the name of a list is misspelled, as in auth.usrs.0.id, suggest only the list name (auth.users). The full key cannot be suggested,
+    // because a field such as auth.users.*.id is known only after an entry of that list has been read.
     private string Suggestion(string pattern)
     {
         var list = ListOf(pattern);

@@ -101,7 +101,7 @@ internal sealed record CosmosDbOptions(string? ConnectionString, string Database
 
         if (isUsed && string.IsNullOrEmpty(options.ConnectionString))
         {
-            settings.Reject("metadata.cosmos.connection_string", "is required when metadata.engine is cosmos, unless metadata.cosmos.endpoint is set with COSMOS_KEY or use_managed_identity.", isSecret: true);
+            settings.Reject("metadata.cosmos.connection_string", "is required when metadata.engine is cosmos. Alternatively, set metadata.cosmos.endpoint and either COSMOS_KEY or use_managed_identity.", isSecret: true);
         }
 
         return options;

@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace BleepStore.Api.Server.Configuration;
 
-/// <summary>The sink settings of one event target.</summary>
+/// <summary>
+/// The settings of the sink for one event target. A sink is the client that sends events to a service such as Redis or Kafka.
+/// </summary>
 /// <param name="Kind">The kind of sink, or null if the configuration names no valid kind.</param>
 internal sealed record SinkOptions(SinkKind? Kind, SinkSettings Settings)
 {
@@ -23,7 +25,7 @@ internal sealed record SinkOptions(SinkKind? Kind, SinkSettings Settings)
                 continue;
             }
 
-            // Fall back to the standard connection string variable, which Aspire sets.
+            // The sink's first setting is its address. It defaults to the standard connection string variable, which Aspire sets.
             var variable = "ConnectionStrings__" + kind!.Name;
             var fallback = setting == kind.Settings[0] && environment.GetValueOrDefault(variable) is { Length: > 0 } address ? address : setting.Default;
             var type = SettingTypes.TextWhere(text => setting.IsValid(Convert(setting.Format, text)), setting.Allowed);

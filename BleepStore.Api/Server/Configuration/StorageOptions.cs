@@ -30,8 +30,8 @@ internal sealed record StorageOptions
     public required string LocalRoot { get; init; }
 
     /// <summary>
-    /// The absolute paths of the configured disks. If this list is not empty, the <see cref="LocalRoot"/> directory is used only if the
-    /// list includes it.
+    /// The absolute paths of the configured disks. If any are configured, they replace <see cref="LocalRoot"/>. To keep using that
+    /// directory, include it in the list.
     /// </summary>
     public ImmutableArray<string> Disks { get; init; } = [];
 
@@ -48,7 +48,9 @@ internal sealed record StorageOptions
     /// <summary>The capacity of the <c>memory</c> backend in bytes, or null for unlimited.</summary>
     public required long? MemoryMaxSize { get; init; }
 
-    /// <summary>Writes are rejected below this many free bytes. Defaults to the larger of 1 GiB and 2% of the file system.</summary>
+    /// <summary>
+    /// The minimum free space in bytes. Below it, writes are rejected. If null, it is 1 GiB or 2% of the file system, whichever is larger.
+    /// </summary>
     public required long? MinFree { get; init; }
 
     /// <summary>The maximum size in bytes of a body stored inline in the metadata. The metadata engine may impose a lower limit.</summary>
@@ -133,8 +135,8 @@ internal sealed record StorageOptions
     };
 
     /// <summary>
-    /// The effective inline threshold. Zero if objects are stored at the cloud provider under their S3 keys, because an inline object would not be
-    /// visible there.
+    /// The inline threshold that is in effect. It is zero with <c>naming: key</c>, where every object must appear in the cloud bucket under
+    /// its S3 key. An inline object exists only in the metadata, so it would be missing from that bucket.
     /// </summary>
     public long EffectiveInlineThreshold => Naming == ObjectNaming.Key ? 0 : InlineThreshold;
 

@@ -60,8 +60,8 @@ internal static partial class UnknownVariables
         var parts = name[Prefix.Length..].Split('_', StringSplitOptions.RemoveEmptyEntries);
         if (Array.FindIndex(parts, part => part.All(char.IsAsciiDigit)) is > 0 and var number)
         {
-            // A number is a list index, as in BLEEPSTORE_AUTH_USERS_0_ID. Correct only the list name. The field name (ID) cannot be
-            // checked, because a list's fields are missing from the known keys if the list has no entries.
+            // A number is a list index, as in BLEEPSTORE_AUTH_USERS_0_ID. Look up only the list name (AUTH_USERS). The field name (ID)
+            // cannot be checked, because the known keys include a list's fields only if that list has entries.
             var list = Normalize(string.Concat(parts[..number]));
             return keys.FirstOrDefault(key => key.EndsWith(".*", StringComparison.Ordinal) && Normalize(key) == list + "*") is { } found
                 ? string.Join("__", new[] { Variable(found[..^2]), parts[number], string.Join('_', parts[(number + 1)..]).ToUpperInvariant() }.Where(part => part.Length > 0))

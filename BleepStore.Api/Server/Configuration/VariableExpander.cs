@@ -110,7 +110,8 @@ internal sealed class VariableExpander(IReadOnlyDictionary<string, string> varia
 
     private static string NotSet(string name) => $"the variable {name} is not set; set it, give a default (${{{name}:-default}}), or write $$ for a dollar sign.";
 
-    // $NAME without braces is expanded only as the whole value or the start of a path, so dollar signs in secrets stay literal.
+    // Without braces, $NAME is expanded only if it is the whole value or the first segment of a path, as in $HOME/data. This rule leaves
+    // dollar signs in secrets unchanged.
     private static string LeadingName(ReadOnlySpan<char> text)
     {
         if (text is not ['$', .. var remainder])

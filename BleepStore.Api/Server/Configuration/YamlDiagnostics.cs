@@ -12,7 +12,8 @@ internal sealed class YamlDiagnostics(string text)
     private const char Open = '\uF1A0';
     private const char Close = '\uF1A1';
 
-    // Settings that hold secrets. If such a setting were parsed as part of another setting's value, an error message could reveal the secret.
+    // Settings that hold secrets. If the colon after one of these names is missing, YAML appends the line to the previous setting's value.
+    // An error message that shows that value would then reveal the secret.
     private static readonly string[] Secrets = ["secret_key", "admin_token", "material"];
 
     private readonly string[] _lines = text.ReplaceLineEndings("\n").Split('\n');
@@ -74,7 +75,7 @@ internal sealed class YamlDiagnostics(string text)
             ? (line, "a bracket is not closed; a value that begins with one needs quotes.")
             : (1, "found a stray colon, question mark or bracket; a value that contains one needs quotes.");
 
-    /// <summary>Detects valid YAML that is probably a mistake. Returns null if none is found.</summary>
+    /// <summary>Detects a value that is valid YAML but probably a mistake. Returns null if the value looks correct.</summary>
     public (long Line, string Reason)? FindError(YamlScalarNode scalar)
     {
         var tag = scalar.Tag.IsEmpty ? "" : scalar.Tag.Value;

@@ -57,7 +57,8 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
             switch (node)
             {
                 case YamlMappingNode or YamlSequenceNode when BucketSettingOf(at) is "policy" or "cors" or "lifecycle":
-                    // Store the whole document as one JSON value. Unlike configuration keys, its keys are case-sensitive and may contain colons.
+                    // Store the whole document as one JSON string. It cannot be split into configuration keys, because its field names are
+                    // case-sensitive and may contain colons.
                     Data[at] = ToJson(at, node, depth: 0)?.ToJsonString();
                     _lines[at] = node.Start.Line;
                     break;
