@@ -7,8 +7,8 @@ using BleepStore.Storage.Pool;
 namespace BleepStore.Api.Server.Disks;
 
 /// <summary>
-/// Publishes the state of the disk pool as metrics. Every node of a cluster reports all disks, so that the disks of a stopped node stay
-/// visible.
+/// Publishes the state of the disk pool as metrics. In a cluster, each node reports the disks of all nodes, so that the disks of a stopped
+/// node stay visible.
 /// </summary>
 internal sealed class DiskGauges
 {

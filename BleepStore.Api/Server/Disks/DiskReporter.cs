@@ -30,12 +30,12 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
         }
         catch (IOException e)
         {
-            // Still report the disks. Operators need their state most when something else is broken too.
+            // Report the last known state of the disks. Operators need it most when the metadata is failing too.
             status = pool.Status;
             problems.Add($"The counts may be outdated, because the metadata is unavailable: {e.Message}");
         }
 
-        // A directory that is listed as an offline disk needs no second entry.
+        // Skip unusable directories that the pool already reports as offline disks, so that none is listed twice.
         var unusable = (store.Disks?.Unusable ?? []).Where(directory => !status.Disks.Any(disk => (disk.Status.Node, disk.Status.Path) == (directory.Node, directory.Path))).ToList();
         DiskView[] disks = [.. status.Disks.Select(Describe), .. unusable.Select(directory => Describe(id: null, "unusable", directory, isSafeToRemove: false))];
         return new DisksView(
@@ -55,14 +55,14 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
             { Cluster.Etcd: not null } => "It is stored in the external etcd, which survives the loss of a minority of the etcd members. Every node has a replica.",
             { Cluster: not null } => RedundancyText.OfQuorum(ListVoterZones()),
             { Metadata.Engine: MetadataEngine.Memory } => "It is kept in memory and is lost when the server stops.",
-            { Metadata.IsOnDisk: false } => $"It is stored in {options.Metadata.Location}, and survives only the failures that this database survives.",
+            { Metadata.IsOnDisk: false } => $"It is stored in {options.Metadata.Location}, so its durability depends on that database.",
             _ when snapshots is null => $"It has one copy, in {options.Metadata.Location}, and does not survive the loss of that disk without a backup.",
             _ when snapshots.Error is not null => $"It has one current copy, in {options.Metadata.Location}. Snapshots are failing. If the metadata disk is lost, all changes since the last snapshot are lost too.",
             _ => RedundancyText.OfSnapshots(options.Metadata.Location, snapshots.Interval + snapshots.Duration, snapshots.ListDevices(status!), snapshots.MetadataDevice),
         };
         return new RedundancyView(
             status is not null ? RedundancyText.OfPool(status, isCluster: options.Cluster is not null)
-                : options.Storage.IsRemote ? $"It is stored in {options.Storage.Location}, and survives only the failures that this provider survives."
+                : options.Storage.IsRemote ? $"It is stored in {options.Storage.Location}, so its durability depends on the cloud provider."
                 : options.Storage.Backend == StorageBackend.Memory ? "It is kept in memory and is lost when the server stops."
                 : $"It has one copy, in {options.Storage.Location}, and does not survive the loss of that disk without a backup.",
             inline > 0 ? $"{metadata} Objects of up to {CommandLine.CheckReport.FormatSize(inline)} are stored in the metadata." : metadata,

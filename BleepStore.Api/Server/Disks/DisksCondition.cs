@@ -3,7 +3,10 @@ using BleepStore.Storage.Pool;
 
 namespace BleepStore.Api.Server.Disks;
 
-/// <summary>Reports the server as degraded while the pool has a problem. The report is public, so it has counts but no paths.</summary>
+/// <summary>
+/// Reports the server as degraded while the disk pool has a problem. Health reports need no authentication, so the message contains counts
+/// but no paths.
+/// </summary>
 internal sealed class DisksCondition(PoolObjectStorage pool, LocalDiskSet? local) : IHealthCondition
 {
     public string Name => "disks";

@@ -9,13 +9,16 @@ namespace BleepStore.Api.Server.Disks;
 /// <param name="MetadataSnapshot">Null if this server takes no snapshots or has not finished one yet.</param>
 internal sealed record DisksView(string? Code, DiskView[] Disks, RedundancyView Redundancy, RepairView? Repair, MetadataSnapshotView? MetadataSnapshot, string[] Problems);
 
-/// <summary>A disk of the pool, a configured directory that is not usable, or the only storage of a store without a pool.</summary>
+/// <summary>
+/// One entry in the disk list. It describes a disk of the pool or a configured directory that is not usable. If the store has no pool, a
+/// single entry describes the whole storage backend.
+/// </summary>
 /// <param name="Id">Null if the directory is not a disk of a pool.</param>
 /// <param name="Node">Null outside a cluster.</param>
 /// <param name="State"><c>active</c>, <c>draining</c>, <c>drained</c>, <c>failed</c> or <c>unusable</c>.</param>
 /// <param name="Problem">The reason why the disk is offline, or null.</param>
 /// <param name="AvailableBytes">The free space. In a pool, it excludes <c>storage.min_free</c>.</param>
-/// <param name="SafeToRemove">True if neither an object nor the metadata snapshot needs the disk.</param>
+/// <param name="SafeToRemove">True if the disk is drained and the latest metadata snapshot, if any, refers to no data on it.</param>
 internal sealed record DiskView(
     string? Id, string? Node, string? Zone, string Path, string? Device, string State, bool Online, string? Problem, long? CapacityBytes, long? AvailableBytes, bool SafeToRemove)
 {
@@ -34,7 +37,7 @@ internal sealed record DiskView(
 internal sealed record RedundancyView(string ObjectData, string Metadata, FailureTolerance? Survives);
 
 /// <summary>Counts of the blobs that have missing shards or are waiting to be moved.</summary>
-/// <param name="IsCounting">True while counting is in progress, so the counts may be too low.</param>
+/// <param name="IsCounting">True while the blobs are still being counted. Until counting finishes, the counts may be too low.</param>
 internal sealed record RepairView(BlobTally UnderReplicated, BlobTally Unreadable, BlobTally Lost, BlobTally Queued, bool IsCounting, long RepairedShards);
 
 /// <summary>The latest metadata snapshot.</summary>

@@ -16,7 +16,7 @@ internal static class RedundancyText
         List<string> sentences = [$"{name} on {Count(members.Count, "disk")} {Survives(survives.Disks, "disk")}."];
         if (survives.Devices < survives.Disks)
         {
-            sentences.Add($"Some disks share a device, so it {Survives(survives.Devices, "device")}.");
+            sentences.Add($"Some disks share a device, so the data {Survives(survives.Devices, "device")}.");
         }
 
         if (isCluster)
@@ -31,7 +31,7 @@ internal static class RedundancyText
 
         if (members.Count(disk => !disk.Status.IsOnline && (disk.State == DiskState.Active || status.IsSurveying || status.Queued.Blobs > 0)) is > 0 and var offline)
         {
-            var effect = status.Unreadable.Blobs > 0 ? "and some objects cannot be read" : "so it survives fewer further failures";
+            var effect = status.Unreadable.Blobs > 0 ? "and some objects cannot be read" : "so redundancy is reduced";
             sentences.Add($"{Count(offline, "disk")} {(offline == 1 ? "is" : "are")} offline, {effect}.");
         }
 
@@ -44,7 +44,7 @@ internal static class RedundancyText
     }
 
     /// <summary>Describes the failures that the metadata survives when it is protected by snapshots.</summary>
-    /// <param name="window">The longest period of recent changes that can be missing from the latest snapshot.</param>
+    /// <param name="window">The maximum time by which the latest snapshot can lag behind the metadata.</param>
     /// <param name="devices">The device that holds each snapshot copy.</param>
     public static string OfSnapshots(string location, TimeSpan window, string[] devices, string metadataDevice)
     {
@@ -56,7 +56,7 @@ internal static class RedundancyText
         var (others, seconds) = (devices.Except([metadataDevice], StringComparer.Ordinal).Count(), (long)window.TotalSeconds + 1);
         var age = seconds < 120 ? Count(seconds, "second") : Count((long)Math.Round(window.TotalMinutes), "minute");
         var text = $"It is stored in {location}, with snapshots on {Count(devices.Length, "disk")}. "
-            + $"If it is lost, 'bleepstore disk restore-metadata' recovers it, except for about the last {age} of changes.{(devices.Length > 1 ? $" This works even if you also lose any {Count(devices.Length - 1, "snapshot disk")}." : "")}";
+            + $"If the metadata is lost, 'bleepstore disk restore-metadata' recovers it, except for about the last {age} of changes.{(devices.Length > 1 ? $" This works even if you also lose any {Count(devices.Length - 1, "snapshot disk")}." : "")}";
         return others == devices.Length ? text
             : others == 0 ? $"{text} All snapshots are on the same device as the metadata, so it does not survive the loss of that device."
             : $"{text} Some copies share a device, so it {Survives(others, "device")}.";

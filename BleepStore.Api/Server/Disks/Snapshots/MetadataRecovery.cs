@@ -22,7 +22,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
 
     private string RestoredFile => Path.Join(_workspace, StagedSnapshot.FileNameOf(options.Metadata.Engine));
 
-    /// <summary>Prevents a server from creating new metadata next to the disks of an existing store.</summary>
+    /// <summary>Prevents a server from starting with new, empty metadata when its disks already hold the object data of a store.</summary>
     /// <exception cref="StartException">The metadata is missing.</exception>
     public static void RequireMetadata(BleepStoreOptions options)
     {
@@ -30,7 +30,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
         {
             throw new StartException(
                 ExitCodes.StoreUnavailable,
-                $"{disk} belongs to an existing store, but the metadata {StagedSnapshot.DatabaseOf(options.Metadata)} is missing. Check that its disk is mounted and that the data setting is correct. "
+                $"{disk} belongs to an existing store, but the metadata {StagedSnapshot.DatabaseOf(options.Metadata)} is missing. Check that the metadata disk is mounted and that the 'data' setting is correct. "
                 + "If the metadata is lost, run 'bleepstore disk restore-metadata' with the same configuration and disks as the server.");
         }
     }
@@ -91,11 +91,11 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
         if (HasMetadata(options.Metadata))
         {
             throw new StartException(
-                ExitCodes.StoreUnavailable, $"Metadata already exists at {_database}. If it is corrupt, stop the server and move it away, including its -wal file. Then run this command again.");
+                ExitCodes.StoreUnavailable, $"Metadata already exists at {_database}. If it is corrupt, stop the server and move the database and its -wal file to another directory. Then run this command again.");
         }
     }
 
-    /// <summary>Adds the usable disks to <paramref name="roots"/>, and returns those that were added.</summary>
+    /// <summary>Locks the usable disks and adds them to <paramref name="roots"/>. Returns only the newly added disks.</summary>
     private List<StorageRoot> LockDisks(string[] disks, List<StorageRoot> roots)
     {
         var first = roots.Count;
@@ -112,7 +112,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
         }
 
         return roots.Find(root => root.StoreId != roots[0].StoreId) is { } foreign
-            ? throw new StartException(ExitCodes.StoreUnavailable, $"{roots[0].Path} and {foreign.Path} belong to different stores. Unmount the disk of the other store.")
+            ? throw new StartException(ExitCodes.StoreUnavailable, $"{roots[0].Path} and {foreign.Path} belong to different stores. Unmount the disk that does not belong to the store you are restoring.")
             : roots[first..];
     }
 
@@ -181,7 +181,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
     {
         try
         {
-            // A WAL from an interrupted restore would be replayed into the new copy.
+            // Delete files left by an interrupted restore. Otherwise, SQLite would replay a leftover WAL into the new copy.
             Array.ForEach(Directory.GetFiles(_workspace), File.Delete);
             foreach (var name in RootKeyFile.Suffixes.Select(suffix => StagedSnapshot.KeyFile + suffix).Append(Path.GetFileName(RestoredFile)).Where(info.Files.ContainsKey))
             {
@@ -195,8 +195,8 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
                 options.Metadata with { SqlitePath = RestoredFile, LocalRoot = _workspace }, environment with { MetadataReserveBytes = 0 }, isReadOnly: false, cancellationToken);
             await metadata.VerifyAsync(cancellationToken);
 
-            // The restored metadata does not reference blobs that were written after the snapshot, so crash recovery would delete them. To
-            // prevent that, mark each boot (server start) as already cleaned up.
+            // At startup, crash recovery deletes the unreferenced blobs of earlier boots (server runs). That would include all blobs
+            // written after the snapshot. To keep those blobs, mark each boot as already cleaned up.
             foreach (var boot in (await metadata.ListBootsAsync(StoreOpener.Node, cancellationToken)).Where(boot => !boot.Swept))
             {
                 await metadata.ExecuteAsync(new MarkBootSwept { Time = environment.Time.GetUtcNow(), Node = boot.Node, Boot = boot.Boot }, cancellationToken);

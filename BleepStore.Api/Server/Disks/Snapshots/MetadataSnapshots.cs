@@ -15,20 +15,21 @@ namespace BleepStore.Api.Server.Disks.Snapshots;
 /// <summary>The latest snapshot that this process has written.</summary>
 /// <param name="CurrentAt">The latest time at which the snapshot was known to contain all changes.</param>
 /// <param name="Drained">
-/// The disks that were drained before the snapshot began. The objects in the snapshot need no shards from these disks.
+/// The disks that were already drained (emptied for removal) when the snapshot began. No object in the snapshot needs data from them.
 /// </param>
 internal sealed record SavedSnapshot(SnapshotInfo Info, long Bytes, ImmutableArray<DiskId> Disks, ImmutableArray<DiskId> Drained, DateTimeOffset CurrentAt);
 
 /// <summary>
-/// Keeps snapshots of a single node's metadata on the disks of its pool. Every object in the latest snapshot must stay readable. Therefore,
-/// when an object is deleted or a blob is moved, the old data is kept until a newer snapshot exists. If the pool is too full for a new
-/// snapshot, the old data is freed anyway.
+/// Writes snapshots of a standalone server's metadata to the disks of its pool. Every object in the latest snapshot must stay readable.
+/// Therefore, when an object is deleted or a blob is moved, the old data is kept until a newer snapshot exists. If the pool is too full for
+/// a new snapshot, the old data is freed anyway.
 /// </summary>
 [SuppressMessage("Usage", "CA2213", Justification = "The semaphore never allocates a wait handle, and the pin ends with the registry.")]
 internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCondition
 {
-    // These factors, multiplied by the duration of the last snapshot, give minimum pauses between snapshots. The pauses limit the share of
-    // time spent on snapshots of a large database. DeletionFactor applies to early snapshots that free the space of deleted objects.
+    // The pause between snapshots is at least the duration of the last snapshot times a factor. This limits the share of time spent on
+    // snapshots of a large database. IntervalFactor applies to regular snapshots. DeletionFactor applies to snapshots that are taken early
+    // to free the space of deleted objects.
     private const int IntervalFactor = 20;
     private const int DeletionFactor = 100;
 
@@ -60,8 +61,8 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         MetadataDevice = DiskDevice.Of(CanonicalPath.Of(options.Metadata.Directory!));
         _distributor = new SnapshotDistributor(MetadataDevice, _time, logger);
 
-        // The snapshots on the disks are from an earlier run and may refer to deleted data. Keep all data until this run has taken a
-        // snapshot.
+        // Any snapshots on the disks are from an earlier run and may refer to objects that have since been deleted. Free no data until this
+        // run has taken its own snapshot.
         _pin = readers.Enter(publishedSequence: 0);
         _pool.Context.ReleaseCutoff = DateTimeOffset.MinValue;
     }
@@ -176,7 +177,8 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
             && usable.Count(disk => disk.Status.AvailableBytes > disk.Status.TotalBytes / 100) < Math.Min(usable.Count, status.Code.Width);
 
     /// <summary>
-    /// Describes the state of the root key, the pool and its ownership. If this string changes, a new snapshot is needed immediately.
+    /// Returns a string that summarizes the state of the root key and the disks, and whether this metadata database owns the storage. If
+    /// the string changes, a new snapshot is needed immediately.
     /// </summary>
     private string DescribeCircumstances(PoolStatus status)
         => $"{_store.RootKey.Id} {_keyPath is not null && RootKeyFile.IsRotating(_keyPath)} {status.Code} {_store.Ownership.Mismatch is null} "
@@ -208,7 +210,8 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
 
     private async Task TakeAsync(PoolStatus status, DateTimeOffset now, CancellationToken cancellationToken)
     {
-        // If this metadata is outdated, another database now owns the disks. That database's snapshots must not be replaced.
+        // Another copy of the metadata database may have claimed the disks. In that case, this copy is outdated and must not overwrite the
+        // new owner's snapshots.
         if (!await _store.Ownership.VerifyAsync(cancellationToken))
         {
             throw new IOException("The metadata does not own the storage. Run 'bleepstore storage status'.");
@@ -217,8 +220,8 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         RequireStagingSpace();
         if (_pool.Context.ReleaseCutoff == DateTimeOffset.MaxValue)
         {
-            // An earlier snapshot failed for lack of space, so deleted data is no longer being kept. Start keeping it again now, because
-            // the new snapshot may reference objects that are deleted from here on.
+            // After a snapshot failed for lack of space, the server stopped keeping the data of deleted objects. Resume keeping it, because
+            // an object in the new snapshot could be deleted at any moment.
             Hold(_store.Metadata.PublishedSequence, _pool.Context.ReleaseClock.GetCutoff());
         }
 
@@ -258,7 +261,10 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         }
     }
 
-    /// <summary>Keeps the data that was deleted after <paramref name="sequence"/>, and the shards that were moved after <paramref name="cutoff"/>.</summary>
+    /// <summary>
+    /// Prevents cleanup of the data of objects deleted after the metadata sequence number <paramref name="sequence"/>. Also keeps the old
+    /// copies of shards that were moved after <paramref name="cutoff"/>.
+    /// </summary>
     private void Hold(long sequence, DateTimeOffset cutoff)
     {
         using var previous = _pin;
