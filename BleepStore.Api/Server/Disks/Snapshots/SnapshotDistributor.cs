@@ -7,7 +7,7 @@ using BleepStore.Storage.Pool;
 namespace BleepStore.Api.Server.Disks.Snapshots;
 
 /// <summary>
-/// Writes a snapshot to several disks. Each disk gets its own thread. The write to a disk is abandoned if it stops making progress.
+/// Writes a metadata snapshot to several disks, using one thread per disk. A write that stops making progress is abandoned.
 /// </summary>
 /// <param name="metadataDevice">The device that holds the metadata. Disks on other devices are preferred.</param>
 internal sealed partial class SnapshotDistributor(string metadataDevice, TimeProvider time, ILogger logger)
@@ -22,7 +22,8 @@ internal sealed partial class SnapshotDistributor(string metadataDevice, TimePro
 
     /// <summary>
     /// Returns the number of snapshot copies to write. The target is one more than the number of parity shards, so that the snapshot
-    /// survives as many disk failures as object data does. The number of usable disks limits the result.
+    /// survives as many disk failures as object data does. If there are fewer usable disks than that, the result is one copy per usable
+    /// disk.
     /// </summary>
     public static int CountWanted(PoolStatus status) => Math.Clamp(FindUsable(status).Count, 1, status.Code.Parity + 1);
 
@@ -56,8 +57,8 @@ internal sealed partial class SnapshotDistributor(string metadataDevice, TimePro
     }
 
     /// <summary>
-    /// Chooses the disks for more copies. It prefers devices that hold neither the metadata nor another copy. Among those, it prefers the
-    /// disks that hold the previous snapshot.
+    /// Chooses the disks for more copies. Disks on a device that holds neither the metadata nor another copy come first. Among equally good
+    /// disks, those that hold the previous snapshot come first.
     /// </summary>
     public List<DiskReport> Choose(List<DiskReport> candidates, List<DiskReport> written, int count, ImmutableArray<DiskId> previous)
     {
@@ -86,7 +87,7 @@ internal sealed partial class SnapshotDistributor(string metadataDevice, TimePro
         {
             if (_calls.GetValueOrDefault(disk.Status.Path) is { IsCompleted: false })
             {
-                throw new IOException("An earlier write has not returned.");
+                throw new IOException("An earlier write to this disk is still running.");
             }
 
             var call = _calls[disk.Status.Path] = Task.Factory.StartNew(() => work(OnProgress), token, TaskCreationOptions.LongRunning, TaskScheduler.Default);
@@ -122,8 +123,8 @@ internal sealed partial class SnapshotDistributor(string metadataDevice, TimePro
 
     private static void Write(StagedSnapshot snapshot, DiskReport disk, Action onProgress)
     {
-        // The new snapshot replaces the old one, so the old snapshot's space counts as free. While both snapshots exist, they may use the
-        // disk's reserved space.
+        // The new snapshot replaces the old one, so the old snapshot's space counts as free. Until the old snapshot is deleted, the disk
+        // may have less than its configured minimum of free space.
         var folder = new SnapshotFolder(disk.Status.Path);
         if (snapshot.Bytes - folder.MeasureBytes() > Math.Max(0, disk.Status.AvailableBytes))
         {

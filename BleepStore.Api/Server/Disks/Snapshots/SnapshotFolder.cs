@@ -10,7 +10,10 @@ namespace BleepStore.Api.Server.Disks.Snapshots;
 
 /// <summary>Describes a metadata snapshot. It is stored as <c>snapshot.json</c> next to the snapshot's files.</summary>
 /// <param name="Time">The snapshot contains every change that was acknowledged before this time.</param>
-/// <param name="Boot">The number of the server start. Together with <paramref name="Sequence"/>, it orders snapshots without relying on a clock.</param>
+/// <param name="Boot">
+/// The boot number, which increases at each server start. Snapshots are ordered by this number and <paramref name="Sequence"/>, not by the
+/// clock.
+/// </param>
 /// <param name="Files">The SHA-256 hash of each file, by name.</param>
 /// <param name="Disks">The disks that the node used, including those that the configuration does not list.</param>
 internal sealed record SnapshotInfo(
@@ -20,7 +23,8 @@ internal sealed record SnapshotInfo(
 }
 
 /// <summary>
-/// The metadata snapshots on one disk. Each is a directory that is renamed into place once its files are synced and verified. All methods block.
+/// The metadata snapshots on one disk. Each snapshot is a directory, which gets its final name after its files are synced and verified. All
+/// methods block.
 /// </summary>
 internal sealed partial class SnapshotFolder(string disk)
 {

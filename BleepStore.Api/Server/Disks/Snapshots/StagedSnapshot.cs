@@ -10,12 +10,15 @@ using BleepStore.Storage.Pool;
 namespace BleepStore.Api.Server.Disks.Snapshots;
 
 /// <summary>
-/// A consistent copy of the metadata and its root keys, ready to be written to the disks. The copy is first made next to the database.
-/// Copying directly to a disk would keep a read transaction open for as long as that disk hangs. Disposing this object deletes the copy.
+/// A consistent copy of the metadata and of the root keys that encrypt its secrets. The copy is staged next to the database before it is
+/// written to the data disks. Without staging, a hung data disk would keep a read transaction open. Disposing this object deletes the copy.
 /// </summary>
 internal sealed class StagedSnapshot : IDisposable
 {
-    /// <summary>The name of the root key file in a snapshot. The extra key files of a key rotation keep their original suffixes.</summary>
+    /// <summary>
+    /// The name of the root key file in a snapshot. A key rotation creates additional key files, which keep their suffixes, as in
+    /// <c>root.key.next</c>.
+    /// </summary>
     public const string KeyFile = "root.key";
 
     private readonly string _path;
@@ -48,7 +51,8 @@ internal sealed class StagedSnapshot : IDisposable
             while (true)
             {
                 // Open a read-only view of the metadata before copying, for two reasons. The view provides a sequence number that the copy
-                // is guaranteed to include. Also, while a view is open, WAL checkpoints do not wait for readers such as the copy.
+                // is guaranteed to include. Also, an open view tells WAL checkpoints not to wait for readers, so the copy cannot delay
+                // them.
                 await using var before = await store.Metadata.OpenSnapshotAsync(cancellationToken);
                 var (keyId, keys) = (store.RootKey.Id, ReadKeys(keyPath));
                 files[FileNameOf(options.Engine)] = await Task.Run(() => Copy(options.Engine, database, path, cancellationToken), cancellationToken);
@@ -86,7 +90,8 @@ internal sealed class StagedSnapshot : IDisposable
         }
         else
         {
-            // The journal is only appended to or replaced, and an incomplete last line is ignored when it is loaded.
+            // The local engine's journal is safe to copy while in use: the engine only appends to the file or replaces it, and ignores an
+            // incomplete last line when loading.
             using var journal = new FileStream(database, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
             using var target = MetadataFiles.CreatePrivate(path, FileShare.Read);
             journal.CopyTo(target);
@@ -107,7 +112,7 @@ internal sealed class StagedSnapshot : IDisposable
             }
             catch (FileNotFoundException) when (suffix.Length > 0)
             {
-                // These files exist only during and after a rotation.
+                // Key files with a suffix exist only during and after a key rotation.
             }
         }
 
