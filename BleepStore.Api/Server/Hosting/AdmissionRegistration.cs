@@ -37,9 +37,9 @@ internal static class AdmissionRegistration
         }
 
         // A node reserves no memory for the shards that other nodes send to it, because two nodes could deadlock while each waits for the
-        // other's memory. Instead, the node that receives an upload from a client reserves memory for all of the upload's shards, including
-        // those that it sends away. If load is evenly spread, a node receives about as many shards as it sends, so this extra reservation
-        // covers them.
+        // other's memory. Instead, the node that accepts a client's upload reserves memory for all of the upload's shards, even those
+        // stored on other nodes. Under even load, a node receives about as many shards as it sends, so the memory reserved for outgoing
+        // shards covers the incoming ones.
         return BufferSizes.Local with
         {
             WriteBytes = ShardWriter.MaxBufferBytes + (width * writeBytes),

@@ -34,8 +34,8 @@ internal static class BackupRegistration
     }
 
     /// <summary>
-    /// Returns the value for <see cref="BackupRunner.Location"/>. A cluster uses a fixed value, because each node may have a different storage path.
-    /// The value ignores the list of disks, which changes over the life of a store.
+    /// Describes where the store keeps its metadata and object data, for <see cref="BackupRunner.Location"/>. A cluster uses a fixed value,
+    /// because each node may have a different storage path. The value ignores the list of disks, which changes over the life of a store.
     /// </summary>
     public static string LocationOf(BleepStoreOptions options)
         => options.Cluster is null ? $"{options.Metadata.Location}, {(options.Storage with { Disks = [] }).Location}" : "cluster";

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging.Console;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// Writes log lines in batches, because a write and a thread wake-up per line would cost as much as the request being logged. Callers block when the
-/// buffer is full, so no line is dropped. Warnings and errors are flushed immediately.
+/// Writes log lines in batches, because waking a thread and writing for each line would cost as much as serving the logged request. Callers
+/// block when the buffer is full, so no line is dropped. Warnings and errors are flushed immediately.
 /// </summary>
 [ProviderAlias("Console")]
 internal sealed class BatchingConsoleLoggerProvider : ILoggerProvider, ISupportExternalScope
@@ -105,7 +105,9 @@ internal sealed class BatchingConsoleLoggerProvider : ILoggerProvider, ISupportE
         }
     }
 
-    /// <summary>Waits for a line, then briefly for more. Returns null once disposed and drained.</summary>
+    /// <summary>
+    /// Waits for the first line, then waits briefly for more. Returns null when the provider is disposed and no lines remain.
+    /// </summary>
     private ArrayBufferWriter<byte>? TakeBatch()
     {
         lock (_lock)

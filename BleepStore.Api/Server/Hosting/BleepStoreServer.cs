@@ -62,7 +62,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
 
     public IServiceProvider Services => _application.Services;
 
-    /// <summary>Opens the store and binds the listeners. The server accepts requests once this completes.</summary>
+    /// <summary>Opens the store and binds the listeners. When the task completes, the server is accepting requests.</summary>
     /// <exception cref="ConfigurationException">A configuration value is invalid.</exception>
     /// <exception cref="StartException">The store or an address cannot be used.</exception>
     public static async Task<BleepStoreServer> StartAsync(
@@ -116,7 +116,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
     /// Shuts down gracefully. For the duration of <c>server.drain_delay</c>, the server fails its readiness probe but keeps serving. It then rejects
     /// new requests and waits for in-flight requests.
     /// </summary>
-    /// <param name="abort">When canceled, ends the grace period immediately.</param>
+    /// <param name="abort">Cancel this token to stop without waiting for the drain delay or for in-flight requests.</param>
     public async Task StopAsync(CancellationToken abort)
     {
         if (_isStopped)
@@ -171,7 +171,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
             .Where(variable => variable.Key.StartsWith("OTEL_", StringComparison.Ordinal))
             .Select(variable => KeyValuePair.Create(variable.Key, (string?)variable.Value)));
 
-        // A category filter takes precedence over the minimum level.
+        // This filter overrides the minimum log level, so the audit log is written even if that level is above Information.
         builder.Logging.AddFilter(AuditLog.Category, options.Logging.AuditLog ? LogLevel.Information : LogLevel.None);
         if (environment.ConfigureLogging is { } configure)
         {
@@ -269,7 +269,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
 
     private static void RaiseThreadPoolMinimum()
     {
-        // Each fsync blocks a thread, and the pool's default growth of one thread per second cannot keep up.
+        // Each fsync blocks a thread, and by default the thread pool adds only one thread per second, which is too slow.
         const int perProcessor = 8;
         ThreadPool.GetMinThreads(out var workers, out var completionPorts);
         ThreadPool.SetMinThreads(Math.Max(workers, Environment.ProcessorCount * perProcessor), completionPorts);
@@ -341,8 +341,8 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         [LoggerMessage(
             1306,
             LogLevel.Warning,
-            "Only one of metadata.engine and storage.backend is set to memory. "
-                + "Objects will be lost on exit, and the metadata or object data that was persisted will not be cleaned up")]
+            "Either metadata.engine or storage.backend is set to memory, but the other is persistent. "
+                + "Objects will be lost on exit, and the persistent data will not be cleaned up. Set both to memory, or neither")]
         public static partial void MixedDurability(ILogger logger);
 
         [LoggerMessage(

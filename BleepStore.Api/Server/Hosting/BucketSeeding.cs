@@ -13,7 +13,7 @@ namespace BleepStore.Api.Server.Hosting;
 /// Creates the buckets in <c>server.buckets</c> and applies their declared settings. Only differences are written, so restarts and additional servers
 /// change nothing. Settings that are not declared are kept.
 /// </summary>
-/// <param name="warn">Receives a bucket, a setting that was not applied, and the reason.</param>
+/// <param name="warn">Called with the bucket name, the setting and the reason whenever a setting is not applied.</param>
 internal sealed class BucketSeeding(IMetadataStore metadata, ServerOptions options, string rootId, TimeProvider time, Action<string, string, string> warn)
 {
     public async Task SeedAsync(CancellationToken cancellationToken)
@@ -62,7 +62,7 @@ internal sealed class BucketSeeding(IMetadataStore metadata, ServerOptions optio
         }
     }
 
-    // Apply only the quota to a bucket that belongs to another account. A declared policy could expose that account's objects, and a
+    // If the root account does not own the bucket, apply only the quota. A declared policy could expose the owner's objects, and a
     // lifecycle rule could delete them.
     private BucketSettings QuotaOnly(BucketSettings settings, BucketRecord bucket)
     {
@@ -91,7 +91,7 @@ internal sealed class BucketSeeding(IMetadataStore metadata, ServerOptions optio
 
             if (BucketAccess.ForBucket(bucket).Policy is { } other && PublicPolicy.IsPublic(other))
             {
-                warn(bucket.Name, "public_read", "the bucket has another public policy; set policy to none to remove it");
+                warn(bucket.Name, "public_read", "the bucket has a public policy that public_read did not create; to remove it, set 'policy: none'");
             }
         }
 
@@ -100,7 +100,8 @@ internal sealed class BucketSeeding(IMetadataStore metadata, ServerOptions optio
             return settings;
         }
 
-        // An unchanged policy keeps its stored principal IDs, so that a user who was deleted and recreated under the same name gains no access.
+        // A stored policy identifies users by unique ID. If the declared policy is unchanged, keep those IDs. Resolving the names again
+        // would grant access to a new user who has the name of a deleted one.
         if (stored is not null && PrincipalBinding.WithoutIds(stored) == text)
         {
             return WithPolicy(settings, stored);

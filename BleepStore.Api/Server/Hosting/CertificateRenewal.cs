@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Reloads the TLS certificate when its files change. Polls, because file notifications miss some ways of replacing a file.</summary>
+/// <summary>
+/// Reloads the TLS certificate when its files change. The files are polled, because file system notifications miss some ways of replacing a
+/// file.
+/// </summary>
 internal sealed partial class CertificateRenewal(TlsCertificates certificates, TimeProvider time, ILogger<CertificateRenewal> logger) : BackgroundService
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);

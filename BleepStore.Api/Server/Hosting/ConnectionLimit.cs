@@ -10,7 +10,7 @@ namespace BleepStore.Api.Server.Hosting;
 /// </summary>
 /// <param name="maxConnections">The maximum number of open connections.</param>
 /// <param name="overflow">
-/// An optional second limit, which takes further connections once <paramref name="maxConnections"/> is reached.
+/// An optional second limit. When <paramref name="maxConnections"/> is reached, additional connections count against the second limit.
 /// </param>
 internal sealed class ConnectionLimit(long maxConnections, ConnectionLimit? overflow = null)
 {
@@ -26,7 +26,7 @@ internal sealed class ConnectionLimit(long maxConnections, ConnectionLimit? over
 
     /// <summary>
     /// Connection middleware that enforces the limit. Each connection must have a <see cref="ListenerFeature"/>. Register this middleware
-    /// before TLS, so that rejected connections never cost a handshake.
+    /// before TLS, so that no handshake is performed for a rejected connection.
     /// </summary>
     public ConnectionDelegate Enforce(ConnectionDelegate next) => async connection =>
     {
@@ -113,8 +113,9 @@ internal sealed class ConnectionLimit(long maxConnections, ConnectionLimit? over
             }
         }
 
-        // If most candidates have never sent a request, evict one of them, so that a connection flood cannot displace active clients.
-        // If only a few candidates have never sent a request, keep them, because they have probably just connected.
+        // A silent connection is one that has never sent a request. If most candidates are silent, evict a silent one, so that a connection
+        // flood cannot displace active clients. Otherwise, evict the candidate that has been idle longest: a few silent connections are
+        // probably clients that have just connected.
         var silent = candidates.FindAll(candidate => !candidate.Node.Value.Listener.HasServed);
         return candidates.Count == 0 ? null : (silent.Count > candidates.Count / 2 ? silent : candidates).MinBy(candidate => candidate.Since).Node;
     }

@@ -13,7 +13,10 @@ internal static class ConsoleLogging
     private const string RequestCategory = "Microsoft.AspNetCore.Hosting.Diagnostics";
     private const string Http2Category = "Microsoft.AspNetCore.Server.Kestrel.Http2";
 
-    /// <summary>Suppresses the framework's request URL logging at every level, because a logged presigned URL grants access to anyone who reads it.</summary>
+    /// <summary>
+    /// Stops ASP.NET Core from logging request URLs, regardless of the configured log level, because a logged presigned URL grants access
+    /// to anyone who reads it.
+    /// </summary>
     public static void SuppressRequestUrls(ILoggingBuilder logging, LogLevel minimum)
         => logging.AddFilter(RequestCategory, level => level >= LogLevel.Warning && level >= minimum);
 
@@ -25,7 +28,7 @@ internal static class ConsoleLogging
         => logging.AddFilter(Http2Category, level => level < LogLevel.Warning && level >= minimum);
 
     /// <summary>Registers the console logger.</summary>
-    /// <param name="isStarted">Returns false during startup, when the CLI reports failures itself.</param>
+    /// <param name="isStarted">Returns true after startup. Until then, host failures are not logged, because the CLI reports them.</param>
     public static void Configure(ILoggingBuilder logging, LoggingOptions options, Func<bool> isStarted)
     {
         logging.SetMinimumLevel(options.Level);

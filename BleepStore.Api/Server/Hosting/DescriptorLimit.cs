@@ -4,7 +4,7 @@ namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
 /// Derives a connection limit from the open file limit, reserving descriptors for storage and the database. If the process runs out of file
-/// descriptors, the .NET runtime aborts or the loop that accepts connections spins.
+/// descriptors, either the .NET runtime aborts or Kestrel keeps retrying accept calls in a busy loop.
 /// </summary>
 internal static class DescriptorLimit
 {
@@ -14,7 +14,10 @@ internal static class DescriptorLimit
     /// <summary>The maximum number of concurrent requests per HTTP/2 connection.</summary>
     public const int StreamsPerConnection = 16;
 
-    /// <summary>Descriptors for the runtime, the 256 blob directories and the database, plus a socket and a database reader per admin connection.</summary>
+    /// <summary>
+    /// The descriptors set aside for the runtime, the 256 object data directories and the database. Each admin connection adds two: a
+    /// socket and a database reader.
+    /// </summary>
     private const long Reserved = 576 + (2 * AdminConnections);
 
     /// <summary>Descriptors per request in the worst case: a socket, a blob file and a database reader.</summary>

@@ -7,8 +7,8 @@ using BleepStore.Storage.Pool;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// Determines whether a store uses the disk pool (the storage that spreads object data over disks and nodes), and where its disks may be. A
-/// standalone store with a single directory does not use the pool.
+/// Finds the directories that may be a store's disks, and determines whether the store uses the disk pool. The pool spreads object data
+/// over disks and nodes. A standalone store with a single directory does not use the pool.
 /// </summary>
 internal sealed class DiskLocations(BleepStoreOptions options)
 {
@@ -62,8 +62,8 @@ internal sealed class DiskLocations(BleepStoreOptions options)
     }
 
     /// <summary>
-    /// Returns the directories in <c>storage.disks</c>, or <see cref="SingleDirectory"/> if that setting is empty. Once the node has
-    /// recorded its disks, the single directory is returned only if it is a recorded disk that has not been drained.
+    /// Returns the directories in <c>storage.disks</c>, or <see cref="SingleDirectory"/> if that setting is empty. The single directory is
+    /// omitted if it has been drained (emptied for removal), or if the node has recorded its disks and that directory is not among them.
     /// </summary>
     public ImmutableArray<string> FindConfigured(ImmutableArray<KnownDisk> remembered, ImmutableHashSet<DiskId> drained)
     {

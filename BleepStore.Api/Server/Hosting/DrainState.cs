@@ -1,8 +1,8 @@
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// Tracks graceful shutdown. After SIGTERM the server first fails its readiness probe while still serving, then rejects new requests until in-flight
-/// requests finish. Thread-safe.
+/// Tracks graceful shutdown. After SIGTERM the server first fails its readiness probe while still serving, then rejects new requests and
+/// waits for in-flight requests to finish. Thread-safe.
 /// </summary>
 internal sealed class DrainState
 {

@@ -23,7 +23,7 @@ internal sealed class ForwardedChain
         (_protocols, _hosts, _ports) = (protocols, hosts, ports);
     }
 
-    /// <summary>The remote address seen by each proxy. The nearest proxy's entry is last.</summary>
+    /// <summary>For each proxy, the address from which it received the request. The nearest proxy's entry is last.</summary>
     public string[] Addresses { get; }
 
     /// <summary>Returns null if the request has no forwarding headers.</summary>

@@ -51,7 +51,8 @@ internal sealed partial class ForwardedHeadersResolver(BleepStoreOptions options
 
     private void Resolve(HttpContext context, ForwardedChain chain)
     {
-        // Walk from right to left. An address is reliable only if the proxy that appended it is trusted.
+        // Walk the addresses from last to first, starting with the entry of the nearest proxy. An address is reliable only if the proxy
+        // that appended it is trusted.
         var address = context.Connection.RemoteIpAddress;
         var hops = 0;
         while (hops < chain.Addresses.Length && address is not null && Contains(_proxies, address))

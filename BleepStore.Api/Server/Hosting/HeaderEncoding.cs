@@ -61,7 +61,7 @@ internal sealed unsafe class HeaderEncoding : Encoding
     private static string ReadLength(ReadOnlySpan<byte> bytes)
         => (long.TryParse(bytes, NumberStyles.None, CultureInfo.InvariantCulture, out var length) ? length : S3RequestParser.InvalidLength).ToString(CultureInfo.InvariantCulture);
 
-    // Bytes that always decode to themselves.
+    // Returns a range of ASCII bytes that need no conversion.
     private static SearchValues<byte> Ascii(char from, char except = '\0')
         => SearchValues.Create([.. Enumerable.Range(from, '~' - from + 1).Where(b => b != except).Select(b => (byte)b)]);
 

@@ -36,8 +36,8 @@ internal sealed record HostEnvironmentValues
     public Action<ILoggingBuilder>? ConfigureLogging { get; init; }
 
     /// <summary>
-    /// Returns a copy of these values in which the root key (which encrypts stored secrets) is derived from the cluster secret. Returns this instance
-    /// if clustering is off or a root key is configured.
+    /// Returns a copy of these values with a root key derived from the cluster secret. The root key encrypts stored secrets. If clustering
+    /// is off or a root key is already configured, returns this instance unchanged.
     /// </summary>
     public HostEnvironmentValues WithClusterRootKey(BleepStoreOptions options)
         => options.Cluster is not { } cluster || options.Encryption.RootKeyFile is not null || Variables.ContainsKey(RootKeyFile.EnvironmentVariable)

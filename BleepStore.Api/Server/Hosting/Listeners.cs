@@ -29,14 +29,16 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
         Listen(kestrel, ListenerKind.S3, "server.host", options.Server.Host, "server.port", options.Server.Port, https, s3Limit);
         if (options.Server.AdminPort is { } adminPort)
         {
-            // Let admin connections overflow into the S3 limit, because the console's transfers and share links can need more connections
-            // than are reserved for the admin API.
+            // When the reserved admin connections are all in use, additional ones count against the S3 limit. The web console can need that
+            // many for its file transfers and share links.
             var adminLimit = new ConnectionLimit(DescriptorLimit.AdminConnections, overflow: options.Console.IsEnabled ? s3Limit : null);
             Listen(kestrel, ListenerKind.Admin, "server.admin_host", options.Server.AdminHost, "server.admin_port", adminPort, https, adminLimit);
         }
     }
 
-    /// <summary>Limits read-ahead and takes over socket binding so that errors can name the relevant setting.</summary>
+    /// <summary>
+    /// Limits how far Kestrel reads ahead. Also replaces the code that binds sockets, so that a bind error can name the setting to change.
+    /// </summary>
     public void Configure(SocketTransportOptions transport)
     {
         transport.MaxReadBufferSize = BufferSizes.ReadAheadBytes;

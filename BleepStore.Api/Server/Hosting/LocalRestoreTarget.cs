@@ -12,8 +12,8 @@ using BleepStore.Storage.Local.Packs;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// A restore target on local disks. The database is renamed into place last, so a server never opens a partial store. If a restore is
-/// interrupted, the next restore deletes its files.
+/// A restore target for a SQLite database and a single storage directory. The database gets its final name in the last step, so a server
+/// never opens a partial store. If a restore is interrupted, the next restore deletes the leftover files.
 /// </summary>
 internal sealed class LocalRestoreTarget : RestoreTarget
 {
@@ -86,7 +86,7 @@ internal sealed class LocalRestoreTarget : RestoreTarget
     {
         if (Directory.Exists(root) && !Directory.EnumerateFileSystemEntries(root).All(IsIgnorableEntry))
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"{root} is not empty. Restore to an empty directory, or move its contents.");
+            throw new StartException(ExitCodes.StoreUnavailable, $"{root} is not empty. Restore to an empty directory, or move the existing files elsewhere.");
         }
     }
 
@@ -113,8 +113,8 @@ internal sealed class LocalRestoreTarget : RestoreTarget
     }
 
     // Returns true if the restore that created this database also wrote the storage. Comparing store IDs is not enough, because the
-    // original store has the same ID. A restore also writes a random boot number (the counter of server starts) to both its database and
-    // its storage, so compare that too.
+    // original store has the same ID. The boot numbers (which count server starts) must match too: each restore advances the boot number by
+    // a random amount and writes it to both the database and the storage.
     private static async Task<bool> WasWrittenByAsync(string database, StorageRoot root, CancellationToken cancellationToken)
     {
         await using var metadata = new SqliteMetadataStore(

@@ -9,8 +9,9 @@ using BleepStore.Storage.Pool;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// A restore target for any engine and backend. To mark the restore as in progress, it writes a boot record (normally the record of a server start) under
-/// a reserved node ID. Setting that record's <c>Swept</c> flag marks the restore as complete.
+/// A restore target for any metadata engine and storage backend. A boot record, which normally records a server start, serves as the
+/// progress marker. Writing the record under a reserved node ID marks the restore as in progress. Setting that record's <c>Swept</c> flag
+/// marks the restore as complete.
 /// </summary>
 internal sealed class MarkedRestoreTarget : RestoreTarget
 {
@@ -31,7 +32,8 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
             throw new StartException(ExitCodes.Usage, "Cannot restore to an in-memory store. Configure a persistent metadata engine and storage backend.");
         }
 
-        // Check the storage first. Otherwise a rejected restore would leave an empty database that has the store ID of the existing data.
+        // Check the storage first. Opening the metadata creates a database with the backup's store ID. If the restore were rejected after
+        // that, the empty database could be mistaken for the metadata of the data already in the storage.
         await RequireEmptyStorageAsync(options, environment, cancellationToken);
         var metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, environment, isReadOnly: false, cancellationToken, storeId);
         StorageFactory? storageFactory = null;
@@ -58,7 +60,7 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
         }
     }
 
-    /// <summary>Verifies that the metadata is not partially restored.</summary>
+    /// <summary>Throws if a restore into this metadata has started but not finished.</summary>
     /// <exception cref="StartException">A restore is running or was interrupted.</exception>
     public static async Task RequireRestoredAsync(IMetadataStore metadata, string name, CancellationToken cancellationToken)
     {

@@ -24,7 +24,7 @@ internal static class MetadataStoreFactory
 {
     private const string DefaultRegion = "us-east-1";
 
-    // Startup waits, because the database may still be starting or the cluster may not have a quorum yet.
+    // Opening is retried, because the database may still be starting or the cluster may not have a quorum yet.
     private static readonly RowStoreRetryPolicy StartupRetries = new(TimeProvider.System, TimeSpan.FromSeconds(15));
     private static readonly TimeSpan QuorumTimeout = TimeSpan.FromMinutes(5);
     private static readonly RowStoreRetryPolicy QuorumRetries = new(TimeProvider.System, QuorumTimeout);
@@ -35,8 +35,7 @@ internal static class MetadataStoreFactory
     /// <param name="newStoreId">The ID for a new store, or null to generate one.</param>
     /// <param name="node">The local cluster node. Null for CLI commands.</param>
     /// <param name="log">
-    /// Receives a message if opening has to wait a long time or migrates the metadata format. By default, these messages are written to
-    /// standard error.
+    /// Receives messages about long waits and metadata format migrations. By default, these messages are written to standard error.
     /// </param>
     [SuppressMessage("Reliability", "CA2000", Justification = "The caller owns the store.")]
     public static async ValueTask<IMetadataStore> OpenAsync(
@@ -133,7 +132,7 @@ internal static class MetadataStoreFactory
     {
         var access = S3Access.Read(options.EndpointUrl, options.Region, options.UseManagedIdentity, environment.Variables, service: "DYNAMODB");
         var credentials = access.GetCredentials("DynamoDB");
-        // Get credentials now, so that startup can distinguish a rejected identity from an outage.
+        // Get credentials now, so that startup can tell an authentication failure from an outage.
         await credentials.GetCredentialsAsync().WaitAsync(cancellationToken);
         return await DynamoRowStore.OpenAsync(new DynamoOptions(options.Table, access.Region ?? DefaultRegion, access.EndpointUrl, credentials), cancellationToken);
     }

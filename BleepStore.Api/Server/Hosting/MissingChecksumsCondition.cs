@@ -3,7 +3,7 @@ using BleepStore.Metadata.Sqlite;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Reports a metadata file that is in use without checksums because the migration that adds them failed at startup.</summary>
+/// <summary>Reports that the metadata file has no checksums. This happens if the migration that adds checksums failed at startup.</summary>
 internal sealed class MissingChecksumsCondition(OpenedStore store) : IHealthCondition
 {
     public string Name => "metadata_checksums";

@@ -5,7 +5,10 @@ namespace BleepStore.Api.Server.Hosting;
 /// <summary>Detects network file systems, where file locks, fsync and SQLite's WAL shared memory are unreliable.</summary>
 internal static class NetworkFileSystem
 {
-    /// <summary>Returns the first store path on a network file system and the file system type, or null if none is detected.</summary>
+    /// <summary>
+    /// Checks the metadata and storage directories. Returns the path and file system type of the first one that is on a network file
+    /// system, or null if neither is.
+    /// </summary>
     public static (string Path, string Kind)? Find(BleepStoreOptions options, Func<string, (DriveType Type, string Kind)>? getDriveInfo = null)
     {
         string?[] paths =

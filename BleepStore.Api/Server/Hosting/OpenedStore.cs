@@ -50,7 +50,9 @@ internal sealed record OpenedStore(IMetadataStore Metadata, IObjectStorage Stora
     }
 }
 
-/// <summary>A store opened for an offline command or a read-only server. No boot (a numbered server start) is recorded.</summary>
+/// <summary>
+/// A store opened for an offline command or a read-only server. Opening a store this way does not record a boot (a numbered server start).
+/// </summary>
 /// <param name="Boot">A placeholder whose number is higher than that of every real boot.</param>
 internal sealed record OfflineStore(IMetadataStore Metadata, IObjectStorage Storage, NodeBoot Boot, StorageOwnership Ownership) : IAsyncDisposable
 {

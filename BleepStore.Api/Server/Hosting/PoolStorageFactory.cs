@@ -15,7 +15,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Opens the disk pool.</summary>
+/// <summary>Opens the disk pool, which spreads object data over disks and nodes.</summary>
 internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, PoolStorageFactory.Request request) : StorageFactory
 {
     private bool _isOpened;
@@ -23,7 +23,7 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
     public LocalDiskSet Disks => disks;
 
     /// <summary>
-    /// The disk path that sorts first, so that reordering the directories in the configuration does not change the name.
+    /// The pool's name, which is the first disk path in sort order. Reordering the directories in the configuration does not change it.
     /// </summary>
     public override string Name => disks.RealPaths.Min(StringComparer.Ordinal)!;
 
@@ -58,8 +58,8 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
             Node = node,
             Zone = options.Cluster?.Self.Zone,
 
-            // A missing pool map (the list of disks in the metadata) does not prove that the disks are new, because exports and backups
-            // omit the map. In that case, also require that the metadata references no blobs in the pool.
+            // The pool map is the list of disks in the metadata. Exports and backups omit the map, so its absence does not prove that the
+            // disks are new. Without a map, this is a first start only if the metadata references no object data in the pool.
             IsFirstStart = request.Access == DiskAccess.Serve
                 && (map is null ? !backends.Contains(Placement.BackendName) : node.Length > 0 && entries.All(entry => entry.Node != node)),
             MayStartEmpty = request.AcceptsEmptyStorage || request.Cluster is not null,
@@ -67,7 +67,8 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
             OfOtherNodes = entries.Where(entry => node.Length > 0 && entry.Node.Length > 0 && entry.Node != node).ToImmutableDictionary(entry => entry.Id, entry => entry.Node),
             MinFree = options.Storage.MinFree,
 
-            // Offline commands do not compact packs (files that hold many small blobs), so only explicit repairs write to the disks.
+            // Packs are files that hold many small blobs. Offline commands turn off pack compaction, so that nothing except a requested
+            // repair writes to the disks.
             Packs = request.Access == DiskAccess.Serve ? new PackOptions { Threshold = (int)options.Storage.LocalPackThreshold } : PackOptions.Off,
             CrashPoints = request.Environment.CrashPoints,
             Time = request.Environment.Time,
@@ -128,7 +129,7 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
             throw new StartException(
                 ExitCodes.StoreUnavailable,
                 $"None of the listed disks holds the store's existing objects. "
-                + $"Add their directory{(StorageRoot.IsThere(single) ? $", {single}," : "")} to the list. "
+                + $"Add the directory that holds them{(StorageRoot.IsThere(single) ? $", {single}," : "")} to the list. "
                 + "To stop using that directory, run 'bleepstore disk drain' on it once the server is running. Nothing was changed.");
         }
 

@@ -5,7 +5,8 @@ using BleepStore.Metadata;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// Selects whether a read may use this node's possibly stale metadata replica, based on <c>x-bleepstore-consistency</c> or the cluster default.
+/// Selects whether a read may use this node's possibly stale metadata replica, based on the <c>x-bleepstore-consistency</c> header or the
+/// cluster default.
 /// </summary>
 internal sealed class ReadConsistencySelector(BleepStoreOptions options)
 {
@@ -21,7 +22,8 @@ internal sealed class ReadConsistencySelector(BleepStoreOptions options)
         }
     }
 
-    // Operators need the status most when there is no quorum, so authenticating the request must not require one.
+    // Operators need the cluster status most when there is no quorum. A status request therefore reads its credentials from the local
+    // replica.
     private static bool IsClusterStatus(HttpContext context)
         => context.Request.Path.Value == ClusterRoutes.StatusPath && context.Features.Get<ListenerFeature>() is { Kind: ListenerKind.Admin };
 }

@@ -8,7 +8,7 @@ namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
 /// Gives each Redis event target a client from Aspire's Redis integration, which adds tracing and logging. Calling this class loads the
-/// integration's assemblies, so call it only if such a target exists.
+/// integration's assemblies, so call it only if a Redis target is configured.
 /// </summary>
 internal static class RedisClients
 {

@@ -16,8 +16,8 @@ internal sealed class RequestDispatcher(
 {
     public async Task InvokeAsync(HttpContext context)
     {
-        // Once a connection is aborted or half-closed, Kestrel stops draining unread bodies but keeps parsing its buffer.
-        // This "request" may therefore be the body of the previous one, and no response could be sent anyway.
+        // After a connection is aborted or half-closed, Kestrel stops skipping unread request bodies but keeps parsing the buffered data.
+        // This "request" may therefore be the body of the previous request. Drop it; a response could not be sent anyway.
         if (!HttpProtocol.IsHttp2(context.Request.Protocol) && IsConnectionClosed(context))
         {
             context.Abort();
@@ -68,7 +68,8 @@ internal sealed class RequestDispatcher(
             return;
         }
 
-        // A provisional span name until the operation is known. Arbitrary client-supplied methods must not become span names.
+        // Name the trace span after the HTTP method until the operation is known. Unknown methods become "HTTP", so that clients cannot
+        // create arbitrary span names.
         RequestTracing.SetName(context.Request.Method is "GET" or "HEAD" or "PUT" or "POST" or "DELETE" or "OPTIONS" ? context.Request.Method : "HTTP");
         if (!drain.TryEnter())
         {

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Rewrites request targets that Kestrel would reject into equivalent targets that it accepts.</summary>
+/// <summary>Rewrites a request target (the path and query) that Kestrel would reject, so that Kestrel accepts it.</summary>
 internal static class RequestTarget
 {
     // A deliberately invalid escape, which the S3 parser rejects.

@@ -12,9 +12,9 @@ namespace BleepStore.Api.Server.Hosting;
 /// <summary>The empty store that a backup is restored into. A server cannot open it until the restore completes.</summary>
 internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage storage) : IAsyncDisposable
 {
-    // Blob IDs contain the boot number, which increases at each server start. Stores restored from the same snapshot may later back up to
-    // the same repository, where their blob IDs must not collide. Each restored store therefore advances its boot number by a random
-    // amount.
+    // Blob IDs contain the boot number, which increases at each server start. Two stores may be restored from the same backup and later
+    // back up to the same repository, where their blob IDs must not collide. Each restored store therefore advances its boot number by a
+    // random amount.
     private const int MinBootIncrement = 1 << 10;
     private const int MaxBootIncrement = 1 << 20;
 
@@ -36,7 +36,7 @@ internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage st
             throw new StartException(ExitCodes.StoreUnavailable, $"A cluster node already exists at {cluster.Directory}. Restore to an empty location, or move that directory.");
         }
 
-        // A cluster node restores to a standalone store, which the node converts to a cluster at its first startup.
+        // On a cluster node, the restore creates a standalone store. The node converts that store to a cluster at its first startup.
         options = options.AsStandalone();
         try
         {
@@ -60,7 +60,8 @@ internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage st
     }
 
     /// <summary>
-    /// Records a boot (a server start) with a new, randomized number. Restored blobs keep their original IDs, so none of them uses this number.
+    /// Records a boot (a server start) with a new, randomized number. Blob IDs contain a boot number, but restored blobs keep their
+    /// original IDs and do not use the new number.
     /// </summary>
     protected static async Task<uint> BeginBootAsync(IMetadataStore metadata, uint highestBoot, CancellationToken cancellationToken)
     {

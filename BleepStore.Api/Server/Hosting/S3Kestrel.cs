@@ -36,8 +36,8 @@ internal static class S3Kestrel
         limits.Http2.MaxStreamsPerConnection = DescriptorLimit.StreamsPerConnection;
         limits.Http2.InitialStreamWindowSize = BufferSizes.StreamWindowBytes;
 
-        // Make the connection window large enough for all streams. Otherwise, streams that are waiting for memory could fill the window and
-        // stall the streams that already have memory.
+        // Make the connection window large enough for all streams. Otherwise, requests that are waiting for the server's memory budget
+        // could fill the window with unread data and stall the requests that are already running.
         limits.Http2.InitialConnectionWindowSize = DescriptorLimit.StreamsPerConnection * BufferSizes.StreamWindowBytes;
     }
 }

@@ -122,8 +122,8 @@ internal static class S3ServiceCollectionExtensions
         services.AddSingleton<IRequestObserver>(provider => provider.GetRequiredService<OwnershipRenewal>());
         services.AddHostedService(provider => provider.GetRequiredService<OwnershipRenewal>());
 
-        // Track pending blobs only with cloud storage, where listing is slow and billed per request.
-        // Tracking lets the server skip the scan for unreferenced blobs after a clean shutdown.
+        // PendingBlobs tracks blobs that the metadata does not reference yet, so that the server can skip the scan for unreferenced blobs
+        // after a clean shutdown. Tracking is enabled only for cloud storage, where that scan is slow and billed per request.
         services.AddSingleton(provider => new PendingBlobs(provider.GetRequiredService<StorageOwnership>().Settings is { IsRemote: true, IsReadOnly: false }));
         services.AddHostedService<CleanShutdown>();
         services.TryAddSingleton(DeliverySettings.None);

@@ -6,9 +6,9 @@ using Microsoft.AspNetCore.Connections;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// Gives Kestrel larger buffers. Kestrel receives at most one buffer per system call, and with its own 4 KiB buffers those calls dominate the
-/// cost of an upload. The number of large buffers is fixed, so they do not add to the memory per connection. When all are in use, connections
-/// get Kestrel's own buffers.
+/// Gives Kestrel larger buffers. Each socket read fills at most one buffer, so with Kestrel's own 4 KiB buffers, system calls dominate the
+/// cost of an upload. All connections share a limited number of large buffers, so their memory does not grow with the number of
+/// connections. When all large buffers are in use, connections get Kestrel's own buffers.
 /// </summary>
 /// <param name="maxBlocks">The maximum number of large buffers. They are allocated on demand.</param>
 internal sealed class SocketBuffers(IMemoryPoolFactory<byte> fallback, int maxBlocks) : IMemoryPoolFactory<byte>

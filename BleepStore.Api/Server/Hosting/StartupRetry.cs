@@ -8,7 +8,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Server.Hosting;
 
-/// <summary>Retries startup with exponential backoff while the metadata database or the storage provider is unavailable.</summary>
+/// <summary>Retries startup with exponential backoff while the metadata database or the cloud storage service is unavailable.</summary>
 internal sealed partial class StartupRetry(TimeProvider time, Func<ILoggerFactory> createLoggers)
 {
     private static readonly TimeSpan InitialDelay = TimeSpan.FromSeconds(1);
@@ -43,7 +43,8 @@ internal sealed partial class StartupRetry(TimeProvider time, Func<ILoggerFactor
         var isTransient = false;
         for (var cause = failure; cause is not null; cause = cause.InnerException)
         {
-            // Client libraries report an untrusted or unreadable certificate or a missing password as a connection failure.
+            // Retrying cannot fix an untrusted certificate, an unreadable certificate or a missing password, even though client libraries
+            // report them as connection failures.
             if (cause is AuthenticationException or CryptographicException or FileNotFoundException or DirectoryNotFoundException or UnauthorizedAccessException
                 || IsMissingSetting(cause))
             {

@@ -59,20 +59,21 @@ internal abstract class StorageFactory : IAsyncDisposable
         var root = mayRepair
             ? StorageRoot.Open(new PhysicalFileSystem(), options.LocalRoot)
             : StorageRoot.Inspect(new PhysicalFileSystem(), options.LocalRoot);
-        // Compaction of packs (files that hold many small blobs) is off, so only explicit repairs write to the storage.
+        // Packs are files that hold many small blobs. Turn off pack compaction, so that nothing except a requested repair writes to the
+        // storage.
         return new Local(root, environment, PackOptions.Off);
     }
 
     /// <summary>Durably records the store ID and the boot number in the storage, to show that this boot may write to it.</summary>
     public virtual ValueTask ClaimAsync(string storeId, uint boot, CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
-    /// <summary>Creates the storage, which takes ownership of the lock or client.</summary>
+    /// <summary>Creates the storage object, which takes over this factory's directory lock or backend client.</summary>
     public abstract ValueTask<IObjectStorage> OpenAsync(CancellationToken cancellationToken);
 
-    /// <summary>Releases the lock or client unless <see cref="OpenAsync"/> was called.</summary>
+    /// <summary>Releases the directory lock or backend client unless <see cref="OpenAsync"/> was called.</summary>
     public abstract ValueTask DisposeAsync();
 
-    // Each provider has its own method so that its SDK is loaded only when used.
+    // Each backend has its own method so that its SDK is loaded only when used.
     private static async ValueTask<StorageFactory> AcquireGatewayAsync(
         StorageOptions options, bool mayWrite, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
@@ -96,7 +97,7 @@ internal abstract class StorageFactory : IAsyncDisposable
         var access = options.AccessKeyId is null
             ? S3Access.Read(options.EndpointUrl, options.Region, options.UseManagedIdentity, environment.Variables)
             : new S3Access(options.EndpointUrl, options.Region, options.AccessKeyId, options.SecretAccessKey);
-        // Get credentials now, so that startup can distinguish a rejected identity from an outage.
+        // Get credentials now, so that startup can tell an authentication failure from an outage.
         await access.GetCredentials("S3").GetCredentialsAsync().WaitAsync(cancellationToken);
         // Disable the SDK's timeouts and retries, because GatewayObjectStorage applies its own.
         var client = access.Connect(Timeout.InfiniteTimeSpan, retries: 0, options.UsePathStyle);

@@ -46,7 +46,7 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
             throw new StartException(
                 ExitCodes.StoreUnavailable,
                 $"The metadata references objects in the storage backend {other}, but storage.backend is {configured}. "
-                + "Restore the setting, or use another metadata path for a new store.");
+                + "Change storage.backend back, or use another metadata path to create a new store.");
         }
 
         // A cluster node may start with empty disks only if a peer can refill them.
@@ -87,7 +87,8 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
     }
 
     /// <summary>
-    /// Creates the object that verifies that this metadata owns the storage. Call before recording a new boot (a numbered server start).
+    /// Creates the ownership check, which verifies that the storage belongs to this metadata database. Call this method before recording a
+    /// new boot (a numbered server start).
     /// </summary>
     public async Task<StorageOwnership> CreateOwnershipAsync(StorageFactory storageFactory, CancellationToken cancellationToken)
     {
@@ -129,7 +130,7 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
         ExitCodes.StoreUnavailable,
         $"The metadata references stored objects, but {options.Storage.Location} has no readable store.json. "
         + "Check that the disk is mounted and that the storage settings and permissions are correct. "
-        + "If the storage is permanently lost, restore a backup, or run 'bleepstore storage claim --offline --force' to continue without it.");
+        + "If the storage is permanently lost, restore a backup, or run 'bleepstore storage claim --offline --force' to continue without the lost data.");
 
     private async Task<DatabaseIdentity> IdentifyAsync(MetadataOptions database, CancellationToken cancellationToken) => new(
         database.Directory is { } directory ? (options.Storage.IsRemote ? $"{GetInstanceId(directory)} {Path.GetFileName(database.Location)}" : null)
@@ -137,7 +138,8 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
             : null,
         database.IsOnDisk ? CanonicalPath.Of(database.Location) : null);
 
-    // The id is stored in a separate file next to the database. Moving the data directory keeps the id, but copying only the database does not.
+    // The instance ID distinguishes a database from its copies. The ID is stored in a separate file next to the database, so a moved data
+    // directory keeps its ID, but a copy of the database file alone gets a new one.
     private string GetInstanceId(string directory)
     {
         var path = Path.Join(directory, InstanceFile);

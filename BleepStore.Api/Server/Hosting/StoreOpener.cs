@@ -34,7 +34,7 @@ internal static partial class StoreOpener
     /// </summary>
     public const uint Node = 0;
 
-    // A placeholder boot for a process that writes no blobs.
+    // Offline commands and read-only servers write no blobs, so they use this placeholder instead of recording a boot.
     private static readonly NodeBoot NoBoot = new(Node, uint.MaxValue);
 
     /// <summary>Opens the store for serving.</summary>
@@ -75,7 +75,7 @@ internal static partial class StoreOpener
         }
     }
 
-    /// <summary>Makes the metadata of a stopped store the owner of its storage.</summary>
+    /// <summary>Records that the configured storage belongs to the configured metadata database. The server must be stopped.</summary>
     /// <exception cref="StartException">The store cannot be opened or claimed.</exception>
     public static async Task<StorageOwnership> ClaimAsync(
         BleepStoreOptions options, bool acceptEmptyStorage, HostEnvironmentValues environment, CancellationToken cancellationToken)
@@ -172,7 +172,8 @@ internal static partial class StoreOpener
             storageFactory = await pairing.OpenAsync(DiskAccess.Serve, cancellationToken);
             // In-memory metadata has no lasting identity, so it adopts the store ID recorded in the storage.
             var storeId = metadata.IsDurable ? metadata.StoreId : storageFactory.StoreId ?? metadata.StoreId;
-            // The root key encrypts stored secrets. It must be durable before it encrypts any row, and must never be regenerated afterward.
+            // The root key encrypts stored secrets. The key must be saved durably before its first use, and must never be regenerated
+            // afterward.
             var rootKey = await OpenRootKeyAsync(options, environment, metadata, cancellationToken);
             await new AuthSettingsValidator(metadata, rootKey, options).ValidateAsync(cancellationToken);
             var ownership = await pairing.CreateOwnershipAsync(storageFactory, cancellationToken);
@@ -220,7 +221,7 @@ internal static partial class StoreOpener
             throw new StartException(ExitCodes.Usage, "In a cluster, storage.backend must be local, aws, azure or gcp.");
         }
 
-        // The node starts before the server's loggers exist, and stops after they are disposed.
+        // The cluster node gets its own loggers, because it starts before the server's loggers exist and stops after they are disposed.
         var hasBlobs = await new DiskLocations(options).HasStoreAsync(cancellationToken);
         var loggers = CreateLoggers(options, environment);
         return await ClusterNode.StartAsync(cluster, hasBlobs, hasExistingStore, environment.Time, loggers, ProcessFatalErrors.Instance.Leave, cancellationToken);
@@ -282,7 +283,7 @@ internal static partial class StoreOpener
         }
     }
 
-    // Opening a missing path for writing would create an empty store.
+    // Check that the paths exist, because opening a missing path for writing would create an empty store.
     private static void RequireExisting(BleepStoreOptions options, bool mayLackStorage = false)
     {
         MinioDataDirectory.Reject(options);
@@ -322,8 +323,8 @@ internal static partial class StoreOpener
         }
 
         var wrapped = await metadata.ListCredentialsAsync(after: null, limit: 1, cancellationToken);
-        // The root key is normally tested by decrypting a credential, but an imported store may have no credentials. In that case, decrypt
-        // the store keys (the keys that wrap SSE-S3 data keys) instead, because the root key encrypts them too.
+        // The root key is normally tested by decrypting a credential, but an imported store may have no credentials. In that case, test it
+        // by decrypting the store keys, which are the keys that wrap SSE-S3 data keys.
         var storeKeys = wrapped.IsEmpty ? await metadata.ListStoreKeysAsync(cancellationToken) : [];
         var rootKey = RootKeyFile.Open(options, environment.Variables, mayCreate: wrapped.IsEmpty && storeKeys.IsEmpty && !options.Server.IsReadOnly);
         foreach (var credential in wrapped)

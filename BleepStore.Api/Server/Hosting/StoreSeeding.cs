@@ -79,8 +79,8 @@ internal sealed partial class StoreSeeding(IMetadataStore metadata, RootKey root
         {
             var isSameSecret = CryptographicOperations.FixedTimeEquals(rootKey.Unwrap(present.WrappedSecret.Span, context), Encoding.UTF8.GetBytes(secret));
 
-            // A new creation time revokes the access key's sessions. Session tokens store times in whole seconds, so the new time must be in a later
-            // second than the time in any existing token.
+            // Changing an access key's creation time revokes the session tokens that were issued for that key. Session tokens store times
+            // in whole seconds, so the new time must be in a later second than the time in any existing token.
             var changedAt = DateTimeOffset.FromUnixTimeSeconds(Math.Max(present.CreatedAt.ToUnixTimeSeconds(), wanted.CreatedAt.ToUnixTimeSeconds()) + 1);
             wanted = wanted with { CreatedAt = isSameSecret && present.Active ? present.CreatedAt : changedAt, WrappedSecret = present.WrappedSecret };
             if (present == wanted)
@@ -110,8 +110,8 @@ internal sealed partial class StoreSeeding(IMetadataStore metadata, RootKey root
         }
     }
 
-    // Disables access keys that were removed from the configuration. Also adds each key to its owner's key list, which early releases did not
-    // maintain.
+    // Disables access keys that were removed from the configuration. Also adds each key to the access key list of its user or account if it
+    // is missing there. Early releases did not maintain those lists.
     private async Task UpdateStoredKeysAsync(HashSet<string> configured, CancellationToken cancellationToken)
     {
         await foreach (var credential in metadata.EnumerateCredentialsAsync(cancellationToken))

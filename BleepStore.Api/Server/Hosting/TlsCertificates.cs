@@ -27,7 +27,10 @@ internal sealed class TlsCertificates
     /// <summary>The TLS options for new connections.</summary>
     public SslServerAuthenticationOptions Current { get; private set; }
 
-    /// <summary>Creates a callback that uses the current certificate. Not inlined, so a server without TLS does not load the TLS types.</summary>
+    /// <summary>
+    /// Creates a callback that uses the current certificate. The method is not inlined, so that a server without TLS does not load the TLS
+    /// types.
+    /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     public TlsHandshakeCallbackOptions ToHandshake() => new() { OnConnection = _ => ValueTask.FromResult(Current) };
 
@@ -50,8 +53,8 @@ internal sealed class TlsCertificates
     }
 
     /// <summary>
-    /// Reloads the files if they have changed. To avoid loading a new certificate with an old key, the reload waits until two consecutive
-    /// calls see the same contents. Files that fail to load are not retried until they change again.
+    /// Reloads the files if they have changed. To avoid loading a new certificate with an old key, the files are loaded only after two
+    /// consecutive calls have read the same contents. Files that fail to load are not retried until they change again.
     /// </summary>
     /// <param name="error">The reason the changed files failed to load, or null.</param>
     /// <returns>True if a new certificate was loaded.</returns>

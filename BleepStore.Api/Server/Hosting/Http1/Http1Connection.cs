@@ -8,8 +8,9 @@ using Microsoft.AspNetCore.Http.Features;
 namespace BleepStore.Api.Server.Hosting.Http1;
 
 /// <summary>
-/// Wraps an HTTP/1.1 connection so that malformed requests get an S3 error instead of Kestrel's empty 400. Kestrel's response is discarded and the
-/// request is replayed with a repaired request line. If repair is impossible, a placeholder request carries the error through the pipeline.
+/// Wraps an HTTP/1.1 connection so that malformed requests get an S3 error instead of Kestrel's empty 400. Kestrel's response is discarded
+/// and the request is replayed with a repaired request line. If the line cannot be repaired, Kestrel is given a valid placeholder request,
+/// which the S3 pipeline answers with the error.
 /// </summary>
 internal sealed class Http1Connection : IDuplexPipe, IConnectionHeartbeatFeature
 {
@@ -75,15 +76,15 @@ internal sealed class Http1Connection : IDuplexPipe, IConnectionHeartbeatFeature
         }
     }
 
-    /// <summary>Records that Kestrel rejected a request, and discards the response it is about to write.</summary>
+    /// <summary>Records that Kestrel rejected a request, and discards the response that Kestrel is about to write.</summary>
     public void Reject(RequestRejection rejection)
     {
         _output.IsMuted = true;
         _rejection = rejection;
     }
 
-    // Each replay runs Kestrel's handler again, which registers another callback. Keep only the latest callback. Otherwise, a timeout from
-    // an earlier run would abort the connection.
+    // Each replay runs Kestrel's handler again, and each run registers a heartbeat callback that enforces timeouts. Keep only the latest
+    // callback. Otherwise, a timeout from an earlier run would abort the connection.
     void IConnectionHeartbeatFeature.OnHeartbeat(Action<object> action, object state)
     {
         _heartbeatState = state;

@@ -6,7 +6,8 @@ namespace BleepStore.Api.Server.Hosting.Http1;
 
 /// <summary>
 /// A pipe reader that keeps the bytes that Kestrel failed to parse, and can give Kestrel other bytes in their place. Request bodies pass
-/// through unchanged. Between requests, the reader keeps each buffer until the next read.
+/// through unchanged. While no request is being served, the reader holds each buffer until the next read, in case Kestrel rejects the
+/// buffer's contents.
 /// </summary>
 internal sealed class ReplayReader(PipeReader inner, ListenerFeature listener) : PipeReader
 {
@@ -73,7 +74,7 @@ internal sealed class ReplayReader(PipeReader inner, ListenerFeature listener) :
 
         if (_isHeld)
         {
-            // Once part of the header section is consumed, the remainder must never be treated as a request line.
+            // After Kestrel has consumed the start of a request, the remaining bytes must never be treated as a request line.
             (_consumed, _examined) = (consumed, examined);
             listener.IsAtRequestLine = _isAtRequestLine && _last.Buffer.Slice(0, consumed).IsEmpty;
             return;

@@ -9,8 +9,8 @@ internal static class RequestLine
     private static readonly string[] Methods = ["GET", "HEAD", "PUT", "POST", "DELETE"];
 
     /// <summary>
-    /// Repairs raw UTF-8, control characters or an escaped NUL in the request target (path and query). Returns null for any other problem. Spaces are
-    /// not repaired, because they make the end of the target ambiguous and a proxy may have parsed it differently.
+    /// Repairs raw UTF-8, control characters or an escaped NUL in the request target (path and query). Returns null for any other problem.
+    /// Spaces are not repaired, because they make it unclear where the target ends, and a proxy may have split the line differently.
     /// </summary>
     public static byte[]? Repair(ReadOnlySpan<byte> head)
     {
@@ -34,7 +34,10 @@ internal static class RequestLine
         return target.SequenceEqual(repaired) ? null : [.. line[..(first + 1)], .. repaired, .. line[last..], .. head[end..]];
     }
 
-    /// <summary>Returns the request line without its query, which may contain a signature. Empty if unknown.</summary>
+    /// <summary>
+    /// Returns the request line for logging, or an empty string if the line is unknown. The query is omitted because it may contain a
+    /// signature.
+    /// </summary>
     public static string Extract(ReadOnlySpan<byte> head)
     {
         head = head.TrimStart("\r\n"u8);

@@ -17,7 +17,7 @@ internal sealed record RequestRejection(S3Error Error, string RequestLine = "")
         _ => S3Errors.InvalidRequest.WithMessage(StripQuotedInput(exception.Message)),
     };
 
-    // Kestrel quotes the offending header, which may contain a signature or key.
+    // Kestrel's message quotes the invalid header, which may contain a signature or an encryption key.
     private static string StripQuotedInput(string message)
     {
         var colon = message.IndexOf(": ", StringComparison.Ordinal);
