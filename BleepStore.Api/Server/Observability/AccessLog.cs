@@ -4,7 +4,9 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Server.Observability;
 
-/// <summary>Logs one line per S3 request, with the request and trace IDs for correlation. Includes access keys but never secrets or signatures.</summary>
+/// <summary>
+/// Logs one line per S3 request, with the request and trace IDs for correlation. Includes access key IDs but never secrets or signatures.
+/// </summary>
 internal sealed partial class AccessLog(ILoggerFactory loggers) : IRequestObserver
 {
     /// <summary>Log category, for filters.</summary>

@@ -4,7 +4,9 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace BleepStore.Api.Server.Observability;
 
-/// <summary>Reports a server whose clock disagrees with the shared database or with the majority of the cluster.</summary>
+/// <summary>
+/// Reports this server as degraded if its clock differs from the shared database's clock or from the clocks of most cluster nodes.
+/// </summary>
 internal sealed class ClockCheck(IMetadataStore metadata, TimeProvider time) : IHealthCheck
 {
     // Shorter than the general health check timeout, because exceeding that timeout would mark the server as not ready.

@@ -12,8 +12,9 @@ internal sealed class MetadataHealthCheck(IMetadataStore store, RootKey? rootKey
     {
         await store.CheckHealthAsync(cancellationToken);
 
-        // Before a server rotates the root key, it checks that no other server is running. That check cannot detect read-only servers, so
-        // the key may have changed while this server was running. Verify that this server can still decrypt secrets.
+        // The root key encrypts stored secrets. Before a server rotates that key, it checks that no other server is running, but it cannot
+        // detect read-only servers. If this server is read-only, the key may therefore have changed since startup. Verify that this server
+        // can still decrypt secrets.
         if (rootKey is not null && store.IsShared && await store.ListCredentialsAsync(after: null, limit: 1, cancellationToken) is [var credential])
         {
             _ = rootKey.Unwrap(credential.WrappedSecret.Span, StoreCredentialLookup.ContextOf(credential.AccessKey));

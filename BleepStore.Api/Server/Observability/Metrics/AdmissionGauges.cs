@@ -4,7 +4,7 @@ using BleepStore.Api.Pipeline.Admission;
 
 namespace BleepStore.Api.Server.Observability.Metrics;
 
-/// <summary>Publishes the state of the memory budget, the listing queue and the rate limits.</summary>
+/// <summary>Publishes the state of the memory budget, the queue of S3 list requests and the rate limits.</summary>
 internal sealed class AdmissionGauges
 {
     private static readonly (ThrottleReason Reason, string Label)[] Reasons =
@@ -28,7 +28,7 @@ internal sealed class AdmissionGauges
         meter.CreateObservableGauge(
             "bleepstore_requests_waiting",
             () => new[] { Measure(budget.WaitingRequests, "queue", "memory"), Measure(listings.WaitingRequests, "queue", "listing") },
-            description: "Requests that are waiting for memory or for their turn to list.");
+            description: "Requests that are waiting for memory or for other list requests to finish.");
         meter.CreateObservableCounter(
             "bleepstore_requests_throttled_total",
             () => Reasons.Select(entry => Measure(counts[entry.Reason], "reason", entry.Label)),

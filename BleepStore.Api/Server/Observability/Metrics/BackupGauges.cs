@@ -21,8 +21,8 @@ internal sealed class BackupGauges
         meter.CreateObservableGauge(
             "bleepstore_backup_last_success_timestamp_seconds",
             () => Seconds(status.LastSuccess - DateTimeOffset.UnixEpoch),
-            description: "Unix time of the latest complete snapshot.");
-        meter.CreateObservableGauge("bleepstore_backup_age_seconds", () => Seconds(time.GetUtcNow() - status.LastSuccess), description: "Age of the latest complete snapshot.");
+            description: "Unix time of the latest complete backup.");
+        meter.CreateObservableGauge("bleepstore_backup_age_seconds", () => Seconds(time.GetUtcNow() - status.LastSuccess), description: "Age of the latest complete backup.");
     }
 
     private static Measurement<double>[] Seconds(TimeSpan? value) => value is { } known ? [new Measurement<double>(known.TotalSeconds)] : [];

@@ -22,7 +22,7 @@ internal sealed class EventGauges
             "bleepstore_queue_latency_seconds_total",
             () => Read(counts, target => target.Latency.TotalSeconds),
             "s",
-            "Total time from event creation to acknowledgment. Divide by published events for the mean latency.");
+            "Total time from event creation to acknowledgment. To get the mean latency, divide by the number of published events.");
     }
 
     private static IEnumerable<Measurement<T>> Read<T>(DeliveryCounts counts, Func<TargetCounts, T> select)

@@ -20,8 +20,8 @@ internal sealed class HealthGauges
 
     private IEnumerable<Measurement<int>> Read()
     {
-        // An instrument callback cannot await, so start a refresh and return the last health report. A Prometheus scrape has already
-        // refreshed that report. An OTLP export has not, and gets the previous report.
+        // An instrument callback cannot await, so start a refresh and return the last health report. A Prometheus scrape refreshes the
+        // report first, so it gets current results. An OTLP export gets the results of the previous refresh.
         _ = RefreshAsync(CancellationToken.None);
         return _report?.Entries.Select(entry => new Measurement<int>(
             entry.Value.Status switch { HealthStatus.Healthy => 0, HealthStatus.Degraded => 1, _ => 2 },

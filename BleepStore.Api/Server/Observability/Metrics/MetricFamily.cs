@@ -16,10 +16,13 @@ internal enum MetricKind
 /// <summary>An instrument and its series. Looking up an existing series does not allocate.</summary>
 internal sealed class MetricFamily
 {
-    /// <summary>A cardinality limit that protects memory and the scraper from unbounded labels.</summary>
+    /// <summary>
+    /// The maximum number of series per instrument. It keeps a label with many values from exhausting memory or overloading the scraper.
+    /// </summary>
     internal const int MaxSeries = 2000;
 
-    // The runtime publishes these gauges as counters, so a scraper would treat every decrease as a reset.
+    // .NET publishes these values as counters, although they can decrease. Export them as gauges, because a scraper treats every decrease
+    // of a counter as a reset.
     private static readonly string[] GaugesReportedAsCounters = ["dotnet.thread_pool.thread.count", "dotnet.thread_pool.queue.length"];
 
     private const string OverflowLabels = "otel_metric_overflow=\"true\"";
