@@ -29,7 +29,7 @@ public static class EventSinks
 /// <summary>Describes a kind of event sink.</summary>
 /// <param name="Name">The name used in the configuration, such as <c>redis</c>.</param>
 /// <param name="Settings">
-/// The supported settings. The first is the broker address. It can also be set by a connection string, such as
+/// The supported settings. The first setting is the broker address, which can also come from an environment variable such as
 /// <c>ConnectionStrings__redis</c>.
 /// </param>
 /// <param name="Create">Creates a sink without connecting.</param>
@@ -39,8 +39,8 @@ public sealed record SinkKind(string Name, ImmutableArray<SinkSetting> Settings,
     public string? Missing { get; init; }
 
     /// <summary>
-    /// Validates the combination of settings, after each setting has been validated on its own. It does not connect. Returns null if
-    /// the settings are usable.
+    /// Checks that the settings work together, without connecting to the broker. Runs after each setting has been validated individually.
+    /// Returns null if the settings are usable.
     /// </summary>
     internal Func<SinkSettings, SinkSettingError?>? Validate { get; init; }
 }

@@ -2,7 +2,10 @@ using System.Diagnostics;
 
 namespace BleepStore.Events;
 
-/// <summary>Continues a request's trace when its event is published, which can happen on another server or after a restart.</summary>
+/// <summary>
+/// Adds the publishing of an event to the trace of the request that caused the event. Publishing can happen on another server or after a
+/// restart.
+/// </summary>
 internal static class EventTracing
 {
     // https://www.w3.org/TR/trace-context/#tracestate-limits
@@ -23,7 +26,7 @@ internal static class EventTracing
         return (request.Id, isSafe ? request.TraceStateString : null);
     }
 
-    /// <summary>Publishes a message, in a producer span if the message belongs to a trace.</summary>
+    /// <summary>Publishes a message. If the message belongs to a trace, also records a producer span.</summary>
     public static Task PublishAsync(string target, IEventSink sink, EventMessage message, CancellationToken cancellationToken)
         => Source.HasListeners() && ActivityContext.TryParse(message.TraceParent, message.TraceState, isRemote: true, out var parent)
             ? PublishInSpanAsync(target, sink, message, parent, cancellationToken)
@@ -49,7 +52,7 @@ internal static class EventTracing
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            // Record the message only for the sinks' own exception types. The messages of other exceptions may contain secrets.
+            // Record the exception message only for the two exception types that sinks throw. Other exceptions may contain secrets.
             span?.SetTag("error.type", e.GetType().Name).SetStatus(ActivityStatusCode.Error, e is EventSinkUnavailableException or EventRefusedException ? e.Message : null);
             throw;
         }

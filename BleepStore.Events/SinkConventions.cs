@@ -7,12 +7,12 @@ internal static class SinkConventions
     public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// How long to wait for a broker to acknowledge an event. It is longer than <see cref="RequestTimeout"/> to avoid duplicates. After
-    /// a timeout the event is sent again, so a broker that was merely slow receives it twice.
+    /// How long to wait for a broker to acknowledge an event. After a timeout, the event is sent again, so a slow broker can receive it
+    /// twice. This timeout is longer than <see cref="RequestTimeout"/> to make such duplicates rare.
     /// </summary>
     public static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Converts the event type to a dot-separated routing key by replacing the colons in S3 event types.</summary>
+    /// <summary>Converts the event type to a routing key. For example, <c>ObjectCreated:Put</c> becomes <c>ObjectCreated.Put</c>.</summary>
     public static string RouteOf(EventMessage message) => message.Type.Replace(':', '.');
 
     /// <summary>Removes credentials from a list of URLs.</summary>
@@ -26,7 +26,7 @@ internal static class SinkConventions
     public static EventRefusedException Rejected(string broker, string cause, Exception? exception = null)
         => new($"{broker} rejected the event: {cause.TrimEnd('.')}.", exception);
 
-    /// <summary>Returns the root cause's message, which is more useful to operators than the client library's wrapper.</summary>
+    /// <summary>Returns the root cause's message, which tells operators more than the client library's outer exception does.</summary>
     public static string CauseOf(Exception exception)
     {
         var cause = exception.GetBaseException();

@@ -18,9 +18,9 @@ internal sealed class SinkTls(SinkSettings settings)
 
     public bool HasFiles => CaFile is not null || KeyFile is not null;
 
-    /// <summary>Checks that the certificate files can be loaded, and that TLS is enabled if any are configured.</summary>
+    /// <summary>If certificate files are configured, checks that TLS is enabled and that the files can be loaded.</summary>
     /// <param name="isEnabled">Whether the sink connects with TLS.</param>
-    /// <param name="requirement">What enables TLS, such as "an https:// URL".</param>
+    /// <param name="requirement">How to enable TLS for this sink, such as "an https:// URL". Used in the error message.</param>
     public SinkSettingError? Validate(bool isEnabled, string requirement)
     {
         if (KeyFile is not null && CertificateFile is null)
@@ -53,7 +53,7 @@ internal sealed class SinkTls(SinkSettings settings)
             return null;
         }
 
-        // Windows cannot use a key for TLS if it was loaded directly from PEM.
+        // Convert to PKCS #12, because TLS on Windows cannot use a private key that was loaded directly from PEM.
         using var pem = X509Certificate2.CreateFromPemFile(CertificateFile, KeyFile);
 #pragma warning disable CA2000 // The context keeps the certificate.
         return SslStreamCertificateContext.Create(X509CertificateLoader.LoadPkcs12(pem.Export(X509ContentType.Pkcs12), password: null), Load(CertificateFile), offline: true);

@@ -8,7 +8,10 @@ internal static class KafkaProperties
     // Set high so that the broker, not the client, enforces the size limit.
     private const int MaxMessageBytes = 100_000_000;
 
-    /// <summary>Combines the defaults, the sink's settings and the user's properties, in increasing order of precedence.</summary>
+    /// <summary>
+    /// Builds the producer configuration. Entries in the <c>properties</c> setting override the other sink settings, which override the
+    /// defaults.
+    /// </summary>
     public static ProducerConfig Build(SinkSettings settings)
     {
         var timeoutMs = (int)SinkConventions.RequestTimeout.TotalMilliseconds;
@@ -80,7 +83,7 @@ internal static class KafkaProperties
 
     private static SinkSettingError? ValidateWithClient(ProducerConfig config)
     {
-        // Remove the brokers and SASL, so that the client validates its properties without making a connection.
+        // Clear the broker addresses and turn off SASL, so that the Kafka client validates the properties without connecting.
         config.BootstrapServers = null;
         config.SecurityProtocol = SecurityProtocol.Plaintext;
         try

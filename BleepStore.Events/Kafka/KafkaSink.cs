@@ -74,7 +74,7 @@ internal sealed class KafkaSink : IEventSink
         ],
     };
 
-    // With one topic per event type, a missing or unauthorized topic affects only some messages.
+    // When topic_prefix is set, each event type has its own topic. A missing or unauthorized topic then affects only some messages.
     private bool IsMessageSpecific(ErrorCode code) => code switch
     {
         ErrorCode.MsgSizeTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidMsg or ErrorCode.InvalidRecord => true,

@@ -18,12 +18,15 @@ public sealed class EventFormatter(S3EventRecord records)
     public bool UsesCloudEvents { get; init; }
 
     /// <summary>
-    /// Writes S3 notifications in an alternate format, such as MinIO's. It is used when the event's
+    /// A callback that writes S3 notifications in an alternate format, such as MinIO's. The callback is used when the event's
     /// <see cref="EventRoute.ConfigurationId"/> is an empty string. If this callback is null, those notifications use the AWS format.
     /// </summary>
     public Action<Utf8JsonWriter, OutboxEvent>? WriteAlternate { get; init; }
 
-    /// <summary>Formats one row as a message. For a batch delete in BleepStore's own event format, pass all of the event's rows.</summary>
+    /// <summary>
+    /// Formats one event as a message. An event normally has one row. A batch delete in BleepStore's own event format has one row per key;
+    /// pass all of those rows.
+    /// </summary>
     public EventMessage Format(ImmutableArray<OutboxEvent> rows)
     {
         var row = rows[0];

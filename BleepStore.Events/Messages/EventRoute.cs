@@ -1,10 +1,10 @@
 namespace BleepStore.Events.Messages;
 
 /// <summary>
-/// The destination and format of a queued event: <c>name</c> for a native event (one in BleepStore's own format), or
-/// <c>name/configuration</c> for an S3 bucket notification.
+/// The destination and format of a queued event. As text, a route is <c>TARGET</c> for a native event (one in BleepStore's own format), or
+/// <c>TARGET/CONFIGURATION-ID</c> for an S3 bucket notification.
 /// </summary>
-/// <param name="Target">Name of the target.</param>
+/// <param name="Target">The configured name of the broker or webhook that receives the event.</param>
 /// <param name="ConfigurationId">The bucket notification configuration id, or null for a native event.</param>
 public readonly record struct EventRoute(string Target, string? ConfigurationId)
 {

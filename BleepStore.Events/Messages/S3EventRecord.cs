@@ -55,7 +55,8 @@ public sealed class S3EventRecord(string region, Func<string, string> hostId)
     }
 
     /// <summary>
-    /// Formats the sequencer that orders the events for one object key. Its width is fixed, so it sorts correctly as a string.
+    /// Formats the <c>sequencer</c> field, which consumers use to order the events of one object key. The value has a fixed width, so it
+    /// sorts correctly as a string.
     /// </summary>
     public static string Sequencer(OutboxEvent row) => row.Order.ToString("X16", CultureInfo.InvariantCulture);
 

@@ -4,8 +4,8 @@ using NATS.Client.JetStream.Models;
 namespace BleepStore.Events.Nats;
 
 /// <summary>
-/// Creates the JetStream stream and applies the configured replicas and limits. If a stream with a different name already captures the event
-/// subjects, that stream is never modified.
+/// Creates the JetStream stream and applies the configured replicas and limits. Modifies only the stream named in the <c>stream</c>
+/// setting, even if another stream already receives BleepStore's NATS subjects.
 /// </summary>
 internal sealed class NatsStreamSetup(SinkSettings settings)
 {

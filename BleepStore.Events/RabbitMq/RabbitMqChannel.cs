@@ -30,7 +30,10 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
     /// <summary>The reason the broker is blocking publishers, such as a memory or disk alarm; otherwise null.</summary>
     public string? BlockedReason { get; private set; }
 
-    /// <summary>Connects, declares the exchange and queue if they do not exist, and binds the queue. Existing declarations are left unchanged.</summary>
+    /// <summary>
+    /// Connects, creates the exchange and queue if they do not exist, and binds the queue to the exchange. An existing exchange or queue
+    /// keeps its settings.
+    /// </summary>
     /// <param name="queue">A queue that gets all events, or null.</param>
     public static async Task<RabbitMqChannel> OpenAsync(RabbitMqHosts hosts, string exchange, string? queue, CancellationToken cancellationToken)
     {
@@ -46,8 +49,8 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
             {
                 async Task CreateQueueAsync(IChannel channel)
                 {
-                    // Use the broker's default queue type. A new quorum queue can lose confirmed messages if the broker is killed within seconds of
-                    // creating it.
+                    // Use the broker's default queue type instead of requesting a quorum queue. A quorum queue can lose confirmed messages
+                    // if the broker is killed within seconds of creating the queue.
                     await channel.QueueDeclareAsync(queue, durable: true, exclusive: false, autoDelete: false, cancellationToken: cancellationToken);
                     await channel.QueueBindAsync(queue, exchange, "#", cancellationToken: cancellationToken);
                 }
@@ -85,7 +88,7 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
         }
     }
 
-    // A failed passive declare closes its channel, so each step uses a new one.
+    // The existence check (a passive declare) closes its channel if the exchange or queue is missing, so creation needs a new channel.
     private static async Task DeclareAsync(IConnection connection, Func<IChannel, Task> find, Func<IChannel, Task> create, CancellationToken cancellationToken)
     {
         try

@@ -13,7 +13,8 @@ internal sealed partial class RabbitMqHosts(string[] urls, SinkTls tls)
     public static string[] Split(string text) => Separator().Split(text);
 
     /// <summary>
-    /// Tries each host in turn. Each call starts after the host that was tried last, so one unresponsive host cannot make every call time out.
+    /// Tries each host in turn. Each call continues through the list from where the previous call stopped, so one unresponsive host cannot
+    /// make every call time out.
     /// </summary>
     public async Task<IConnection> ConnectAsync(CancellationToken cancellationToken)
     {

@@ -3,7 +3,7 @@ namespace BleepStore.Events.RabbitMq;
 /// <summary>Defines the sink settings for RabbitMQ and other AMQP 0-9-1 brokers.</summary>
 internal static class RabbitMqKind
 {
-    /// <summary>The queue setting value that disables queue creation.</summary>
+    /// <summary>The value of the <c>queue</c> setting that tells the sink not to create a queue.</summary>
     public const string NoQueue = "none";
 
     public static readonly SinkKind Kind = new(

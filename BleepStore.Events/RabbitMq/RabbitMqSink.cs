@@ -46,7 +46,8 @@ internal sealed partial class RabbitMqSink : IEventSink
         {
             if (connection is not null && e is OperationCanceledException)
             {
-                // A channel that published to a queue without a leader can hang indefinitely.
+                // The publish timed out. Reconnect, because a channel can hang indefinitely after publishing to a replicated queue that has
+                // no leader.
                 _connection.Discard(connection);
             }
 

@@ -13,7 +13,8 @@ internal static class RedisAddress
     {
         try
         {
-            // The client treats a mistyped URL, including its password, as a host name. Reject host names that contain URL characters.
+            // The Redis client parses a mistyped URL as one long host name, which would include the password. To catch that mistake, reject
+            // host names that contain '/' or '@'.
             return Parse(text).EndPoints is { Count: > 0 } endpoints && !endpoints.OfType<DnsEndPoint>().Any(endpoint => endpoint.Host.AsSpan().ContainsAny('/', '@'));
         }
         catch (Exception e) when (e is ArgumentException or FormatException)

@@ -3,7 +3,10 @@ using StackExchange.Redis;
 
 namespace BleepStore.Events.Redis;
 
-/// <summary>Appends events to a Redis stream. The client reconnects automatically but fails in-flight commands instead of retrying them.</summary>
+/// <summary>
+/// Appends events to a Redis stream. After a disconnect, the Redis client reconnects automatically, but commands that were in flight fail
+/// and are not resent.
+/// </summary>
 internal sealed class RedisSink : IEventSink
 {
     private const int MaxAttemptsWithoutCause = 10;
@@ -23,7 +26,7 @@ internal sealed class RedisSink : IEventSink
     {
     }
 
-    /// <summary>Creates a sink that can use a client owned by the host.</summary>
+    /// <summary>Creates a sink that can share the host application's Redis client.</summary>
     /// <param name="getSharedClient">Returns a client that <paramref name="transport"/> has configured.</param>
     public RedisSink(SinkSettings settings, RedisTransport transport, Func<Task<IConnectionMultiplexer>>? getSharedClient)
     {
@@ -110,9 +113,9 @@ internal sealed class RedisSink : IEventSink
         .. message.TraceHeaders.SelectMany(header => new[] { header.Name, header.Value }),
     ];
 
-    // The WAIT command covers only the writes made on its own connection. It also has no key, so the client cannot route it to the
-    // stream's shard. Send XADD and WAIT to the same server, without redirection. Trust the result only if the connection was not
-    // replaced between the two commands.
+    // The Redis WAIT command waits for replicas to acknowledge earlier writes, but only writes made on the same connection. WAIT takes no
+    // key, so the client cannot route it to the stream's shard automatically. Therefore, send XADD and WAIT to the same server, without
+    // redirection. Trust the result only if the client did not reconnect between the two commands.
     private async Task AddAndReplicateAsync(IConnectionMultiplexer redis, EventMessage message)
     {
         var server = redis.GetServer((RedisKey)_stream, flags: CommandFlags.DemandMaster);

@@ -4,7 +4,10 @@ using StackExchange.Redis;
 
 namespace BleepStore.Events.Redis;
 
-/// <summary>Configures a Redis client's connections and tracks their sockets, because the client has no method that forces a reconnect.</summary>
+/// <summary>
+/// Configures a Redis client's connections and tracks their sockets. The client has no method that forces a reconnect, so
+/// <see cref="Disconnect"/> closes the sockets directly.
+/// </summary>
 internal sealed class RedisTransport(SinkSettings settings)
 {
     private readonly Lock _lock = new();

@@ -38,7 +38,7 @@ internal sealed class WebhookClient(SinkSettings settings, SinkTls tls) : IAsync
         ConnectTimeout = SinkConventions.RequestTimeout,
         SslOptions = tls.Apply(new SslClientAuthenticationOptions()),
 
-        // The path of a webhook URL is often a secret. The HTTP client's tracing span would export that URL, so disable the span.
+        // The path of a webhook URL is often a secret. HttpClient would record the URL in its tracing span, so disable that span.
         ActivityHeadersPropagator = null,
 
         // Recycle connections to pick up DNS changes.

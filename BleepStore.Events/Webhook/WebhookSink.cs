@@ -5,8 +5,8 @@ using System.Text;
 namespace BleepStore.Events.Webhook;
 
 /// <summary>
-/// Posts events to a URL. Private addresses are rejected unless <c>allow_private</c> is set, because the URL may come from someone
-/// other than the server's operator.
+/// Posts events to a URL. The URL may come from someone other than the server's operator, so private IP addresses are rejected unless
+/// <c>allow_private</c> is set.
 /// </summary>
 internal sealed class WebhookSink : IEventSink
 {
@@ -39,11 +39,12 @@ internal sealed class WebhookSink : IEventSink
         EventTracing.SetDestination("webhook", _url.Authority);
         var earlierOutage = _lastOutage;
 
-        // Queue here instead of in the connection pool, where the wait would count toward the timeout.
+        // Limit concurrency with a semaphore. Waiting in the HTTP connection pool instead would count toward the request timeout.
         await _slots.WaitAsync(cancellationToken);
         try
         {
-            // If the receiver failed while this event waited for a slot, fail without sending. The dispatcher retries the event with backoff.
+            // If another request found the webhook unavailable while this event was waiting, fail without sending. The caller retries the
+            // event with backoff.
             if (_lastOutage is { } outage && outage != earlierOutage)
             {
                 throw new EventSinkUnavailableException(outage.Message, outage) { RetryAfter = outage.RetryAfter };
