@@ -4,9 +4,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>
-/// Changes several parts of a user's or group's access in one transaction. If an allow policy and a deny policy are attached together, no
-/// request sees only the allow policy. Fails with <see cref="IdentityStatus.PartMissing"/> if a policy to attach or a group to join does
-/// not exist. IAM quotas do not apply.
+/// Changes a user's or group's policies, group memberships, status and tags in one transaction. For example, an allow policy and a deny
+/// policy that are attached together take effect at the same moment. Fails with <see cref="IdentityStatus.PartMissing"/> if a policy to
+/// attach or a group to join does not exist. IAM quotas do not apply.
 /// </summary>
 public sealed record ChangeAccess : IdentityChange
 {
@@ -22,7 +22,7 @@ public sealed record ChangeAccess : IdentityChange
     /// <summary>The groups to leave.</summary>
     public ImmutableArray<string> Leave { get; init; } = [];
 
-    /// <summary>The new status, or null to keep it.</summary>
+    /// <summary>True to disable the user or group, false to enable it, or null to leave it unchanged.</summary>
     public bool? IsDisabled { get; init; }
 
     /// <summary>The tags to add or overwrite.</summary>
@@ -49,9 +49,9 @@ public sealed record ChangeAccess : IdentityChange
     }
 }
 
-/// <summary>Replaces the document that is in effect for a managed policy.</summary>
+/// <summary>Replaces the document of a managed policy's default version.</summary>
 /// <param name="Document">The policy document.</param>
-/// <param name="SourceDocument">The text that the document was translated from, if different.</param>
+/// <param name="SourceDocument">The original MinIO policy that the document was translated from, or null if the two are identical.</param>
 /// <param name="Tags">The tags to add or overwrite.</param>
 public sealed record ReplacePolicyDocument(string Document, string? SourceDocument, ImmutableArray<KeyValuePair<string, string>> Tags) : IdentityChange
 {
@@ -65,7 +65,7 @@ public sealed record ReplaceAccessKey : MetadataCommand<IdentityStatus>
     /// <summary>The record that the caller read.</summary>
     public required CredentialRecord Before { get; init; }
 
-    /// <summary>The new record, which must have the same access key and owner.</summary>
+    /// <summary>The new record. Its access key ID and owner must be the same as in <see cref="Before"/>.</summary>
     public required CredentialRecord After { get; init; }
 
     /// <inheritdoc/>

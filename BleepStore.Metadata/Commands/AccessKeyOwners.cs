@@ -9,7 +9,7 @@ internal static class AccessKeyOwners
     public static (IdentityKind Kind, string Name) OwnerOf(CredentialRecord credential)
         => credential.IsAccountRoot ? (IdentityKind.AccountRoot, "") : (IdentityKind.User, credential.PrincipalId);
 
-    /// <summary>Adds the key to its owner's list. A missing owner is created with a deterministic id.</summary>
+    /// <summary>Adds the access key to its owner's list. If the owner does not exist, creates it with a deterministic id.</summary>
     public static void Add(IMetadataTransaction transaction, CredentialRecord credential, DateTimeOffset time)
     {
         var (kind, name) = OwnerOf(credential);

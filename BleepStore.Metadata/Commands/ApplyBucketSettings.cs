@@ -5,14 +5,16 @@ namespace BleepStore.Metadata.Commands;
 
 /// <summary>Settings that an operator declares for a bucket. A null setting is left as it is.</summary>
 /// <param name="Versioning">True to enable versioning, or false to suspend it if it is enabled.</param>
-/// <param name="Configurations">Documents by name. A null document is removed.</param>
+/// <param name="Configurations">
+/// Configuration documents by S3 subresource name, such as <c>cors</c>. A null value deletes that configuration.
+/// </param>
 internal sealed record BucketSettings(bool? Versioning, bool? ObjectLock, DefaultRetention? DefaultRetention, ImmutableDictionary<string, string?> Configurations)
 {
     public static readonly BucketSettings None = new(Versioning: null, ObjectLock: null, DefaultRetention: null, ImmutableDictionary<string, string?>.Empty);
 
     /// <summary>
-    /// Returns the bucket with these settings, omitting any setting that would weaken the bucket's Object Lock. The result equals the input
-    /// if nothing changes.
+    /// Returns a copy of the bucket record with these settings applied. Ignores any setting that would weaken the bucket's Object Lock. If
+    /// nothing changes, the copy equals the original.
     /// </summary>
     public BucketRecord ApplyTo(BucketRecord bucket)
     {
@@ -40,7 +42,10 @@ internal sealed record BucketSettings(bool? Versioning, bool? ObjectLock, Defaul
     private static double DaysOf(DefaultRetention retention) => retention.Days + (365.25 * retention.Years);
 }
 
-/// <summary>Applies <see cref="BucketSettings"/> in one transaction, so that a concurrent change cannot cause Object Lock to be weakened.</summary>
+/// <summary>
+/// Applies <see cref="BucketSettings"/> to a bucket. The bucket is read and updated in one transaction, so the command cannot overwrite
+/// stronger Object Lock settings that a client sets at the same time.
+/// </summary>
 internal sealed record ApplyBucketSettings(string Bucket, long BucketId, BucketSettings Settings) : MetadataCommand<WriteOutcome>
 {
     public override int SizeBytes => 1024 + (2 * Settings.Configurations.Values.Sum(document => document?.Length ?? 0));

@@ -4,12 +4,13 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>
-/// The object version or part that a blob's owner row (<see cref="BlobOwner"/>) refers to. The version or part may no longer use the blob,
-/// because its data may have been replaced since the owner row was written.
+/// The object version or upload part that owns a blob (a piece of object data in a storage backend). It is found through the blob's owner
+/// row (<see cref="BlobOwner"/>). That row can be out of date: the version or part may have switched to other blobs since the row was
+/// written.
 /// </summary>
 internal sealed record BlobHolder(BlobOwner Owner, ObjectRecord? Version, bool IsCurrent, PartRecord? Part)
 {
-    /// <summary>The reference to the blob, or null if the version or part no longer uses it.</summary>
+    /// <summary>The segment that refers to the blob, or null if the version or part no longer uses the blob.</summary>
     public Segment? Segment => Segments.FirstOrDefault(segment => segment.BlobId == Owner.BlobId);
 
     private ImmutableArray<Segment> Segments => Version?.Segments ?? Part!.Segments;
@@ -42,7 +43,8 @@ internal sealed record BlobHolder(BlobOwner Owner, ObjectRecord? Version, bool I
         ImmutableArray<Segment> segments = [.. Segments.Select(segment => segment.BlobId == Owner.BlobId ? moved! : segment)];
         if (Version is null)
         {
-            // Moving a blob must not change the upload's last activity time. Passing no bucket and key keeps PutPart from updating that time.
+            // Moving a blob must not change the upload's last activity time. PutPart leaves that time alone when the bucket id is 0 and the
+            // key is empty.
             transaction.PutPart(bucketId: 0, key: "", Part! with { Segments = segments });
         }
         else if (IsCurrent)

@@ -19,8 +19,9 @@ internal static class CommandParts
         => Of<TItem, TResult>(items, itemsPerPart, intent: null, (chunk, _) => part(chunk), join);
 
     /// <summary>
-    /// Splits a command that publishes events. An event's id is a base id plus the event's index within its command. Each smaller command therefore
-    /// needs its own base id, or consumers would drop its events as duplicates.
+    /// Splits a command that publishes events. Each smaller command gets its own <see cref="EventIntent.Id"/>. An event's id consists of
+    /// that id and the event's index within its command. If the commands shared an id, their event ids would repeat, and consumers would
+    /// drop events as duplicates.
     /// </summary>
     public static CommandParts<TResult>? Of<TItem, TResult>(
         ImmutableArray<TItem> items,

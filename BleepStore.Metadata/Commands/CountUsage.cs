@@ -4,8 +4,9 @@ namespace BleepStore.Metadata.Commands;
 
 /// <summary>
 /// Counts the next page of a bucket's noncurrent versions and open uploads. Returns the usage counted so far, or null if the bucket does
-/// not exist. Buckets from an earlier release, a backup or an import need this scan once. Clients can keep writing meanwhile. A write
-/// updates the counters only if the scan has already passed the changed row; otherwise, the scan counts that row later.
+/// not exist. A bucket needs one full scan if it was created by an earlier release, restored from a backup or imported. Clients can keep
+/// writing during the scan. A write updates the counters only if the scan has already passed the changed row; otherwise, the scan counts
+/// that row later.
 /// </summary>
 internal sealed record CountUsage(string Bucket, long BucketId) : MetadataCommand<BucketUsage?>
 {

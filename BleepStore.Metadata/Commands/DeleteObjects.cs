@@ -9,13 +9,13 @@ namespace BleepStore.Metadata.Commands;
 /// <param name="VersionId">The version to delete permanently, or null to delete the key according to the bucket's versioning state.</param>
 public sealed record ObjectToDelete(string Key, string? IfMatch = null, string? VersionId = null)
 {
-    /// <summary>The required size if the object exists, or null for no condition.</summary>
+    /// <summary>If set, an existing object is deleted only if it has this size.</summary>
     public long? IfSize { get; init; }
 
-    /// <summary>The required modification time if the object exists, at second or millisecond precision, or null for no condition.</summary>
+    /// <summary>If set, an existing object is deleted only if it has this modification time, at second or millisecond precision.</summary>
     public DateTimeOffset? IfLastModified { get; init; }
 
-    /// <summary>The required owner account if the object exists, or null for any owner.</summary>
+    /// <summary>If set, an existing object is deleted only if this account owns it.</summary>
     public string? OnlyOf { get; init; }
 
     public WriteCondition Condition => new(IfMatch, IfNoneMatch: false) { IfSize = IfSize, IfLastModified = IfLastModified, OnlyOf = OnlyOf };
@@ -39,14 +39,18 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
     /// <summary>A random value used to generate the version ids of delete markers.</summary>
     public long VersionSalt { get; init; }
 
-    /// <summary>True if entries without a version id add delete markers. Set if the bucket was versioned when the request was made.</summary>
+    /// <summary>
+    /// True if the bucket was versioned when the request was made, so that entries without a version id are expected to add delete markers.
+    /// Used only to compute <see cref="FreesSpace"/>.
+    /// </summary>
     public bool AddsMarkers { get; init; }
 
     /// <summary>True if the caller asked to bypass governance retention and is authorized to do so.</summary>
     public bool BypassesGovernance { get; init; }
 
     /// <summary>
-    /// The idempotency key for a conditional delete of one object. Set if the request has an SDK invocation id, which stays the same across retries.
+    /// The idempotency key for a conditional delete of one object. Null unless the request has an AWS SDK invocation id, which stays the
+    /// same across retries.
     /// </summary>
     public RetryIdentity? Retry { get; init; }
 

@@ -65,7 +65,10 @@ public sealed record GiveUpEvents : MetadataCommand<int>
     }
 }
 
-/// <summary>Requeues dead letters at their original outbox positions, or discards them. Returns the number found.</summary>
+/// <summary>
+/// Removes events from the dead-letter queue, and either discards them or returns them to their original positions in the outbox. Returns
+/// the number of events removed.
+/// </summary>
 public sealed record TakeDeadLetters : MetadataCommand<int>
 {
     public required ImmutableArray<(long Sequence, int Ordinal)> Letters { get; init; }
@@ -102,7 +105,10 @@ public sealed record TakeDeadLetters : MetadataCommand<int>
     }
 }
 
-/// <summary>Replays events for the listed objects, skipping any that were overwritten or deleted. Returns the number replayed.</summary>
+/// <summary>
+/// Queues a new event for each listed object, skipping objects that have been overwritten or deleted. Returns the number of objects
+/// replayed.
+/// </summary>
 public sealed record TellAgain : MetadataCommand<int>
 {
     public required string Bucket { get; init; }

@@ -7,7 +7,7 @@ namespace BleepStore.Metadata.Commands;
 /// <param name="AsOf">The commit sequence number at which <paramref name="Servers"/> was read.</param>
 internal sealed record HeartbeatReply(ServerStanding Standing, long AsOf, ImmutableArray<ServerRecord> Servers);
 
-/// <summary>Records a heartbeat and returns all servers' latest heartbeats, which saves a separate query.</summary>
+/// <summary>Records a heartbeat and returns the latest heartbeat of every server, so that the caller needs no separate query.</summary>
 internal sealed record ExchangeHeartbeat : MetadataCommand<HeartbeatReply>
 {
     public required ServerRecord Server { get; init; }

@@ -23,20 +23,22 @@ public enum ExpirationKind
 public sealed record Expiration(ExpirationKind Kind, ObjectRecord Version, int KeptNewer = 0)
 {
     /// <summary>
-    /// For a rule that deletes all versions of a key, the version that matched the rule. This trigger is the key's newest version. Null for
-    /// any other kind of rule. The expiration is skipped if the trigger has since been replaced or retagged. The trigger itself is removed
-    /// last, and only if no other version is left. Its own expiration has the kind <see cref="ExpirationKind.Marker"/>.
+    /// The version that triggered a rule that deletes all versions of a key, or null for other rules. The trigger is always the key's
+    /// newest version. If the trigger has been replaced or retagged since the rule was evaluated, this expiration is skipped. The trigger
+    /// itself is removed last, and only if no other version is left. The expiration that removes the trigger has the kind
+    /// <see cref="ExpirationKind.Marker"/>.
     /// </summary>
     public ObjectRecord? Trigger { get; init; }
 }
 
 /// <summary>
-/// Applies each lifecycle expiration independently of the others, provided that the rules have not changed since they were evaluated. Skips versions
-/// that were overwritten or retagged, are protected by Object Lock, or are retained by NewerNoncurrentVersions.
+/// Applies a batch of lifecycle expirations, each with its own outcome. Rejects the whole batch if the lifecycle rules have changed since
+/// they were evaluated. Skips versions that were overwritten or retagged, are protected by Object Lock, or are retained by
+/// NewerNoncurrentVersions.
 /// </summary>
 public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome>>
 {
-    /// <summary>Name of the subresource whose document holds the rules.</summary>
+    /// <summary>The name of the bucket configuration (S3 subresource) that holds the lifecycle rules.</summary>
     public const string Configuration = "lifecycle";
 
     public required string Bucket { get; init; }
@@ -51,7 +53,10 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
     /// <summary>A random value used to generate the version ids of delete markers.</summary>
     public long VersionSalt { get; init; }
 
-    /// <summary>True if expiring a current object adds a delete marker. Set if the bucket was versioned when the rules were evaluated.</summary>
+    /// <summary>
+    /// True if the bucket was versioned when the rules were evaluated, so that expiring a current object is expected to add a delete
+    /// marker. Used only to compute <see cref="FreesSpace"/>.
+    /// </summary>
     public bool AddsMarkers { get; init; }
 
     public EventIntent? Event { get; init; }
@@ -126,8 +131,8 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
                 : new WriteOutcome(WriteStatus.PreconditionFailed);
         }
 
-        // A delete marker expires only if it is the key's only version. That was true when the rules were evaluated. Any version written
-        // since then would be newer than the marker, so it is enough to check that the marker is still the newest version.
+        // A delete marker expires only if it is the key's only version. The marker was the only version when the rules were evaluated. Any
+        // version written since then would be newer than the marker, so it is enough to check that the marker is still the newest version.
         var version = transaction.FindVersion(BucketId, key, order);
         if (version is null || isNewest != (expiration.Kind == ExpirationKind.Marker) || !version.Tags.SequenceEqual(expiration.Version.Tags))
         {

@@ -1,10 +1,13 @@
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Deletes a batch of expired results, which were stored so that retried requests could return them. Returns true if more may remain.</summary>
+/// <summary>
+/// Deletes a batch of expired write results. These results are stored so that a retried request gets its original response. Returns true if
+/// more may remain.
+/// </summary>
 internal sealed record ForgetExpiredResults : MetadataCommand<bool>
 {
-    // Each unit of Limit deletes up to two results: one from a write and one from a completed upload. Each result changes three rows: its
-    // record, an index row and an optimistic lock.
+    // The command deletes up to Limit write results and up to Limit results of completed uploads. Each deletion changes three rows: the
+    // record, an index row and an optimistic lock. That makes at most 6 * Limit rows.
     private const int RowsPerResult = 6;
 
     public int Limit { get; init; } = 250;

@@ -4,8 +4,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>
-/// Collects the rows that a command will read, so that a remote engine can prefetch them for a whole batch. Omitted rows cost the batch
-/// an extra round trip.
+/// Collects the rows that a command will read, so that a metadata engine with a remote database can fetch the rows for a whole batch of
+/// commands at once. Reading a row that was not declared here costs an extra round trip.
 /// </summary>
 internal interface IPrefetchHints
 {

@@ -117,7 +117,10 @@ public sealed record RenameIdentity : MetadataCommand<IdentityStatus>
     }
 }
 
-/// <summary>Deletes a user, group, role or managed policy that has no attachments and no references.</summary>
+/// <summary>
+/// Deletes a user, group, role or managed policy. Fails with <see cref="IdentityStatus.InUse"/> if the identity still has policies, access
+/// keys, group memberships or members, or if it is a policy that is still attached.
+/// </summary>
 public sealed record DeleteIdentity : MetadataCommand<IdentityStatus>
 {
     public required string AccountId { get; init; }

@@ -1,6 +1,6 @@
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>The result of an identity command. Only <see cref="Done"/> changes state.</summary>
+/// <summary>The result of an identity command. Any result other than <see cref="Done"/> means that nothing changed.</summary>
 public enum IdentityStatus
 {
     Done = 0,
@@ -11,7 +11,7 @@ public enum IdentityStatus
     /// <summary>The name is already in use.</summary>
     Exists = 2,
 
-    /// <summary>The identity still has attachments or references.</summary>
+    /// <summary>The identity or policy version is still in use, or an access key has changed since the caller read it.</summary>
     InUse = 3,
 
     /// <summary>The change would exceed a quota.</summary>

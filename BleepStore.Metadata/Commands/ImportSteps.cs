@@ -4,7 +4,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>
-/// Steps shared by the import commands. None of them queues blobs for garbage collection, because the exporting database may still use the blobs.
+/// Steps shared by the import commands. None of them queues blobs for garbage collection, because the database that the export came from
+/// may still use those blobs.
 /// </summary>
 internal static class ImportSteps
 {
@@ -12,8 +13,8 @@ internal static class ImportSteps
     public const int MaxChangesPerRow = 8;
 
     /// <summary>
-    /// Returns <paramref name="bucket"/> with the versioning and Object Lock settings of <paramref name="other"/>, because an import must not turn
-    /// either feature off.
+    /// Keeps an import from turning off versioning or Object Lock. Returns <paramref name="bucket"/>, but if only <paramref name="other"/>
+    /// uses one of those features, copies that feature's settings from <paramref name="other"/>.
     /// </summary>
     public static BucketRecord KeepProtection(BucketRecord bucket, BucketRecord? other) => other switch
     {
@@ -50,9 +51,9 @@ internal static class ImportSteps
                 : segment)];
 
     /// <summary>
-    /// Queues every imported disk pool blob for repair. Normally, a blob is queued only if its epoch differs from the pool's. The epoch is
-    /// a counter of pool changes (see <see cref="PoolRows"/>). An imported blob's epoch comes from another database and could match by
-    /// chance, so it cannot be relied on.
+    /// Queues every imported disk pool blob for repair. Each blob records the pool's epoch, a counter of pool changes (see
+    /// <see cref="PoolRows"/>). Normally, a blob is queued only if its recorded epoch differs from the current one. That test is unreliable
+    /// for an imported blob, whose epoch comes from another database and could match by chance.
     /// </summary>
     public static void QueueImportedBlobs(this IMetadataTransaction transaction, ImmutableArray<Segment> segments)
     {
@@ -103,7 +104,8 @@ internal static class ImportSteps
     }
 
     /// <summary>
-    /// Deletes the metadata row of each segment (piece of object data): the inline data itself, or the row that maps a blob to its object or part.
+    /// Deletes the metadata row of each segment (piece of object data). For an inline segment, that row holds the data itself. For a blob,
+    /// the row maps the blob to its object or part.
     /// </summary>
     public static void ReleaseSegments(this IMetadataTransaction transaction, ImmutableArray<Segment> segments)
     {

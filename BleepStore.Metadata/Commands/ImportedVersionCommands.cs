@@ -16,7 +16,8 @@ internal sealed record AddImportedVersion : MetadataCommand<WriteOutcome>
     public required ObjectRecord Version { get; init; }
 
     /// <summary>
-    /// The order (unique write timestamp) of a version to remove in the same transaction. The command fails if that version is missing or locked.
+    /// Identifies a version to remove in the same transaction, by its <see cref="ObjectRecord.Order"/> (unique write timestamp). The
+    /// command fails if that version is missing or locked.
     /// </summary>
     public long? Replaces { get; init; }
 
@@ -60,8 +61,8 @@ internal sealed record AddImportedVersion : MetadataCommand<WriteOutcome>
             current = transaction.FindObject(BucketId, Version.Key);
         }
 
-        // This insertion must not fail, because any version that it replaces has already been removed. Check() has ruled out every reason
-        // to reject the insertion.
+        // The replaced version, if any, has already been removed, so a failure here would lose it. Check() has therefore already ruled out
+        // every reason to reject the insertion.
         return new RestoreVersion
         {
             Time = Time,
@@ -209,7 +210,7 @@ internal sealed record SetImportedSettings : MetadataCommand<WriteOutcome>
     }
 }
 
-/// <summary>Lookups and comparisons that the commands of a bucket import share.</summary>
+/// <summary>Lookups and comparisons shared by the bucket import commands.</summary>
 internal static class ImportedVersionSteps
 {
     /// <summary>Finds the current object, noncurrent version or delete marker with the given order (unique write timestamp).</summary>

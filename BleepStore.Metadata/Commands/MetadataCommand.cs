@@ -1,8 +1,9 @@
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>
-/// A self-contained metadata change that includes all ids, timestamps and preconditions. Commands are deterministic: the same command and state
-/// produce the same result on every engine and replica. All checks run before any write, so a rejected command changes nothing.
+/// A self-contained metadata change that includes all ids, timestamps and preconditions. Commands are deterministic: given the same stored
+/// data, a command produces the same result on every metadata engine and replica. All checks run before any write, so a rejected command
+/// changes nothing.
 /// </summary>
 /// <typeparam name="TResult">The result type. Client errors are reported through the result, never as exceptions.</typeparam>
 public abstract record MetadataCommand<TResult>
@@ -16,7 +17,10 @@ public abstract record MetadataCommand<TResult>
     /// <summary>Whether the command changes many rows. Large commands are scheduled so that they do not starve small ones.</summary>
     public virtual bool IsLarge => false;
 
-    /// <summary>Whether the command may run when the store is out of space, because it frees space or is a small write needed for startup.</summary>
+    /// <summary>
+    /// Whether the command may run when the store is out of space. True for commands that free space, and for those that must keep working
+    /// on a full disk, such as the small writes needed for startup.
+    /// </summary>
     public virtual bool FreesSpace => false;
 
     /// <summary>The row count at which a command is considered large.</summary>
@@ -28,8 +32,8 @@ public abstract record MetadataCommand<TResult>
     }
 
     /// <summary>
-    /// Splits the command into independent commands that each change about <paramref name="rows"/> rows, for databases with small transaction limits.
-    /// Returns null if it cannot be split.
+    /// Splits the command into independent commands that each change about <paramref name="rows"/> rows. Used for databases that allow only
+    /// small transactions. Returns null if the command is small enough already or cannot be split.
     /// </summary>
     internal virtual CommandParts<TResult>? Split(int rows) => null;
 

@@ -5,11 +5,13 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>The idempotency key of a conditional write that a client may retry. See <see cref="RememberedOperation"/>.</summary>
-/// <param name="Id">A hash of the access key, operation, bucket id, object key and SDK invocation id, which stays the same across retries.</param>
+/// <param name="Id">
+/// A hash of the access key, operation, bucket id, object key and AWS SDK invocation id. The hash stays the same across retries.
+/// </param>
 /// <param name="Fingerprint">A hash of the payload digest and the conditions.</param>
 public sealed record RetryIdentity(ReadOnlyMemory<byte> Id, ReadOnlyMemory<byte> Fingerprint)
 {
-    /// <summary>How long the result is retained, measured by the timestamps of later commands.</summary>
+    /// <summary>How long a write's result is kept for retries. Its age is measured against the timestamps of later commands.</summary>
     public static readonly TimeSpan Memory = TimeSpan.FromMinutes(15);
 }
 
@@ -31,14 +33,14 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
 
     public WriteCondition Condition { get; init; } = WriteCondition.None;
 
-    /// <summary>The idempotency key. Set for a conditional write whose request has an SDK invocation id.</summary>
+    /// <summary>The idempotency key, or null. Only a conditional write whose request has an AWS SDK invocation id has one.</summary>
     public RetryIdentity? Retry { get; init; }
 
     public EventIntent? Event { get; init; }
 
     /// <summary>
-    /// True for a queued write that was accepted while its bucket had no quota. A quota set later does not apply, because the client may already have
-    /// received a success response.
+    /// True for a queued write (see <see cref="EnqueueWrite"/>) that was accepted while its bucket had no quota. A quota set later does not
+    /// apply, because the client may already have received a success response.
     /// </summary>
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
@@ -110,8 +112,8 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
 
 /// <summary>
 /// Checks whether an earlier attempt of a conditional write succeeded. After a successful attempt, the write's condition no longer holds,
-/// so a retry looks like a failed precondition. If the result is true, the caller must read the retry's body instead of rejecting the
-/// request early. This command changes nothing.
+/// so a retry looks like a failed precondition. If this command returns true, the caller must not reject the request early. It must read
+/// the request body, so that the retry can be compared with the earlier attempt. This command changes nothing.
 /// </summary>
 public sealed record RecallOperation : MetadataCommand<bool>
 {
@@ -140,8 +142,8 @@ public sealed record SetObjectAcl : MetadataCommand<WriteOutcome>
     public required AccessControlList Acl { get; init; }
 
     /// <summary>
-    /// The <see cref="ObjectRecord.Order"/> that the version must have, so that the change fails if the object was replaced after authorization. Null
-    /// skips the check.
+    /// The expected <see cref="ObjectRecord.Order"/> (unique write timestamp) of the version, or null to skip the check. The check makes
+    /// the command fail if the object was replaced after the request was authorized.
     /// </summary>
     public long? ObjectOrder { get; init; }
 
@@ -167,8 +169,8 @@ public sealed record SetObjectTags : MetadataCommand<WriteOutcome>
     public required ImmutableArray<KeyValuePair<string, string>> Tags { get; init; }
 
     /// <summary>
-    /// The <see cref="ObjectRecord.Order"/> that the version must have, so that the change fails if the object was replaced after authorization. Null
-    /// skips the check.
+    /// The expected <see cref="ObjectRecord.Order"/> (unique write timestamp) of the version, or null to skip the check. The check makes
+    /// the command fail if the object was replaced after the request was authorized.
     /// </summary>
     public long? ObjectOrder { get; init; }
 

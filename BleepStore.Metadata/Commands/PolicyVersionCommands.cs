@@ -14,7 +14,7 @@ public sealed record CreatePolicyVersion : MetadataCommand<(IdentityStatus Statu
     /// <summary>The JSON policy document.</summary>
     public required string Document { get; init; }
 
-    /// <summary>Whether the new version takes effect.</summary>
+    /// <summary>Whether the new version becomes the default version.</summary>
     public bool SetAsDefault { get; init; }
 
     /// <summary>The maximum number of versions, including the default version.</summary>
@@ -44,7 +44,7 @@ public sealed record CreatePolicyVersion : MetadataCommand<(IdentityStatus Statu
     }
 }
 
-/// <summary>Puts a version of a managed policy into effect. Succeeds if it already is the default version.</summary>
+/// <summary>Sets the default version of a managed policy. Succeeds if that version is already the default.</summary>
 /// <param name="Number">The version number.</param>
 public sealed record SetDefaultPolicyVersion(int Number) : IdentityChange
 {

@@ -3,14 +3,20 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Compares and swaps the map of the disk pool. Returns false, and changes nothing, if the stored map is not the expected one.</summary>
+/// <summary>
+/// Replaces the map that describes the disk pool. Returns false, and changes nothing, if the stored map differs from
+/// <see cref="Expected"/>.
+/// </summary>
 internal sealed record UpdatePoolMap : MetadataCommand<bool>
 {
     public required string? Expected { get; init; }
 
     public required string Value { get; init; }
 
-    /// <summary>The map's epoch, which increases with every change that can require blobs to move. It is stored only if it exceeds the stored epoch.</summary>
+    /// <summary>
+    /// The map's epoch, a counter that increases with every pool change that can require blobs to move. The command never lowers the stored
+    /// epoch.
+    /// </summary>
     public required long Epoch { get; init; }
 
     public override bool FreesSpace => true;
@@ -41,8 +47,8 @@ internal sealed record UpdatePoolMap : MetadataCommand<bool>
 }
 
 /// <summary>
-/// Compares and swaps a blob's location, and queues the deletion of the shards that the blob no longer needs. Returns false, and changes
-/// nothing, if no version or part uses the blob at the expected location.
+/// Records a blob's new location in the disk pool, and queues the deletion of the shards that the blob no longer needs. Returns false, and
+/// changes nothing, if no version or part uses the blob at the expected location.
 /// </summary>
 internal sealed record RelocateBlob : MetadataCommand<bool>
 {
@@ -82,8 +88,8 @@ internal sealed record RelocateBlob : MetadataCommand<bool>
 }
 
 /// <summary>
-/// Returns the segment through which a version or part references a blob, or null if there is none. This lookup changes nothing. It is a
-/// command so that it is isolated from concurrent commands.
+/// Returns the <see cref="Segment"/> that refers to a blob, or null if no object version or part uses the blob. This read-only lookup is a
+/// command because commands, unlike queries, are isolated from concurrent changes.
 /// </summary>
 internal sealed record FindBlobSegment : MetadataCommand<Segment?>
 {
@@ -95,8 +101,8 @@ internal sealed record FindBlobSegment : MetadataCommand<Segment?>
 }
 
 /// <summary>
-/// Removes a blob from the repair queue unless a version or part uses it. Returns true if the blob is no longer queued, whether this
-/// command or a concurrent garbage collection removed the entry.
+/// Removes a blob from the repair queue if no version or part uses the blob. Returns true if the blob is not in the queue afterward, even
+/// if garbage collection removed it first.
 /// </summary>
 internal sealed record ForgetRepair : MetadataCommand<bool>
 {
@@ -122,7 +128,7 @@ internal sealed record ForgetRepair : MetadataCommand<bool>
     }
 }
 
-/// <summary>Queues shard deletions, replacing entries with the same names.</summary>
+/// <summary>Queues shard deletions. If a shard is already queued, its queue entry is replaced.</summary>
 internal sealed record AddPoolReleases : MetadataCommand<bool>
 {
     public required ImmutableArray<PoolRelease> Releases { get; init; }
@@ -142,7 +148,10 @@ internal sealed record AddPoolReleases : MetadataCommand<bool>
     }
 }
 
-/// <summary>Removes queued shard deletions. A deletion is kept if it has since been queued again with a different timestamp.</summary>
+/// <summary>
+/// Removes entries from the queue of shard deletions. An entry stays in the queue if its timestamp has changed, which means that the shard
+/// was queued again after the caller read the entry.
+/// </summary>
 internal sealed record RemovePoolReleases : MetadataCommand<bool>
 {
     public required ImmutableArray<PoolRelease> Releases { get; init; }

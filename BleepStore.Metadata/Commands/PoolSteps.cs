@@ -7,8 +7,9 @@ namespace BleepStore.Metadata.Commands;
 internal static class PoolSteps
 {
     /// <summary>
-    /// Returns true if a segment is stored in the disk pool and its locator (address) does not contain the pool's current epoch. The epoch
-    /// counts the pool changes that can require blobs to move. This method does not read the epoch for a segment in another backend.
+    /// Returns true if a segment is in the disk pool and its recorded epoch is 0 or differs from the pool's current epoch. The epoch counts
+    /// the pool changes that can require blobs to move. Each segment records an epoch in its locator (address). For a segment in another
+    /// storage backend, this method returns false without reading the database.
     /// </summary>
     public static bool NeedsRepair(this IMetadataTransaction transaction, Segment segment)
         => segment.Backend == PoolRows.Backend && PoolRows.EpochOf(segment.Locator) is var epoch && (epoch == 0 || epoch != transaction.GetPoolEpoch());

@@ -12,18 +12,18 @@ namespace BleepStore.Metadata.Commands;
 internal static class QueuedWrites
 {
     /// <summary>
-    /// An offset added to a queued write's <see cref="RememberedOperation.Order"/>, the timestamp that determines when a record expires. The sum is
-    /// later than any real time, so queued writes never expire.
+    /// An offset that keeps queued writes from expiring. A record expires based on its timestamp, <see cref="RememberedOperation.Order"/>.
+    /// Adding this offset moves the timestamp far into the future.
     /// </summary>
     public const long FirstOrder = 1L << 62;
 
-    /// <summary>How long a result is retained, measured by the timestamps of later commands.</summary>
+    /// <summary>How long a result is kept after the write has run. Its age is measured against the timestamps of later commands.</summary>
     public static readonly TimeSpan Retention = RetryIdentity.Memory;
 
     public static byte[] Encode(PutObject write) => JsonSerializer.SerializeToUtf8Bytes(write, RecordJsonContext.Default.PutObject);
 
     /// <summary>Deserializes the output of <see cref="Encode"/>.</summary>
-    /// <exception cref="MetadataFormatException">A newer release wrote it.</exception>
+    /// <exception cref="MetadataFormatException">The data cannot be parsed, for example because a newer release wrote it.</exception>
     public static PutObject Decode(ReadOnlySpan<byte> command)
     {
         try
@@ -38,8 +38,8 @@ internal static class QueuedWrites
 }
 
 /// <summary>
-/// Queues a write for later execution. Idempotent for the same id. Returns false if the bucket has a quota. The write is still queued in
-/// that case, but it may be rejected when it runs.
+/// Queues a write for later execution. Queuing the same id again has no effect. Returns true if the bucket has no quota. False means that
+/// the write is queued, but the quota may cause it to be rejected when it runs.
 /// </summary>
 public sealed record EnqueueWrite : MetadataCommand<bool>
 {
@@ -74,15 +74,15 @@ public sealed record EnqueueWrite : MetadataCommand<bool>
 }
 
 /// <summary>
-/// Executes queued writes in acceptance order and records each result in the same transaction. Running a write again returns its recorded result. The
-/// result is null for an unknown or expired id.
+/// Runs queued writes and records each result in the same transaction. Running a write again returns its recorded result. The result is
+/// null for an unknown or expired id.
 /// </summary>
 public sealed record RunWrites : MetadataCommand<ImmutableArray<WriteOutcome?>>
 {
     /// <summary>The maximum number of writes per command.</summary>
     public const int Limit = 64;
 
-    /// <summary>The writes to run, or empty to run the oldest queued writes.</summary>
+    /// <summary>The writes to run, in order. If empty, the oldest queued writes run in the order in which they were accepted.</summary>
     public ImmutableArray<ReadOnlyMemory<byte>> Ids { get; init; } = [];
 
     /// <summary>The maximum number of writes to run when no ids are given.</summary>

@@ -2,7 +2,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Replaces one account with another as the owner and as a grantee of ACLs.</summary>
+/// <summary>Replaces the account <c>From</c> with the account <c>To</c> wherever it appears as an owner or ACL grantee.</summary>
 internal sealed record OwnerChange(string From, string To)
 {
     public bool Affects(AccessControlList acl) => acl.OwnerId == From || acl.Grants.Any(Affects);

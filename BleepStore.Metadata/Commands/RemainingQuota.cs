@@ -3,8 +3,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>
-/// The number of objects and bytes that one write may add to a bucket. This allowance is the remaining quota, plus the quota freed by any
-/// data that the write replaces. A write that does not increase usage therefore succeeds even in a bucket that is over its quota.
+/// The number of objects and bytes that one write may add to a bucket. This allowance is the remaining quota (never less than zero), plus
+/// the usage of any data that the write replaces. A write that does not increase usage therefore succeeds even in a bucket that is over its
+/// quota.
 /// </summary>
 internal readonly record struct RemainingQuota(long Objects, long Bytes)
 {

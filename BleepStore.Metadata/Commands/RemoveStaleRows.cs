@@ -4,8 +4,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>
-/// Removes rows that an offline import found to be obsolete, without deleting any blob. The caller may include a version that is protected
-/// by Object Lock only if that version's data is already gone.
+/// Removes rows that an offline import found to be obsolete, without deleting any blob. This command does not check Object Lock. The caller
+/// must therefore leave out locked versions, unless their data is already gone.
 /// </summary>
 internal sealed record RemoveStaleRows : MetadataCommand<bool>
 {

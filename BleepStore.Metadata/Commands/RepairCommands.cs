@@ -28,7 +28,7 @@ public sealed record AdjustCounters : MetadataCommand<bool>
 /// </summary>
 public sealed record RestoreBlobOwner : MetadataCommand<bool>
 {
-    /// <summary>The row to create. Its backend is copied from the version's or part's reference to the blob.</summary>
+    /// <summary>The row to create. The command fills in the storage backend name from the segment that refers to the blob.</summary>
     public required Records.BlobOwner Owner { get; init; }
 
     /// <inheritdoc/>

@@ -87,7 +87,10 @@ public sealed record RestoreRows : MetadataCommand<bool>
 /// <param name="StoredLength">The size at the backend in bytes.</param>
 public readonly record struct BlobPlace(UInt128 BlobId, string Backend, string Locator, long StoredLength);
 
-/// <summary>Updates objects and parts with their blobs' new locations, skipping unreferenced blobs. Returns the number updated.</summary>
+/// <summary>
+/// Records the new location of each blob in the object or part that owns it. Skips blobs that have no owner. Returns the number of blobs
+/// updated.
+/// </summary>
 public sealed record MoveBlobs : MetadataCommand<int>
 {
     public required ImmutableArray<BlobPlace> Places { get; init; }

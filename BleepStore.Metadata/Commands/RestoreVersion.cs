@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>How <see cref="RestoreVersion"/> adds a version to its key.</summary>
+/// <summary>How <see cref="RestoreVersion"/> adds a version to an object's history.</summary>
 internal enum RestoreMode
 {
     /// <summary>Inserts the version at its original position, with its original ID and timestamp. Removes nothing.</summary>
@@ -13,8 +13,8 @@ internal enum RestoreMode
     NewVersion,
 
     /// <summary>
-    /// Replaces the corrupt data of an existing version that has the same content and the same position in the object's history. The
-    /// version's Object Lock settings, tags and ACL are unchanged.
+    /// Replaces the corrupt data of an existing version. That version must match the backup's version in ETag, size and position in the
+    /// object's history. Its Object Lock settings, tags and ACL are unchanged.
     /// </summary>
     Repair,
 }
@@ -30,8 +30,8 @@ internal sealed record RestoreVersion : MetadataCommand<WriteOutcome>
     public required RestoreMode Mode { get; init; }
 
     /// <summary>
-    /// The order (unique write timestamp) of the key's latest version when the caller read it, or null if there was none. The command fails if the
-    /// key has been written since.
+    /// The <see cref="ObjectRecord.Order"/> (unique write timestamp) of the latest version that the caller saw for this key, or null if the
+    /// key had no versions. The command fails if the key has been written since.
     /// </summary>
     public required long? LatestOrder { get; init; }
 

@@ -15,7 +15,8 @@ public enum ServerStanding
 }
 
 /// <summary>
-/// Records a server's heartbeat and active reads in a store that several servers share. If the store has no leader, this server becomes the leader.
+/// Records a server's heartbeat, which also lists the data that the server is reading. Used when several servers share a metadata database.
+/// If there is no leader, this server becomes the leader.
 /// </summary>
 public sealed record ReportServer : MetadataCommand<ServerStanding>
 {
@@ -41,7 +42,7 @@ public sealed record ReportServer : MetadataCommand<ServerStanding>
     }
 }
 
-/// <summary>Removes a stopping or unresponsive server from a shared store. That server's later commits are rejected.</summary>
+/// <summary>Removes a stopping or unresponsive server from a shared store. Any later metadata write from that server is rejected.</summary>
 public sealed record RemoveServer : MetadataCommand<bool>
 {
     public required uint Boot { get; init; }

@@ -2,13 +2,16 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Saves the lifecycle scan's checkpoint. Returns false without saving if the bucket or its rules have changed.</summary>
+/// <summary>
+/// Saves the lifecycle scan's checkpoint. Returns false without saving if the checkpoint's bucket was deleted or its lifecycle rules have
+/// changed.
+/// </summary>
 public sealed record SetLifecyclePlace : MetadataCommand<bool>
 {
-    /// <summary>The checkpoint, or null when the scan is complete and the next should start from the first bucket.</summary>
+    /// <summary>The checkpoint, or null if the scan is complete. The next scan then starts from the first bucket.</summary>
     public required LifecyclePlace? Place { get; init; }
 
-    // Allowed on a full disk: it overwrites one small row, and lifecycle expiration may free space.
+    // Allowed on a full disk, because the command overwrites one small row, and lifecycle expiration may free space.
 
     /// <inheritdoc/>
     public override bool FreesSpace => true;

@@ -15,17 +15,17 @@ public sealed record CollectGarbage : MetadataCommand<bool>
     /// <summary>Blobs that were deleted.</summary>
     public ImmutableArray<UInt128> Blobs { get; init; } = [];
 
-    /// <summary>Part rows whose blobs were deleted.</summary>
+    /// <summary>The upload parts whose blobs were deleted.</summary>
     public ImmutableArray<(string UploadId, int PartNumber)> Parts { get; init; } = [];
 
     /// <summary>
-    /// The locators (storage addresses) from which the blobs of <see cref="Parts"/> were deleted, or null if the storage never relocates
-    /// blobs. If a blob was relocated after the caller read the part row, the blob still exists at its new locator. This command queues
-    /// such a blob for deletion again.
+    /// For each blob of <see cref="Parts"/>, the locator (storage address) that the caller deleted. If the part now records a different
+    /// locator, the blob was moved in the meantime and still exists, so this command queues the blob for deletion again. Null if the
+    /// storage backend never moves blobs.
     /// </summary>
     internal ImmutableDictionary<UInt128, string>? DeletedLocators { get; init; }
 
-    /// <summary>Uploads whose manifests (part lists) are to be deleted.</summary>
+    /// <summary>The ids of the uploads whose manifests (part lists) must be deleted.</summary>
     public ImmutableArray<string> Manifests { get; init; } = [];
 
     /// <inheritdoc/>
@@ -119,8 +119,8 @@ public sealed record CollectGarbage : MetadataCommand<bool>
 }
 
 /// <summary>
-/// Queues up to <see cref="Limit"/> open uploads of a deleted bucket for garbage collection and returns the count. When it returns 0, the bucket's
-/// garbage row can be deleted.
+/// Queues up to <see cref="Limit"/> open uploads of a deleted bucket for garbage collection and returns the count. When the count is 0, the
+/// bucket's own entry in the garbage collection queue can be deleted.
 /// </summary>
 public sealed record ExpandDeletedBucket : MetadataCommand<int>
 {
@@ -231,8 +231,8 @@ public sealed record DeleteCredential : MetadataCommand<bool>
 }
 
 /// <summary>
-/// Registers a node startup and returns its boot number, which identifies this run of the server. The number is higher than any recorded in the
-/// metadata or the storage backend.
+/// Registers a node startup and returns its boot number, which identifies this run of the server. The number is higher than every boot
+/// number recorded for this node in the metadata or the storage backend.
 /// </summary>
 public sealed record StartBoot : MetadataCommand<uint>
 {
@@ -241,7 +241,9 @@ public sealed record StartBoot : MetadataCommand<uint>
     /// <summary>The highest boot number recorded in the storage backend, or 0 if the storage is new.</summary>
     public required uint RootHighestBoot { get; init; }
 
-    /// <summary>The server's first heartbeat, or null if the store is not shared. The command assigns its boot number.</summary>
+    /// <summary>
+    /// The server's first heartbeat, or null if the store is not shared. The command fills in the heartbeat's boot number.
+    /// </summary>
     public ServerRecord? Server { get; init; }
 
     /// <inheritdoc/>
@@ -254,8 +256,9 @@ public sealed record StartBoot : MetadataCommand<uint>
         transaction.PutBoot(new BootRecord(Node, boot, Swept: false));
         if (Server is not null)
         {
-            // Add this server to the list of running servers in the same transaction. If another server saw the boot record but no list
-            // entry, it would assume that this server had stopped. It could then delete this server's new blobs as unreferenced.
+            // Add this server to the list of running servers in the same transaction. Otherwise, another server could see the boot record
+            // without a list entry and conclude that this server had stopped. That server could then delete blobs that this server has
+            // written but not yet linked to an object.
             transaction.PutServer(Server with { Boot = boot });
         }
 

@@ -3,7 +3,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>
-/// Adds a store key (a key that encrypts the data keys of objects) unless its id is taken. Returns the encrypted key that is now saved under that id.
+/// Adds a store key unless its id is taken. A store key encrypts the per-object data keys. Returns the encrypted store key with that id:
+/// the existing one if the id was taken, or else the new one.
 /// </summary>
 public sealed record AddStoreKey : MetadataCommand<ReadOnlyMemory<byte>>
 {
@@ -24,7 +25,10 @@ public sealed record AddStoreKey : MetadataCommand<ReadOnlyMemory<byte>>
     }
 }
 
-/// <summary>Replaces a store key with a rewrapped copy. Returns false if the key has changed since it was read.</summary>
+/// <summary>
+/// Replaces a store key with a copy that is encrypted with a new root key (the master encryption key). Returns false if the store key has
+/// changed since the caller read it.
+/// </summary>
 public sealed record RewrapStoreKey : MetadataCommand<bool>
 {
     public required StoreKeyRecord Before { get; init; }

@@ -48,7 +48,7 @@ internal static class TransactionSteps
         }
     }
 
-    /// <summary>Adds the command's bucket event, if any, to the outbox.</summary>
+    /// <summary>Adds the command's bucket event, if any, to the outbox (the queue of undelivered events).</summary>
     public static void EnqueueEvent(this IMetadataTransaction transaction, EventIntent? intent, string bucket, long order)
         => transaction.EnqueueEvent(intent, bucket, key: "", order, versionId: "", size: 0, eTag: "");
 
@@ -80,7 +80,8 @@ internal static class TransactionSteps
             return;
         }
 
-        // Write one row per target so that each is acknowledged independently. Several rules can name the same target.
+        // Write one outbox row per target (broker or webhook), so that each target acknowledges the event independently. Distinct() is
+        // needed because several notification rules can name the same target.
         foreach (var target in intent.Targets.Concat(intent.Rules.Where(rule => rule.Matches(intent.Name, key)).Select(rule => rule.Target).Distinct(StringComparer.Ordinal)))
         {
             transaction.AddEvent(intent with { Targets = [target], Rules = [] }, bucket, key, order, versionId, size, eTag);

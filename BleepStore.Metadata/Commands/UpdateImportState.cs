@@ -1,6 +1,9 @@
 namespace BleepStore.Metadata.Commands;
 
-/// <summary>Records the start or end of an import. Returns false, and changes nothing, if a server or another import has started in the meantime.</summary>
+/// <summary>
+/// Records the start or end of an import. Returns false, and changes nothing, if a server or another import has started since this import
+/// was planned.
+/// </summary>
 internal sealed record UpdateImportState : MetadataCommand<bool>
 {
     /// <summary>The store property that holds the state.</summary>
@@ -14,8 +17,9 @@ internal sealed record UpdateImportState : MetadataCommand<bool>
     public required uint ExpectedBoot { get; init; }
 
     /// <summary>
-    /// The id that an unused database adopts from the exported store, or null to keep the current id. The id changes in the same
-    /// transaction as the import state. Otherwise, a crash could leave an empty database that looks like the exported store.
+    /// The store id from the export, or null to keep the database's current id. An unused database takes over this id in the same
+    /// transaction that saves the import state. With separate transactions, a crash could leave an empty database that has the exported
+    /// store's id but no record of the unfinished import.
     /// </summary>
     public string? StoreId { get; init; }
 

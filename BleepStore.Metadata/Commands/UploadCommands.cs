@@ -53,7 +53,7 @@ public sealed record PutPart : MetadataCommand<WriteOutcome>
 
     public required string Key { get; init; }
 
-    /// <summary>The part; its time is assigned by the store.</summary>
+    /// <summary>The part. The store assigns its modification time.</summary>
     public required PartRecord Part { get; init; }
 
     /// <summary>The part's data if it is stored in the metadata (<see cref="SegmentKind.Inline"/>); otherwise empty.</summary>
@@ -111,7 +111,7 @@ public sealed record PutPart : MetadataCommand<WriteOutcome>
 /// <summary>Completes a multipart upload without copying data. The object references the upload, and a manifest lists its parts.</summary>
 public sealed record CompleteUpload : MetadataCommand<WriteOutcome>
 {
-    /// <summary>How long the result is retained for retries, measured by the timestamps of later commands.</summary>
+    /// <summary>How long the result is kept for retries. Its age is measured against the timestamps of later commands.</summary>
     public static readonly TimeSpan Memory = TimeSpan.FromHours(24);
 
     public required string Bucket { get; init; }
@@ -252,7 +252,7 @@ public sealed record AbortUpload : MetadataCommand<WriteOutcome>
 
     public required string UploadId { get; init; }
 
-    /// <summary>Aborts only if no part was uploaded after this time. Used to clean up idle uploads.</summary>
+    /// <summary>If set, the upload is aborted only if it has received no part after this time. Used to clean up idle uploads.</summary>
     public DateTimeOffset? OnlyIfIdleSince { get; init; }
 
     public EventIntent? Event { get; init; }
