@@ -3,7 +3,9 @@ using BleepStore.Cluster.Members;
 
 namespace BleepStore.Cluster.Disks;
 
-/// <summary>The pooled connections to a peer during one period in which it is online. Disposing them fails all requests in flight.</summary>
+/// <summary>
+/// The HTTP connection pool for an online peer. It is disposed when the peer goes offline, which fails all requests in flight.
+/// </summary>
 internal sealed class PeerConnection : IDisposable
 {
     [SuppressMessage("Usage", "CA2213", Justification = "Requests may link to its token at any time, and it has no timer.")]
@@ -18,7 +20,8 @@ internal sealed class PeerConnection : IDisposable
             AllowAutoRedirect = false,
             UseCookies = false,
 
-            // A TLS handshake costs as much as sending megabytes. This idle timeout is shorter than the peer server's keep-alive timeout.
+            // Keep idle connections open, because a TLS handshake costs as much as sending megabytes. The timeout must stay shorter than
+            // the keep-alive timeout in PeerServer.
             PooledConnectionIdleTimeout = TimeSpan.FromMinutes(5),
         });
 

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Cluster.Disks;
 
-/// <summary>Polls one peer for its disks and decides whether the peer is online.</summary>
+/// <summary>Polls one peer for a report of its disks, and decides whether the peer is online.</summary>
 internal sealed partial class PeerLink : IAsyncDisposable
 {
     // The wait for a response is measured in timer ticks, not elapsed time. No ticks occur while this process is paused, so a local pause
@@ -43,7 +43,8 @@ internal sealed partial class PeerLink : IAsyncDisposable
     {
         (Peer, Address, _owner, _certificates, _time, _logger, _stopping) = (peer, $"https://{peer.Addr}", owner, certificates, time, logger, _shutdown.Token);
 
-        // Polls have their own connection, so that they never wait for a TLS handshake on a busy node.
+        // Polls have a dedicated connection. In a shared pool, a poll might need a new connection, and a TLS handshake is slow on a busy
+        // node.
         var handler = new SocketsHttpHandler { SslOptions = certificates.ClientOptions, ActivityHeadersPropagator = null, ConnectTimeout = PollTimeout };
         _http = new HttpClient(handler) { BaseAddress = peer.Blobs, Timeout = PollTimeout };
         _loop = RunAsync();

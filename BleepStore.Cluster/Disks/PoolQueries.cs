@@ -9,11 +9,13 @@ internal static class PoolQueries
     private static readonly TimeSpan RecountTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>
-    /// Recounts the repair queue. If that fails or the queue is too long, returns the earlier counts, and reports no node as dispensable (safe to stop).
+    /// Recounts the blobs that are queued for repair, and returns the pool status. If the recount fails or the queue is too long to
+    /// recount, the status has the previous counts and an empty <see cref="PoolStatus.Nodes"/>. No node is then reported as safe to stop.
     /// </summary>
     public static async Task<PoolStatus> GetCurrentStatusAsync(this PoolObjectStorage pool, CancellationToken cancellationToken)
     {
-        // The status request may have been authenticated from the local metadata replica, but the counts must be current.
+        // Turn off local metadata reads, which can be stale. They may have been turned on to authenticate the status request, but the
+        // counts must be current.
         ReadConsistency.IsLocal = false;
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(RecountTimeout);

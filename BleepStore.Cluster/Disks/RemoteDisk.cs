@@ -9,7 +9,7 @@ namespace BleepStore.Cluster.Disks;
 /// <summary>A disk of another node, accessed through the peer API.</summary>
 internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : IDisk
 {
-    // The lowest read rate that a verification is expected to reach.
+    // The timeout for verifying a shard assumes that the peer reads at least this fast.
     private const long VerifiedBytesPerSecond = 1 << 20;
 
     private volatile DiskStatus _status = status;
@@ -70,7 +70,9 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
 
     private async ValueTask<PeerCall> BeginAsync(CancellationToken cancellationToken) => new(link, await link.ConnectAsync(cancellationToken));
 
-    /// <summary>Returns a call whose response body is the range, or null if the disk does not hold the shard.</summary>
+    /// <summary>
+    /// Requests a byte range of a shard. Returns the call from which to read the bytes, or null if the disk does not hold the shard.
+    /// </summary>
     private async ValueTask<PeerCall?> RequestRangeAsync(Shard shard, long offset, long length, CancellationToken cancellationToken)
     {
         PeerCall? call = await BeginAsync(cancellationToken);
@@ -112,8 +114,8 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
     }
 
     /// <summary>
-    /// Reads a range. If the response ends early, the stream requests the rest of the range. That request either continues the read or
-    /// reports why the first response ended.
+    /// Reads a byte range of a shard. If the response ends early, the stream requests the rest of the range. The peer then either sends the
+    /// remaining bytes or returns the error that ended the first response.
     /// </summary>
     private sealed class RangeStream(RemoteDisk disk, Shard shard, PeerCall first, long start, long end) : ReadOnlyStream
     {

@@ -5,8 +5,8 @@ using BleepStore.Storage.Pool;
 namespace BleepStore.Cluster.Disks;
 
 /// <summary>
-/// Counts the shards that repair writes to this node. Repair verifies a possibly damaged shard before it replaces that shard. The result of the verification
-/// shows whether the write replaces a corrupt shard or adds a missing one.
+/// Counts the repaired shards that are written to this node. The repair process verifies a suspect shard before rewriting it. This class
+/// remembers which shards were found corrupt, so it can tell whether a write replaces a corrupt shard or adds a missing one.
 /// </summary>
 internal sealed class RepairCounter
 {

@@ -7,8 +7,8 @@ using BleepStore.Storage;
 namespace BleepStore.Cluster.Disks;
 
 /// <summary>
-/// The body of a shard write. It sends its last chunk only after the source has ended without an error, so the peer never receives a complete
-/// body for a rejected upload.
+/// The HTTP request body that writes a shard to a peer. The last chunk is sent only after the source stream has ended without an error, so
+/// the peer never receives a complete body for a rejected upload.
 /// </summary>
 internal sealed class ShardContent(BlobId shard, Stream source, long? declaredLength, PeerCall call) : HttpContent
 {
@@ -23,8 +23,8 @@ internal sealed class ShardContent(BlobId shard, Stream source, long? declaredLe
     public ExceptionDispatchInfo? SourceError { get; private set; }
 
     /// <summary>
-    /// Reads the next chunk. Call it once before sending the request, so that an empty source that fails prevents the request. The request
-    /// for an empty shard has no body, so it is complete as soon as it is sent and cannot be aborted.
+    /// Reads the next chunk from the source. Call this method once before sending the request. The request for an empty shard has no body
+    /// and cannot be aborted after it is sent, so an error in the source must be found first.
     /// </summary>
     public async ValueTask FillAsync(CancellationToken cancellationToken)
     {

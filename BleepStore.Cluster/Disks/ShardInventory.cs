@@ -6,9 +6,9 @@ namespace BleepStore.Cluster.Disks;
 
 /// <summary>
 /// Finds the shards that a local disk lost while it was offline. The repair queue has no record of such shards. The search reads the
-/// metadata of all blobs, so it runs only if there is evidence of a loss. One kind of evidence is a disk whose generation is lower than the
-/// value recorded in the metadata. The generation (<see cref="DiskGeneration"/>) is an on-disk counter that increases while the disk
-/// receives shards. The other kind of evidence is a missing shard in a small sample of blobs.
+/// metadata of all blobs, so it runs only if there is evidence of a loss. There are two checks for such evidence. The first uses the disk's
+/// generation (<see cref="DiskGeneration"/>), an on-disk counter that increases as the disk receives shards. A generation lower than the
+/// one recorded in the metadata indicates a loss. The second check looks for a missing shard in a small sample of blobs.
 /// </summary>
 /// <param name="node">The ID of this node.</param>
 internal sealed partial class ShardInventory(string node, PoolObjectStorage pool)
@@ -52,8 +52,8 @@ internal sealed partial class ShardInventory(string node, PoolObjectStorage pool
             }
             else if (await LacksShardAsync(disk, sample, cancellationToken))
             {
-                // Record a generation higher than the disk's own, so that the generation check above restarts the search after a crash.
-                // Sampling might not restart it, because the sampled shards may have been repaired by then.
+                // Record a generation higher than the disk's own, so that the generation check above restarts the search after a crash. A
+                // second sample might not reveal the loss, because the sampled shards may have been repaired by then.
                 recorded[disk.Id] = found[disk.Id] + 1;
                 await _catalog.RecordGenerationsAsync(node, recorded, cancellationToken);
                 Log.Searching(pool.Context.Logger, disk.Status.Path, "the disk has lost shards");
@@ -67,8 +67,8 @@ internal sealed partial class ShardInventory(string node, PoolObjectStorage pool
     }
 
     /// <summary>
-    /// Records the generations of all nodes' disks in the metadata. The peers' disks are included because a peer can receive shards while
-    /// it is unable to commit metadata, and so cannot record its own generations.
+    /// Records the generations of all nodes' disks in the metadata. The peers' disks are included because a peer that cannot write metadata
+    /// can still receive shards. Such a peer cannot record its own generations.
     /// </summary>
     public async Task RecordGenerationsAsync(CancellationToken cancellationToken)
     {
@@ -80,7 +80,8 @@ internal sealed partial class ShardInventory(string node, PoolObjectStorage pool
         }
     }
 
-    // Skips blobs that were written by the "local" storage backend. The pool locates their replicas when it converts them to pool blobs.
+    // Skips blobs that were written by the "local" storage backend. The pool finds the replicas of such a blob later, when it converts the
+    // blob to the pool's format.
     private static IEnumerable<(DiskId Disk, Shard Shard)> ListConfirmedShards(StoredBlob blob)
     {
         var placement = blob.Backend == Placement.BackendName ? Placement.Parse(blob.Id, blob.Locator) : new Placement(1, []);
@@ -129,7 +130,7 @@ internal sealed partial class ShardInventory(string node, PoolObjectStorage pool
             .Where(place => listings.TryGetValue(place.Disk, out var listing) && !listing.Shards.Contains(place.Shard.Id));
         await Parallel.ForEachAsync(unlisted, BlobRepairer.Concurrency(cancellationToken), async (place, token) =>
         {
-            // The shard may have been written after the listing.
+            // Check the disk again, because the shard may have been written after the disk's shards were listed.
             if (await listings[place.Disk].Disk.VerifyAsync(place.Shard, token) != ShardState.Intact)
             {
                 await pool.Damage.RecordAsync(place.Disk, place.Shard, token);
@@ -155,7 +156,8 @@ internal sealed partial class ShardInventory(string node, PoolObjectStorage pool
         }
     }
 
-    // A single node skips the check. The check keeps the cluster status from wrongly reporting a peer as safe to stop, and a single node has no peers.
+    // Disks are checked so that the cluster status does not wrongly report a peer as safe to stop. A single node has no peers, so it skips
+    // the check.
     private List<ILocalDisk> FindPending() => _disks.Nodes.Length < 2 ? [] : [.. _disks.Disks.OfType<ILocalDisk>().Where(static disk => !disk.IsChecked && disk.Status.IsOnline)];
 
     private static partial class Log

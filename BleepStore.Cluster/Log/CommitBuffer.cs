@@ -3,9 +3,9 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Buffers commits from the cluster log until they are written to this node's metadata replica file. A commit is accepted only if its
-/// conditions (expected row values) hold. Repeated changes to a row are coalesced. The buffer is flushed early when a reader needs the file
-/// to catch up.
+/// Buffers commits (metadata transactions) from the cluster's commit log until they are written to this node's metadata replica file. A
+/// commit is accepted only if its conditions (expected row values) hold. Repeated changes to a row are coalesced. The buffer is flushed
+/// early when a reader needs the file to catch up.
 /// </summary>
 internal sealed class CommitBuffer
 {
@@ -29,7 +29,7 @@ internal sealed class CommitBuffer
     /// <summary>The position of the last commit received.</summary>
     public long Position => Latest.Position;
 
-    /// <summary>The last commit received.</summary>
+    /// <summary>Identifies the last commit received.</summary>
     public ReplicaPosition Latest
     {
         get
@@ -41,7 +41,7 @@ internal sealed class CommitBuffer
         }
     }
 
-    /// <summary>True if the producer should pause until the buffer is flushed.</summary>
+    /// <summary>True if the caller should stop adding commits until the buffer is flushed.</summary>
     public bool IsFull
     {
         get
@@ -140,7 +140,10 @@ internal sealed class CommitBuffer
         }
     }
 
-    /// <summary>Takes the unwritten changes and their log position. They stay readable until <see cref="CompleteFlush"/> is called.</summary>
+    /// <summary>
+    /// Returns the unwritten changes and their log position for a flush. <see cref="ReadAsync"/> still sees the changes until
+    /// <see cref="CompleteFlush"/> is called.
+    /// </summary>
     public (IReadOnlyDictionary<RowKey, ReadOnlyMemory<byte>?> Changes, ReplicaPosition Place) Take()
     {
         lock (_gate)

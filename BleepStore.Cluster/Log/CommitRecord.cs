@@ -4,7 +4,10 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Cluster.Log;
 
-/// <summary>The contents of a log entry. Every replica applies the changes if all conditions hold, and skips them otherwise.</summary>
+/// <summary>
+/// One metadata transaction in the cluster's commit log. Every metadata replica applies the changes if all conditions hold, and skips them
+/// otherwise.
+/// </summary>
 /// <param name="Head">The head row, which holds the store's ID and format.</param>
 /// <param name="Epoch">A random number that changes whenever the log is created, migrated or recovered.</param>
 internal sealed record CommitRecord(ReadOnlyMemory<byte> Head, long Epoch)
@@ -13,22 +16,25 @@ internal sealed record CommitRecord(ReadOnlyMemory<byte> Head, long Epoch)
 
     public IReadOnlyCollection<KeyValuePair<RowKey, RowChange>> Changes { get; init; } = [];
 
-    /// <summary>True if the entry starts a log for existing metadata. It contains no rows, so a replica must get them from a snapshot.</summary>
+    /// <summary>
+    /// True if the entry stands for metadata that existed before the log started. The entry contains no rows, so a replica must get the
+    /// rows from a snapshot.
+    /// </summary>
     public bool IsPlaceholder { get; init; }
 
     /// <summary>
-    /// True if the writer is a CLI command. Such a command sees its commit only after the local server has written the commit to the
-    /// replica file.
+    /// True if replicas must write the commit to their files immediately. A CLI command sets this flag when it reads the local server's
+    /// replica file, because the command cannot see commits that the server has only buffered.
     /// </summary>
     public bool NeedsFlush { get; init; }
 
-    /// <summary>The checksum that the record was stored with. It is set only on a decoded record that has an epoch.</summary>
+    /// <summary>The checksum stored with the record. Only <see cref="Decode"/> sets it, and only if <see cref="Epoch"/> is not 0.</summary>
     public uint Checksum { get; private init; }
 
     /// <summary>Creates a record that sets the head row and starts a new epoch.</summary>
     public static CommitRecord StartEpoch(ReadOnlyMemory<byte> head) => new(head, BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) | 1);
 
-    /// <summary>Verifies and decodes a log entry. The row values refer to the entry's memory.</summary>
+    /// <summary>Verifies and decodes a log entry. The row values are slices of <paramref name="bytes"/>, not copies.</summary>
     /// <exception cref="CorruptRecordException">The entry is corrupt.</exception>
     public static CommitRecord Decode(ReadOnlyMemory<byte> bytes)
     {
@@ -58,7 +64,9 @@ internal sealed record CommitRecord(ReadOnlyMemory<byte> Head, long Epoch)
         return record.Epoch == 0 ? record : record with { Checksum = RowRecord.ChecksumOf(bytes.Span) };
     }
 
-    /// <summary>Returns true if the rows, in the order of <see cref="Conditions"/>, have the expected values.</summary>
+    /// <summary>
+    /// Returns true if the rows have the expected values. Pass one row for each of the <see cref="Conditions"/>, in order.
+    /// </summary>
     public bool IsSatisfiedBy(IReadOnlyList<FoundRow> rows)
         => Conditions.Zip(rows).All(static pair => pair is ({ Expected: { } expected }, { Value: { } value })
             ? expected.Span.SequenceEqual(value.Span)

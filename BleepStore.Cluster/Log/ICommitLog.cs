@@ -24,8 +24,8 @@ internal readonly record struct NewEntry(ReadOnlyMemory<byte> Head, long Epoch, 
 }
 
 /// <summary>
-/// A totally ordered log of opaque commits. A commit is durable on a quorum before it is acknowledged. Implementations do not retry, and report
-/// failures as <see cref="RowStoreException"/>.
+/// A totally ordered log of commits (metadata transactions). The log does not interpret their contents. A commit is durable on a quorum
+/// before it is acknowledged. Implementations do not retry, and report failures as <see cref="RowStoreException"/>.
 /// </summary>
 internal interface ICommitLog : IDisposable
 {
@@ -43,9 +43,9 @@ internal interface ICommitLog : IDisposable
     ValueTask<long?> TryStartEpochAsync(long expected, NewEntry entry, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Appends an entry, regardless of concurrent entries, and returns its position. Returns null without appending if the log's epoch
-    /// differs from the entry's, or if the log ends before the <paramref name="known"/> position. That happens if the log was wiped,
-    /// replaced, restored from a backup, migrated or recovered.
+    /// Appends an entry and returns its position. Concurrent appends by other nodes do not cause a conflict. Returns null without appending
+    /// if the log's epoch differs from the entry's, or if the log ends before the <paramref name="known"/> position. That happens if the
+    /// log was wiped, replaced, restored from a backup, migrated or recovered.
     /// </summary>
     /// <param name="known">The position of an entry that the caller has seen.</param>
     ValueTask<long?> TryAppendAsync(long known, NewEntry entry, CancellationToken cancellationToken);

@@ -3,7 +3,9 @@ using System.Collections.Immutable;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>The replication progress of a peer.</summary>
-/// <param name="Synced">The last position that is durable on the peer, or 0 if the peer is empty or unreachable.</param>
+/// <param name="Synced">
+/// The last commit log position that is durable on the peer, or 0 if the peer has no metadata or is unreachable.
+/// </param>
 /// <param name="IsVoter">True if the peer counts toward the quorum.</param>
 internal readonly record struct ReplicaProgress(long Synced, bool IsVoter);
 

@@ -7,9 +7,9 @@ using Google.Protobuf;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Migrates clusters that stored their rows directly in etcd. The log's first commit is a placeholder for those rows, and each node copies
-/// them from etcd. The migration also sets the format number in the old head row to a value that no release accepts, which makes any
-/// remaining older servers exit.
+/// Migrates a cluster that stores its metadata rows directly in etcd (legacy rows) to a commit log. The log's first commit is a placeholder
+/// for those rows, and each node copies them from etcd. The migration also changes the legacy head row, which holds the store's ID and
+/// format number. It sets a format number that no release accepts, so any older servers that are still running exit.
 /// </summary>
 internal sealed class LegacyRowMigration(EtcdFailoverClient members, string prefix)
 {
@@ -20,9 +20,10 @@ internal sealed class LegacyRowMigration(EtcdFailoverClient members, string pref
     private bool _isRemoved;
 
     /// <summary>
-    /// Starts the log if legacy rows exist. Returns true if the caller should read the <paramref name="logHead"/> key again.
+    /// Starts the log if legacy rows exist. Returns true if the log may have started, in which case the caller should read
+    /// <paramref name="logHead"/> again.
     /// </summary>
-    /// <param name="logHead">The key that exists once the log has started.</param>
+    /// <param name="logHead">The etcd key that is created when the log starts.</param>
     /// <param name="makeCommit">Builds the etcd operations for the first commit.</param>
     public async ValueTask<bool> TryBeginLogAsync(ByteString logHead, Func<NewEntry, IEnumerable<RequestOp>> makeCommit, CancellationToken cancellationToken)
     {

@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Compacts the log up to the position that is durable on all nodes. If a node lags too far, the position needs to be durable only on a
-/// quorum, and the lagging node later receives a full snapshot.
+/// Compacts the commit log by discarding the commits that all nodes have stored durably. If a lagging node makes the log grow too large,
+/// commits are discarded as soon as a quorum has stored them. The lagging node later receives a full snapshot.
 /// </summary>
 internal sealed class LogCompactor : IAsyncDisposable
 {

@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Verifies that the commit log contains the local replica's last commit, so that the replica can keep following the log. During cluster
-/// recovery, it restarts the log from the replica if necessary.
+/// Verifies that the commit log contains the local replica's last commit, so that the replica can keep following the log. If the replica
+/// cannot follow the log during cluster recovery, this class restarts the log with the replica's metadata as the starting state.
 /// </summary>
 internal sealed class LogVerifier(ICommitLog log, ReplicaDirectory directory, ILogger logger)
 {
@@ -18,7 +18,7 @@ internal sealed class LogVerifier(ICommitLog log, ReplicaDirectory directory, IL
         }
 
         // Recovery always gives the log a new epoch (a random ID that each commit must match), so that the log rejects commits from nodes
-        // of the former cluster.
+        // that still belong to the cluster as it was before recovery.
         if (await FindContinuationAsync(file.Applied, cancellationToken) is { } latest)
         {
             await AppendAsync(latest.Position, CommitRecord.StartEpoch(latest.Head), cancellationToken);
@@ -45,12 +45,14 @@ internal sealed class LogVerifier(ICommitLog log, ReplicaDirectory directory, IL
         }
         catch (Exception e) when (e is LogCompactedException or CorruptRecordException)
         {
-            // The replica cannot read the rest of the log, so recovery loses any commits that it has not applied yet.
+            // The replica cannot read the rest of the log. Any commits that the replica has not applied yet are lost in the recovery.
             return null;
         }
     }
 
-    /// <summary>Restarts the log from the local replica, superseding the log's current contents.</summary>
+    /// <summary>
+    /// Restarts the log with the local replica's metadata as the starting state. The log's earlier commits are abandoned.
+    /// </summary>
     private async ValueTask RestartLogAsync(ReplicaFile file, CancellationToken cancellationToken)
     {
         var latest = await log.FindHeadAsync(cancellationToken);

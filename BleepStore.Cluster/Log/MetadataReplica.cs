@@ -9,7 +9,7 @@ namespace BleepStore.Cluster.Log;
 /// <summary>
 /// Keeps the local metadata replica up to date with the commit log. If log compaction has discarded commits that the replica still needs,
 /// or if the replica is corrupt, the replica is replaced with a peer's snapshot. A replica is deleted only after its replacement is
-/// complete, because replicas hold the only copy of compacted commits.
+/// complete, because the data of discarded commits exists only in the replicas.
 /// </summary>
 internal sealed class MetadataReplica : IAsyncDisposable
 {
@@ -165,8 +165,8 @@ internal sealed class MetadataReplica : IAsyncDisposable
             }
             catch (RowStoreException e)
             {
-                // On a running server, clients get errors when the commit log is unavailable. A server that is still starting handles no
-                // requests, so log the error here to make it visible.
+                // The commit log is unavailable. A running server reports this error to its clients. A server that is still starting has no
+                // clients, so it logs the error instead.
                 View.Error = e.Message;
                 if (View.File is null && _time.GetElapsedTime(_lastLoggedAt) > StartupLogInterval)
                 {
@@ -203,7 +203,7 @@ internal sealed class MetadataReplica : IAsyncDisposable
             {
                 View.Use(file: null, position: 0);
                 throw new InvalidDataException(
-                    $"The metadata in {_file.Path} does not belong to the cluster log; etcd was recreated or restored from a backup. If other nodes have the correct metadata, move this file away. Otherwise, see bleepstore cluster recover.");
+                    $"The metadata in {_file.Path} does not match the cluster log; etcd was recreated or restored from a backup. If other nodes have the correct metadata, move this file out of its directory. Otherwise, see 'bleepstore cluster recover'.");
             }
 
             View.Use(_file, _file.Applied.Position);
@@ -214,7 +214,7 @@ internal sealed class MetadataReplica : IAsyncDisposable
     private async ValueTask ReplaceAsync(CancellationToken cancellationToken)
     {
         var position = IsCorrupt ? 0 : Applied.Position;
-        var reason = IsCorrupt ? "This node's metadata is corrupt" : position > 0 ? "This node's metadata is older than the retained cluster log" : "This node has no metadata yet";
+        var reason = IsCorrupt ? "This node's metadata is corrupt" : position > 0 ? "This node's metadata is too far behind to catch up from the cluster log" : "This node has no metadata yet";
         var snapshotPath = await _snapshots.DownloadAsync(position, reason, IsCorrupt ? LogLevel.Error : LogLevel.Information, cancellationToken);
         await CloseAsync();
         _directory.Install(snapshotPath);
@@ -232,7 +232,7 @@ internal sealed class MetadataReplica : IAsyncDisposable
         }
     }
 
-    /// <summary>Receives commits and writes them to the replica until either step fails.</summary>
+    /// <summary>Receives commits and writes them to the replica. Stops when a receive or a write fails.</summary>
     private async Task FollowAsync(CommitBuffer commits, CancellationTokenSource stream)
     {
         lock (_gate)
@@ -281,7 +281,8 @@ internal sealed class MetadataReplica : IAsyncDisposable
                 await commits.AddAsync(entry, _file!, cancellationToken);
             }
 
-            // If the replica file started empty, enable reads now. The log is replaying from its first commit, so no commit is missing.
+            // If the replica file started empty, enable reads now. An empty replica receives the log from the first commit onward, so no
+            // commit is missing.
             View.Begin(_file!);
             View.OnReceived(commits.Position);
             while (commits.IsFull)

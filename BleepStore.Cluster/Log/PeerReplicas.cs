@@ -43,7 +43,8 @@ internal sealed class PeerReplicas : IPeerReplicas, IReferenceClock, IDisposable
         => _peers.FirstOrDefault(known => known.Client.Peer == peer) is { } match ? await FindAsync(match, cancellationToken) : null;
 
     /// <summary>
-    /// Waits briefly for all peers except <paramref name="leaving"/> to reach a log position, and returns the IDs of those still behind.
+    /// Waits briefly for all peers except <paramref name="leaving"/> to reach a log position. Returns the IDs of the peers that are still
+    /// behind.
     /// </summary>
     public async Task<ImmutableArray<string>> FindBehindAsync(long position, ClusterPeer leaving, CancellationToken cancellationToken)
     {

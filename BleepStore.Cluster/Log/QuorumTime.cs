@@ -3,13 +3,15 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Determines the cluster's time: the latest time that the clocks of a majority of the voting nodes have reached. A node checks its own
-/// clock against this time before it deletes data by age.
+/// Determines the cluster's time, which is the latest time that a majority of the voting nodes' clocks have reached. For example, if three
+/// clocks show 10:00, 10:05 and 11:00, the cluster's time is 10:05. A node checks its own clock against this time before it deletes data by
+/// age.
 /// </summary>
 /// <remarks>
-/// There is one exception. Suppose that this node's own clock decides the cluster's time, and that too few other clocks agree with it. This
-/// node's clock may then be slow, so the result is the time of the clock that is furthest ahead. Otherwise, a retention or expiration period
-/// could be recorded as starting too early. A fast peer cannot shorten a period, because the period must also have ended by this node's clock.
+/// There is one exception. If that rule yields this node's own time, but too few peers confirm it, the result is the latest time on any
+/// clock. For example, this node shows 10:00, one peer shows 11:00, and the other peer is unreachable. The result is 11:00, because this
+/// node's clock may be slow, and a slow clock would record a retention or expiration period as starting too early. A peer with a fast clock
+/// cannot end a period early, because the period must also have ended according to this node's clock.
 /// </remarks>
 internal static class QuorumTime
 {
@@ -23,7 +25,7 @@ internal static class QuorumTime
         var (majority, started) = (((peerTimes.Count + 1) / 2) + 1, time.GetTimestamp());
         var own = time.GetUtcNow();
 
-        // Each entry is a node's time when the requests started, latest first.
+        // Each entry is what one node's clock showed when the requests started. The list is sorted with the latest time first.
         List<DateTimeOffset> times = [own];
         await foreach (var response in Task.WhenEach(peerTimes))
         {

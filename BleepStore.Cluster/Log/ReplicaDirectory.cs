@@ -5,8 +5,8 @@ using BleepStore.Metadata.Files;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// The directory of replica files, named <c>rows-{number}.db</c>. The file with the highest number is current, so one rename replaces the
-/// replica atomically.
+/// The directory that holds this node's metadata replica. The replica files are named <c>rows-{number}.db</c>. The file with the highest
+/// number is current, so one rename replaces the replica atomically.
 /// </summary>
 internal sealed class ReplicaDirectory(string path)
 {
@@ -43,7 +43,7 @@ internal sealed class ReplicaDirectory(string path)
 
     private string RecoveryMarker => Path.Join(path, "recovering");
 
-    /// <summary>Makes the local replica authoritative at the next startup.</summary>
+    /// <summary>Marks the local replica as the source from which the next startup recovers the cluster's metadata.</summary>
     /// <exception cref="MetadataUnavailableException">The server is running.</exception>
     /// <exception cref="ClusterChangeException">The replica is corrupt.</exception>
     public void Recover()

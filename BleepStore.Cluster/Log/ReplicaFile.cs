@@ -10,8 +10,8 @@ namespace BleepStore.Cluster.Log;
 
 /// <summary>
 /// The SQLite file that holds a node's metadata replica. Commits are applied without fsync because they are durable in the cluster's commit
-/// log. <see cref="Sync"/> flushes the file and returns the position up to which this node no longer needs that log. After a crash, the
-/// file holds a consistent earlier state. Only one thread may write.
+/// log. <see cref="Sync"/> flushes the file and returns the log position that is durable on disk. This node does not need the log entries
+/// before that position. After a crash, the file holds a consistent earlier state. Only one thread may write.
 /// </summary>
 internal sealed class ReplicaFile : IRowReader
 {
@@ -111,8 +111,8 @@ internal sealed class ReplicaFile : IRowReader
                 return null;
             }
 
-            // Verify the file before adding checksums, which would otherwise hide existing corruption. Every key is stored in both the
-            // table and its index, so the integrity check finds a corrupt key by comparing the two copies.
+            // Verify the file first, because checksums computed over corrupt pages would make those pages look intact. Every key is stored
+            // in both the table and its index, so the integrity check finds a corrupt key by comparing the two copies.
             database.Verify("PRAGMA integrity_check(1)");
             database.Execute(string.Create(CultureInfo.InvariantCulture, $"PRAGMA user_version = {Format}"));
         }
@@ -319,7 +319,7 @@ internal sealed class ReplicaFile : IRowReader
         }
     }
 
-    // Pages held by readers or the writer are left for the next checkpoint.
+    // A passive checkpoint does not wait for readers or the writer. Pages that it cannot copy yet are left for the next checkpoint.
     private static int Checkpoint(SqliteDatabase database)
     {
         var code = raw.sqlite3_wal_checkpoint_v2(database.Handle, "main", raw.SQLITE_CHECKPOINT_PASSIVE, out var pages, out _);

@@ -2,13 +2,13 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Cluster.Log;
 
-/// <summary>Identifies the last log entry that a replica has processed.</summary>
+/// <summary>Identifies the last commit log entry that a metadata replica has processed.</summary>
 /// <param name="Position">The entry's log position, or 0 if there is none.</param>
-/// <param name="Number">The consecutive entry number.</param>
+/// <param name="Number">The entry's number. Unlike positions, numbers have no gaps.</param>
 /// <param name="Head">The head (the row that identifies the store and its format) as of this entry.</param>
 internal sealed record ReplicaPosition(long Position, long Number, ReadOnlyMemory<byte> Head)
 {
-    /// <summary>The number of skipped commits that a replica remembers.</summary>
+    /// <summary>The maximum length of <see cref="Skipped"/>.</summary>
     public const int MaxSkipped = 512;
 
     /// <summary>The state before the first commit.</summary>
@@ -21,11 +21,14 @@ internal sealed record ReplicaPosition(long Position, long Number, ReadOnlyMemor
 
     /// <summary>
     /// The entry's checksum, or 0 if the entry has no epoch. Only older releases wrote entries without an epoch. Those releases changed
-    /// <see cref="Head"/> with every commit, so the head identifies such an entry in place of the checksum.
+    /// <see cref="Head"/> with every commit, so the head is enough to identify such an entry.
     /// </summary>
     public uint Checksum { get; init; }
 
-    /// <summary>The positions of the most recent commits whose conditions did not hold, in ascending order.</summary>
+    /// <summary>
+    /// The positions of the most recently skipped commits, in ascending order. A commit is skipped if a row does not have the value that
+    /// the commit expects.
+    /// </summary>
     public ImmutableArray<long> Skipped { get; init; } = [];
 
     /// <summary>Returns the position of a replica that starts at a log entry.</summary>

@@ -23,7 +23,7 @@ internal sealed class ReplicaQueries(SqliteDatabase database) : ISqliteQueries
 
     /// <summary>
     /// Writes the replica's log position. If <see cref="ReplicaPosition.Epoch"/> is set, the <c>head</c> column holds the whole encoded
-    /// position. Positions from older releases have no epoch.
+    /// position. Otherwise, the position comes from an older release, and the column holds only <see cref="ReplicaPosition.Head"/>.
     /// </summary>
     public void SaveApplied(ReplicaPosition applied)
         => _saveApplied.Bind(applied.Position).Bind(applied.Number).Bind(applied.Epoch == 0 ? applied.Head.Span : RowRecord.Encode(new RecordWriter(), applied)).Run();

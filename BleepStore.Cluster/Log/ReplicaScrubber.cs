@@ -3,14 +3,14 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Reads all rows of the local replica in the background, so that corruption in rarely used rows is found while the peers still have intact
-/// copies. Each step is a short transaction, which lets WAL checkpoints continue.
+/// Reads all rows of the local metadata replica in the background, so that corruption in rarely used rows is found while the peers still
+/// have intact copies. Each page of rows is read in its own short transaction, so the scan does not block WAL checkpoints.
 /// </summary>
 internal sealed class ReplicaScrubber : IAsyncDisposable
 {
     private const int RowsPerStep = 200;
 
-    // The pause after a pass, as a multiple of the pass's duration.
+    // After a pass over all rows, the scrubber pauses for this many times the duration of the pass.
     private const int PauseFactor = 100;
 
     private static readonly TimeSpan StepDelay = TimeSpan.FromMilliseconds(20);

@@ -85,7 +85,7 @@ internal sealed class ReplicaView(TimeProvider time, Action onStalled)
     /// <summary>Returns the file if it contains a commit after the given log position, otherwise null.</summary>
     public ReplicaFile? FindPast(long position) => TryReach(position + 1);
 
-    /// <summary>Sets or clears the commit buffer to overlay on the file.</summary>
+    /// <summary>Sets or clears the commit buffer. Reads look for a row in the buffer first, and then in the file.</summary>
     public void Use(CommitBuffer? commits)
     {
         lock (_gate)
@@ -103,7 +103,7 @@ internal sealed class ReplicaView(TimeProvider time, Action onStalled)
         _received.Advance(position);
     }
 
-    /// <summary>Starts reading from an empty file, unless a file is already set.</summary>
+    /// <summary>Enables reads from a replica file that is still empty. Does nothing if a file is already in use.</summary>
     public void Begin(ReplicaFile file)
     {
         lock (_gate)
@@ -112,7 +112,9 @@ internal sealed class ReplicaView(TimeProvider time, Action onStalled)
         }
     }
 
-    /// <summary>Publishes the file and its position. A null file makes the replica unavailable.</summary>
+    /// <summary>
+    /// Sets the file that reads use, and the log position that the file has reached. A null file makes the replica unavailable.
+    /// </summary>
     public void Use(ReplicaFile? file, long position)
     {
         lock (_gate)

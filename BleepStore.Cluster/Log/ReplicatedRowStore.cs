@@ -6,8 +6,9 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// A key-value store for metadata rows in which every node keeps a full local replica, synchronized through a shared commit log. A commit is
-/// appended together with its conditions, which every replica evaluates. Commits from different nodes therefore do not wait for each other.
+/// A key-value store for metadata rows. Every node keeps a full local replica and updates it from a shared commit log. Each commit is
+/// appended together with its conditions (expected row values), and each replica applies the commit only if the conditions hold. Commits
+/// from different nodes therefore do not wait for each other.
 /// </summary>
 internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
 {
@@ -15,7 +16,7 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
     private const int BytesPerBatch = 128 << 10;
     private const int BytesPerCommit = 8 << 20;
 
-    private const string LogChangedMessage = "The cluster log does not continue this node's metadata; etcd was recreated or restored from a backup. See bleepstore cluster recover.";
+    private const string LogChangedMessage = "The cluster log does not match this node's metadata; etcd was recreated or restored from a backup. See 'bleepstore cluster recover'.";
 
     // The number of times to wait for a commit's outcome. A timeout triggers a reconnect to the log, so the next attempt is likely to
     // succeed.
@@ -64,7 +65,7 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
     /// <inheritdoc/>
     public IRowReader LocalReplica => new LocalRows(this);
 
-    /// <summary>The lowest log position that includes all of this process's commits and reads.</summary>
+    /// <summary>The highest log position that this process has written or has been able to read.</summary>
     private long KnownPosition => Math.Max(Volatile.Read(ref _appended), Replica.View.HighestPosition);
 
     /// <summary>Opens the store and starts following the log. The store takes ownership of the log.</summary>
@@ -90,18 +91,19 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
     {
         if (Replica.IsCorrupt)
         {
-            throw new RowStoreException(RowStoreFault.Unavailable, "This node's metadata is corrupt. The node will serve again once it has copied the metadata from another node.");
+            throw new RowStoreException(RowStoreFault.Unavailable, "This node's metadata is corrupt. The node will serve requests again after it has copied the metadata from another node.");
         }
 
         var head = await FindHeadAsync(cancellationToken);
         if (Replica.View.Received is { } received && received.Position == head?.Version)
         {
-            // Prefer the copy of the head row that arrived with the commit, because that copy has been verified against a checksum.
+            // Prefer the copy of the head row (the store's ID and format) that arrived with the commit, because that copy has been verified
+            // against a checksum.
             return head with { Value = received.Head };
         }
 
         return head is null && Replica.HasRows
-            ? throw new RowStoreException(RowStoreFault.Unavailable, "The cluster log is empty, but this node has metadata. See bleepstore cluster recover.")
+            ? throw new RowStoreException(RowStoreFault.Unavailable, "The cluster log is empty, but this node has metadata. See 'bleepstore cluster recover'.")
             : head;
     }
 
@@ -152,8 +154,9 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
             return await WaitForOutcomeAsync(position, known.Epoch, cancellationToken);
         }
 
-        // The log rejected the append. If the replica can follow the log into a new epoch, as after a migration, report a conflict so that
-        // the caller retries. Otherwise, the log no longer matches this node's metadata.
+        // The log rejected the append. The log may have a new epoch (a random ID that each commit must match), for example after a
+        // migration. If the replica reaches a new epoch by following the log, report a conflict so that the caller retries. Otherwise, the
+        // log no longer matches this node's metadata.
         var head = await FindHeadAsync(cancellationToken);
         return head is null || (await Replica.View.WaitForAsync(head.Version, cancellationToken)).Epoch == known.Epoch
             ? throw new RowStoreException(RowStoreFault.Unavailable, LogChangedMessage)
@@ -199,7 +202,7 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
         }
     }
 
-    /// <summary>Reads the end of the log, and fails if the log has lost commits that this node has seen.</summary>
+    /// <summary>Reads the log's latest position and head row. Fails if the log has lost commits that this node has seen.</summary>
     private async ValueTask<HeadRow?> FindHeadAsync(CancellationToken cancellationToken)
     {
         var known = KnownPosition;
@@ -222,7 +225,7 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
             {
                 var reached = await Replica.View.WaitForAsync(position, cancellationToken);
                 return (reached.Epoch == epoch ? reached.WasAccepted(position) : null)
-                    ?? throw new RowStoreException(RowStoreFault.Unknown, "This node's metadata replica no longer has the outcome of the commit.");
+                    ?? throw new RowStoreException(RowStoreFault.Unknown, "This node's metadata replica no longer records whether the commit was applied.");
             }
             catch (RowStoreException e) when (e.Fault != RowStoreFault.Unknown)
             {

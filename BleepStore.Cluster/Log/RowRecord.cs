@@ -22,7 +22,7 @@ internal static class RowRecord
     public const int Placeholder = 7;
     public const int Epoch = 10;
 
-    // A condition is encoded like a written or deleted row.
+    // A commit's condition is encoded like a row. ExpectedKey follows a Value field, as PutKey does. AbsentKey has no value.
     public const int ExpectedKey = 11;
     public const int AbsentKey = 12;
     public const int NeedsFlush = 13;

@@ -10,7 +10,7 @@ namespace BleepStore.Cluster.Log;
 internal sealed class SnapshotDownloader(ICommitLog log, IPeerReplicas peers, ReplicaDirectory directory, ILogger logger)
 {
     /// <summary>Writes a snapshot that is newer than a log position to a temporary file, and returns the file's path.</summary>
-    /// <param name="reason">Why the snapshot is needed, for the log and for errors.</param>
+    /// <param name="reason">Why the snapshot is needed. The text appears in log messages and errors.</param>
     /// <exception cref="IOException">No peer could send a snapshot.</exception>
     public async Task<string> DownloadAsync(long position, string reason, LogLevel level, CancellationToken cancellationToken)
     {
@@ -27,7 +27,7 @@ internal sealed class SnapshotDownloader(ICommitLog log, IPeerReplicas peers, Re
             }
             catch (LogCompactedException)
             {
-                // The peer needs a snapshot itself.
+                // The peer's replica is older than the oldest commit in the log, so its snapshot is unusable. Try the next peer.
             }
             catch (Exception e) when (e is (IOException and not (RowStoreException or SqliteException)) or HttpRequestException or ObjectDisposedException)
             {

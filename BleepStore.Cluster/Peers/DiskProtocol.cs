@@ -14,16 +14,19 @@ namespace BleepStore.Cluster.Peers;
 internal static class DiskProtocol
 {
     /// <summary>
-    /// GET returns a <see cref="NodeDisks"/>. POST also announces that the sender has started, so that the receiver fetches the sender's
-    /// disk list.
+    /// The path of a node's disk list. GET and POST both return a <see cref="NodeDisks"/>. POST also announces that the sender has started,
+    /// so that the receiver fetches the sender's disk list.
     /// </summary>
     public const string Root = "/disks";
 
-    /// <summary>The locator of a written shard, the <see cref="ShardState"/> of a verified shard, or an error message. It is URL-encoded.</summary>
+    /// <summary>
+    /// The response header that carries a URL-encoded result. After a write, the result is the shard's locator (its address on the disk).
+    /// After a verification, it is the <see cref="ShardState"/>. After a failure, it is the error message.
+    /// </summary>
     public const string ResultHeader = "x-bleepstore-result";
 
     /// <summary>
-    /// The disk confirms that it does not hold the shard. 404 is not used for this, because older releases send 404 for every unknown path.
+    /// The status code for a shard that the disk does not hold. It is not 404, because older releases send 404 for every unknown path.
     /// </summary>
     public const HttpStatusCode Missing = HttpStatusCode.Gone;
 
@@ -40,10 +43,10 @@ internal static class DiskProtocol
     public static string ReadResult(HttpResponseMessage response)
         => response.Headers.NonValidated.TryGetValues(ResultHeader, out var values) ? Uri.UnescapeDataString(values.ToString()) : "";
 
-    /// <summary>Formats one line of a listing.</summary>
+    /// <summary>Formats one line of a disk's shard list.</summary>
     public static string Write(Shard shard) => string.Create(CultureInfo.InvariantCulture, $"{shard.Id} {shard.Length} {shard.Locator}\n");
 
-    /// <summary>Parses one line of a listing.</summary>
+    /// <summary>Parses one line of a disk's shard list.</summary>
     public static Shard Read(string line)
         => line.Split(' ', 3) is [var name, var total, var locator] && BlobId.TryParse(name, out var id) && long.TryParse(total, NumberStyles.None, CultureInfo.InvariantCulture, out var length)
             ? new Shard(id, locator, length)
@@ -51,7 +54,7 @@ internal static class DiskProtocol
 }
 
 /// <summary>A node's report of its disks.</summary>
-/// <param name="StoreId">The store that the node serves, if known.</param>
+/// <param name="StoreId">The ID of the node's metadata store, if known.</param>
 internal sealed record NodeDisks(string Node, string? StoreId, ImmutableArray<ReportedDisk> Disks);
 
 /// <summary>One disk in a report.</summary>

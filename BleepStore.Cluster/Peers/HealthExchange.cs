@@ -7,7 +7,7 @@ namespace BleepStore.Cluster.Peers;
 /// <summary>Serves this node's health report to its peers and collects theirs.</summary>
 internal sealed class HealthExchange(ClusterPeer self, PeerServer server, ClusterCertificates certificates, TimeProvider time) : IDisposable
 {
-    // Longer than the timeout of a node's own health checks, so that a node without a quorum can still respond.
+    // A node without a quorum responds only after its own health checks time out, so this timeout must be longer than theirs.
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(4);
 
     private readonly Lock _lock = new();

@@ -86,7 +86,8 @@ internal sealed class PeerClient : IDisposable
     }
 
     /// <summary>
-    /// Sends a greeting (this node's store ID and cluster state) and returns the answer, which is empty if the peer runs an older release.
+    /// Sends a greeting, which describes this node's store ID and cluster state. Returns the peer's reply, or an empty string if the peer
+    /// runs an older release.
     /// </summary>
     /// <exception cref="HttpRequestException">The request failed.</exception>
     public async Task<string> GreetAsync(string greeting, CancellationToken cancellationToken)

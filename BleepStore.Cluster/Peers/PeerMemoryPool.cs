@@ -3,7 +3,10 @@ using Microsoft.AspNetCore.Connections;
 
 namespace BleepStore.Cluster.Peers;
 
-/// <summary>Gives the peer server 64 KiB buffers. With Kestrel's default, a shard needs one system call and one TLS record for every 4 KiB.</summary>
+/// <summary>
+/// Gives the peer server 64 KiB buffers. With Kestrel's default buffers, transferring a shard takes one system call and one TLS record for
+/// every 4 KiB.
+/// </summary>
 internal sealed class PeerMemoryPool : MemoryPool<byte>, IMemoryPoolFactory<byte>
 {
     private const int BlockSize = 64 * 1024;

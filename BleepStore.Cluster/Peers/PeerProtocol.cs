@@ -6,19 +6,19 @@ namespace BleepStore.Cluster.Peers;
 internal static class PeerProtocol
 {
     /// <summary>
-    /// Returns the node's identity. The response body is <see cref="IsNew"/> if the node has never belonged to a cluster.
+    /// The endpoint that returns the node's identity. The response body is <see cref="IsNew"/> if the node has never belonged to a cluster.
     /// </summary>
     public const string State = "/state";
 
-    /// <summary>Returns the node's <see cref="ClusterNodeHealth"/> as JSON.</summary>
+    /// <summary>The endpoint that returns the node's <see cref="ClusterNodeHealth"/> as JSON.</summary>
     public const string Health = "/health";
 
-    /// <summary>The node's ID and address.</summary>
+    /// <summary>The response header that carries the node's ID and address.</summary>
     public const string NodeHeader = "x-bleepstore-machine";
 
     /// <summary>
-    /// Carries a greeting (the sender's store ID and cluster state) in a <see cref="State"/> request, and the answer in the response. Older
-    /// releases ignore it.
+    /// In a <see cref="State"/> request, this header carries a greeting, which describes the sender's store ID and cluster state. In the
+    /// response, it carries the receiver's reply. Older releases ignore the header.
     /// </summary>
     public const string GreetingHeader = "x-bleepstore-greeting";
 
@@ -30,10 +30,10 @@ internal static class PeerProtocol
     /// </summary>
     public const string Rows = "/rows";
 
-    /// <summary>The replica's durable log position.</summary>
+    /// <summary>The response header that carries the last commit log position that is durable in the replica.</summary>
     public const string PositionHeader = "x-bleepstore-position";
 
-    /// <summary>The replica's size in bytes.</summary>
+    /// <summary>The response header that carries the replica's size in bytes.</summary>
     public const string BytesHeader = "x-bleepstore-bytes";
 
     /// <summary>Formats a node as its ID, address and optional zone.</summary>

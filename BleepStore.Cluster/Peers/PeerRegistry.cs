@@ -15,8 +15,8 @@ internal static class PeerRegistry
         => [.. Read(settings).Concat(settings.Others).Where(peer => peer.Addr != settings.Self.Addr).DistinctBy(peer => peer.Addr)];
 
     /// <summary>
-    /// Returns the other nodes of the last known membership. Unlike <see cref="GetPeers"/>, this excludes a removed node that the
-    /// configuration still lists.
+    /// Returns the last known cluster members, except this node. Unlike <see cref="GetPeers"/>, this method omits a removed node even if
+    /// the configuration still lists it.
     /// </summary>
     public static ImmutableArray<ClusterPeer> GetMembers(ClusterSettings settings) => [.. Read(settings)];
 

@@ -35,7 +35,8 @@ internal sealed class PeerServer : IAsyncDisposable
             kestrel.Limits.MaxRequestBodySize = null;
             kestrel.Limits.KeepAliveTimeout = TimeSpan.FromMinutes(6);
 
-            // Shards move at the pace of the S3 client, which may pause. TCP keep-alive detects a dead peer instead.
+            // Require no minimum data rate, because a shard transfer stalls whenever the S3 client pauses. TCP keep-alive detects a dead
+            // peer.
             (kestrel.Limits.MinRequestBodyDataRate, kestrel.Limits.MinResponseDataRate) = (null, null);
             kestrel.Listen(IPAddress.Parse(settings.BindHost), settings.Self.Port, listener =>
             {
@@ -57,7 +58,7 @@ internal sealed class PeerServer : IAsyncDisposable
         _server.Run(HandleAsync);
     }
 
-    /// <summary>Returns the answer to a <see cref="PeerProtocol.GreetingHeader"/>.</summary>
+    /// <summary>The callback that takes the value of a request's <see cref="PeerProtocol.GreetingHeader"/> and returns the reply.</summary>
     public Func<string, string>? OnGreeting { get; set; }
 
     /// <summary>Starts listening.</summary>
@@ -72,7 +73,7 @@ internal sealed class PeerServer : IAsyncDisposable
     /// <summary>Sets the handler for disk and shard requests.</summary>
     public void MapDisks(RequestDelegate handler) => _disks = handler;
 
-    /// <summary>Sets the handler for metadata replica requests. Until then, peers see an empty replica.</summary>
+    /// <summary>Sets the handler for metadata replica requests. Until it is set, peers see an empty replica.</summary>
     public void MapRows(RequestDelegate handler) => _rows = handler;
 
     /// <summary>Sets the handler for health requests.</summary>
