@@ -39,7 +39,7 @@ internal static unsafe partial class ChecksumVfs
 
     public static bool IsEnabled(SqliteDatabase database) => StateOf(database)->HasChecksums;
 
-    /// <summary>Enables checksums for a database without tables. Call before creating them.</summary>
+    /// <summary>Enables checksums for a new database. Call this method before creating any tables.</summary>
     public static void Enable(SqliteDatabase database)
     {
         StateOf(database)->IsNew = true;
@@ -54,7 +54,8 @@ internal static unsafe partial class ChecksumVfs
     }
 
     /// <summary>
-    /// Reserves space for each page's checksum trailer in an empty database, or in the copy that the next <c>VACUUM INTO</c> writes.
+    /// Reserves space at the end of each page for the checksum. The setting takes effect immediately in an empty database. Otherwise, it
+    /// applies to the copy that the next <c>VACUUM INTO</c> writes.
     /// </summary>
     public static void ReserveTrailers(SqliteDatabase database)
     {
@@ -127,9 +128,8 @@ internal static unsafe partial class ChecksumVfs
             new Span<byte>(buffer + WalSaltOffset, sizeof(ulong)).Clear();
         }
 
-        // Verify only requests for a whole page, and skip failed reads. One failure is still verified: a short read (past the end of the
-        // file), which indicates a truncated file. Short reads in a new database are skipped, because SQLite reads pages there that it has
-        // not written yet.
+        // Verify whole-page reads in two cases: the read succeeded, or it ran past the end of an existing database, which indicates a
+        // truncated file. In a new database, a read past the end is normal, because SQLite reads pages that it has not written yet.
         if (count != PageBytes || (code != raw.SQLITE_OK && (code != raw.SQLITE_IOERR_SHORT_READ || state->IsNew)))
         {
             return code;

@@ -91,7 +91,7 @@ internal static partial class LinuxCalls
     /// <summary>Drops the file's clean pages from the page cache.</summary>
     public static void DropCached(SafeFileHandle file) => _ = AdviseCore(file, 0, 0, DontNeed);
 
-    /// <summary>Bytes an unprivileged process can still write; null on error.</summary>
+    /// <summary>Returns the free bytes that are available to an unprivileged process, or null on error.</summary>
     public static unsafe long? FreeBytes(string path)
     {
         // struct statvfs is 112 bytes and starts with the same fields in glibc and musl: f_bsize, f_frsize, f_blocks, f_bfree, f_bavail.

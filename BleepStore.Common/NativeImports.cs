@@ -9,7 +9,7 @@ internal static class NativeImports
     private static readonly Lock Gate = new();
     private static bool _isRegistered;
 
-    /// <summary>Call before the first use of an import.</summary>
+    /// <summary>Registers the resolver. Call this method before the first P/Invoke call.</summary>
     public static void Register()
     {
         lock (Gate)
@@ -24,8 +24,9 @@ internal static class NativeImports
 
     private static nint Resolve(string name, Assembly assembly, DllImportSearchPath? searchPath) => name switch
     {
-        // Resolve symbols through the main program instead of libc so that LD_PRELOAD can intercept them, as it does for SQLite and the runtime.
-        // A single preloaded library can then fail or record every call in the process.
+        // Look up libc functions through the main program's handle, so that LD_PRELOAD can intercept this assembly's calls. It already
+        // intercepts the calls from SQLite and the runtime. One preloaded library can then record any libc call in the process, or make the
+        // call fail.
         "libc" => NativeLibrary.GetMainProgramHandle(),
         SqliteLibrary.BundledName => SqliteLibrary.GetHandle(),
         _ => 0,

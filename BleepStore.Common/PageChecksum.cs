@@ -5,9 +5,9 @@ using System.Runtime.InteropServices;
 namespace BleepStore.Common;
 
 /// <summary>
-/// The checksum trailer of a SQLite page, stored in bytes that SQLite reserves for extensions. The trailer has four little-endian words:
-/// the page number (XORed with a constant), a checksum of that number and the page, and two words that keep SQLite's own WAL checksum
-/// valid.
+/// The checksum trailer of a SQLite page, stored in bytes that SQLite reserves for extensions. The trailer has four little-endian 32-bit
+/// words. The first is the page number, XORed with a constant. The second is a checksum of the page number and the page content. The last
+/// two keep SQLite's own WAL checksum valid.
 /// </summary>
 internal static class PageChecksum
 {
@@ -34,9 +34,9 @@ internal static class PageChecksum
         => NumberOf(page) == number && MemoryMarshal.Read<uint>(page[(ContentBytes + sizeof(uint))..]) == Compute(page, number);
 
     /// <summary>
-    /// Verifies the page in a WAL frame against the page number in the frame's header. SQLite's own frame checksum is not enough.
-    /// <see cref="Write"/> updates the trailer in a way that does not affect the frame checksum. SQLite would therefore accept a frame
-    /// whose new trailer never reached the disk.
+    /// Verifies the page in a WAL frame against the page number in the frame's header. SQLite's own frame checksum is not enough, because
+    /// it stays the same when <see cref="Write"/> updates the trailer. Without this check, SQLite would accept a frame whose new trailer
+    /// never reached the disk.
     /// </summary>
     public static bool IsValidFrame(ReadOnlySpan<byte> frame) => IsValid(frame[^PageBytes..], BinaryPrimitives.ReadUInt32BigEndian(frame));
 
@@ -66,7 +66,8 @@ internal static class PageChecksum
         => page[..ContentBytes] is [0x0D, 0, 0, 0, 1, 0x0F, 0xEB, .., 3, 1, 3, 0, 8 or 9];
 
     /// <summary>
-    /// Hashes the page without the fields that the sqlite3 tool changes when it backs up a database or clears the "WAL needed" flag.
+    /// Hashes the page, ignoring the fields that the sqlite3 command-line tool may change. The tool does not update checksums, and it
+    /// changes these fields when it backs up a database or clears the "WAL needed" flag.
     /// </summary>
     private static uint HashWithoutToolFields(ReadOnlySpan<byte> page, uint number)
     {

@@ -18,7 +18,9 @@ internal static class SqliteLibrary
     /// <summary>The loaded version and its source, such as <c>3.40.1 (system)</c>.</summary>
     public static string Version => Loaded.Value;
 
-    /// <summary>Returns the library that the provider uses, for functions that the provider does not expose.</summary>
+    /// <summary>
+    /// Returns the handle of the native library that SQLitePCLRaw uses. Use it to call functions that SQLitePCLRaw does not expose.
+    /// </summary>
     public static nint GetHandle() => _system != 0 ? _system : NativeLibrary.Load(BundledName, typeof(SQLite3Provider_e_sqlite3).Assembly, searchPath: null);
 
     private static string Load()

@@ -62,7 +62,7 @@ internal sealed class SqliteStatement(SqliteDatabase database, string sql) : IDi
         }
     }
 
-    /// <summary>Moves to the next row; false at the end.</summary>
+    /// <summary>Moves to the next row. Returns false if there are no more rows.</summary>
     public bool Step()
     {
         var code = raw.sqlite3_step(Handle);
@@ -122,7 +122,7 @@ internal sealed class SqliteStatement(SqliteDatabase database, string sql) : IDi
 
     public bool IsNull(int column) => raw.sqlite3_column_type(Handle, column) == raw.SQLITE_NULL;
 
-    /// <summary>Bytes of a blob or text; valid until the next step.</summary>
+    /// <summary>Returns the bytes of a BLOB or TEXT column. They are valid until the next <see cref="Step"/>.</summary>
     public ReadOnlySpan<byte> Bytes(int column) => raw.sqlite3_column_blob(Handle, column);
 
     public string Text(int column) => Encoding.UTF8.GetString(Bytes(column));

@@ -7,7 +7,8 @@ namespace BleepStore.Events;
 /// <param name="connect">Opens a connection. The token enforces the timeout.</param>
 /// <param name="isOpen">Returns whether a connection is still usable.</param>
 /// <param name="describe">
-/// Converts a connection failure to the exception to throw. Such a failure never counts as the rejection of a particular event.
+/// Converts a connection failure to the exception to throw. The exception marks the broker as unavailable, so no event is counted as
+/// rejected.
 /// </param>
 internal sealed class BrokerConnection<T>(Func<CancellationToken, Task<T>> connect, Func<T, bool> isOpen, Func<Exception, EventSinkUnavailableException> describe) : IAsyncDisposable
     where T : class, IAsyncDisposable

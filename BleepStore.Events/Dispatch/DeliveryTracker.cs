@@ -6,7 +6,7 @@ namespace BleepStore.Events.Dispatch;
 
 /// <summary>
 /// Tracks in-flight events and records their delivery results in batches. A delivered event is removed from the queue, and an undeliverable
-/// event becomes a dead letter.
+/// event becomes a dead letter (it is set aside until it is resent or discarded).
 /// </summary>
 internal sealed class DeliveryTracker(string target, DispatchContext dispatch) : IDisposable
 {
@@ -36,7 +36,7 @@ internal sealed class DeliveryTracker(string target, DispatchContext dispatch) :
         Complete(rows.Select(row => (row, (DeadLetter?)new DeadLetter(row, reason, attempts, now))));
     }
 
-    /// <summary>Records results until canceled, then flushes the remainder.</summary>
+    /// <summary>Writes delivery results to the metadata store until canceled, and then writes any remaining results.</summary>
     public async Task RecordAsync(CancellationToken cancellationToken)
     {
         while (true)

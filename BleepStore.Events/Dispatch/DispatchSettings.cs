@@ -9,7 +9,7 @@ public enum FullOutbox
     /// <summary>The oldest events are dropped.</summary>
     DropOldest,
 
-    /// <summary>The oldest events become dead letters.</summary>
+    /// <summary>The oldest events become dead letters, which are set aside until they are resent or discarded.</summary>
     DeadLetter,
 }
 
@@ -30,7 +30,7 @@ public sealed record DispatchSettings
 }
 
 /// <summary>A named destination for events.</summary>
-/// <param name="Name">The name stored in outbox rows.</param>
+/// <param name="Name">The name that identifies the target in its queued events.</param>
 /// <param name="Sink">The sink that publishes the events.</param>
 public sealed record EventTarget(string Name, IEventSink Sink)
 {

@@ -13,7 +13,7 @@ public sealed record DispatchContext(IMetadataStore Metadata, EventFormatter For
 
 /// <summary>
 /// Delivers the events in the outbox (the queue of undelivered events) to each target independently. An unavailable target does not affect
-/// other targets, and affects S3 requests only once its backlog is full.
+/// other targets. It affects S3 requests only when its backlog is full.
 /// </summary>
 public sealed class EventDispatcher : IAsyncDisposable
 {
@@ -50,7 +50,10 @@ public sealed class EventDispatcher : IAsyncDisposable
     /// <summary>The most recently sampled queue sizes.</summary>
     public OutboxCounters Waiting { get; private set; }
 
-    /// <summary>Offers the events of an unconfigured target to another component. If the callback returns false, the events are dead-lettered.</summary>
+    /// <summary>
+    /// Called with the name of a target that has queued events but is not configured. Returns true if another component handles those
+    /// events. Otherwise, the events are dead-lettered.
+    /// </summary>
     internal Func<string, bool> TryHandOff { get; init; } = _ => false;
 
     /// <summary>Signals that new events are available.</summary>

@@ -23,7 +23,7 @@ internal sealed class RequestedPause(TimeProvider time)
         }
     }
 
-    /// <summary>Starts or extends the pause. A shorter delay never ends it early.</summary>
+    /// <summary>Starts or extends the pause. This method never shortens a pause that is in progress.</summary>
     public void Extend(TimeSpan delay)
     {
         var end = time.GetElapsedTime(_origin) + (delay < MaxDelay ? delay : MaxDelay);

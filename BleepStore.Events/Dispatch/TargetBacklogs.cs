@@ -7,8 +7,8 @@ namespace BleepStore.Events.Dispatch;
 
 /// <summary>
 /// Finds the targets whose backlog has reached <see cref="DispatchSettings.MaxPending"/>. The store keeps only one count for the whole
-/// outbox (the queue of undelivered events). To get a count per target, this class reads the outbox in pages. It reads nothing if there
-/// is only one target, or while the total is at most half of the limit. Only <see cref="FullTargets"/> is thread-safe.
+/// outbox (the queue of undelivered events). To get a count per target, this class reads the outbox in pages. It skips those reads if there
+/// is only one target, or if the total is at most half of the limit. Only <see cref="FullTargets"/> is thread-safe.
 /// </summary>
 /// <param name="targets">The names of the configured targets.</param>
 /// <param name="pageSize">The number of events per page.</param>
@@ -71,9 +71,9 @@ internal sealed class TargetBacklogs(IMetadataStore metadata, ImmutableArray<str
         return [];
     }
 
-    // Returns a lower bound of the target's backlog, so that a stale count never blocks a write or evicts an event. The per-page counts may
-    // include events that were delivered after being counted (_counted - _total). The targets of those events are unknown, so subtract all
-    // of them from this target's count.
+    // Returns a lower bound of the target's backlog, so that a stale count never blocks a write or evicts an event. Some events may have
+    // been delivered since they were counted; their number is _counted - _total. Their targets are unknown, so assume that they all
+    // belonged to this target.
     private long PendingOf(int target) => targets.Length == 1 ? _total : _counts[target] - Math.Max(0, _counted - _total);
 
     private async Task CountNewEventsAsync(CancellationToken cancellationToken)
@@ -165,7 +165,10 @@ internal sealed class TargetBacklogs(IMetadataStore metadata, ImmutableArray<str
 
     private long StartOf(int index) => index == 0 ? 0 : _pages[index - 1].LastSequence;
 
-    /// <summary>Returns the first page at or after <paramref name="start"/> that has events of the target, or the number of pages.</summary>
+    /// <summary>
+    /// Returns the index of the first page at or after <paramref name="start"/> that has events for the target. Returns the number of pages
+    /// if there is no such page.
+    /// </summary>
     private int NextPageOf(int target, int start)
         => _pages.FindIndex(start, page => page.Counts[target] > 0) is >= 0 and var index ? index : _pages.Count;
 

@@ -7,7 +7,7 @@ namespace BleepStore.Events.Dispatch;
 
 /// <summary>
 /// Delivers events from the outbox (the queue of undelivered events) to one broker or webhook. Events are sent concurrently, but those for
-/// the same object key stay in order. Memory use is bounded by the number of in-flight events, regardless of the backlog.
+/// the same object key stay in order. Memory use depends on the number of in-flight events, not on the size of the backlog.
 /// </summary>
 internal sealed class TargetDispatcher : IAsyncDisposable
 {
@@ -128,8 +128,8 @@ internal sealed class TargetDispatcher : IAsyncDisposable
     }
 
     /// <summary>
-    /// Groups rows into messages. Each row is one message, except that the rows of a batch delete form a single message in BleepStore's own
-    /// event format.
+    /// Groups rows into messages. Normally, each row is one message. In BleepStore's own event format, all rows from one batch delete form
+    /// a single message.
     /// </summary>
     public static IEnumerable<ImmutableArray<OutboxEvent>> Group(IEnumerable<OutboxEvent> rows)
     {
