@@ -9,18 +9,19 @@ using Microsoft.AspNetCore.Http.Features;
 namespace BleepStore.Api.Server.Observability;
 
 /// <summary>
-/// Serves health, metrics, API documentation and the welcome page on the S3 listener. Only unsigned, path-style GET and HEAD requests match, so no
-/// bucket name is reserved: a signed request for <c>/docs</c> goes to the bucket with that name.
+/// Serves health, metrics, API documentation and the welcome page on the S3 listener. These endpoints handle only unsigned, path-style GET
+/// and HEAD requests, so they reserve no bucket names. For example, a signed request for <c>/docs</c> goes to the bucket with that name.
 /// </summary>
 /// <param name="metrics">The metrics endpoint, or null if metrics are disabled.</param>
 /// <param name="region">The region shown on the welcome page.</param>
-/// <param name="isBucketHost">Whether a Host header names a bucket in virtual-host style.</param>
+/// <param name="isBucketHost">Returns true if a Host header names a bucket in virtual-host style.</param>
 /// <param name="findConsole">Returns the console URL for a request, or null if the console is unavailable.</param>
 internal sealed class SystemEndpoints(
     HealthEndpoints health, MetricsEndpoint? metrics, ApiDocumentEndpoints documents, string region, Func<string, bool> isBucketHost,
     Func<HttpRequest, string?> findConsole)
 {
-    // These parameters identify an S3 request even if it is unsigned. For example, GET /docs?list-type=2 lists a public bucket.
+    // A request with one of these query parameters is an S3 request, even if it is unsigned. For example, GET /docs?list-type=2 lists a
+    // public bucket named "docs".
     private static readonly FrozenSet<string> S3Parameters =
         S3Operations.All
             .SelectMany(route => route.Definition.Query.Concat(route.Definition.OptionalQuery))
@@ -29,7 +30,7 @@ internal sealed class SystemEndpoints(
             .Concat(["AWSAccessKeyId", "Signature", "Expires", "x-id"])
             .ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Handles the request if it matches a system endpoint. Otherwise, returns false without changing it.</summary>
+    /// <summary>Handles the request if it matches a system endpoint. Otherwise, returns false and leaves the request unchanged.</summary>
     public ValueTask<bool> TryHandleAsync(HttpContext context)
     {
         var target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget.AsSpan();
@@ -65,7 +66,7 @@ internal sealed class SystemEndpoints(
         && IsUnsigned(request)
         && !isBucketHost(request.Headers.Host.ToString());
 
-    // A bearer token is not an S3 signature. Scrapers use it to send the admin token.
+    // A request with a bearer token counts as unsigned, because metrics scrapers send the admin token that way.
     private static bool IsUnsigned(HttpRequest request)
         => (request.Headers.Authorization.Count == 0 || request.Headers.Authorization.ToString().StartsWith("Bearer ", StringComparison.OrdinalIgnoreCase))
         && !request.Query.Keys.Any(name => S3Parameters.Contains(name) || name.StartsWith("X-Amz-", StringComparison.OrdinalIgnoreCase));

@@ -9,8 +9,8 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Api.Server.RootKeys;
 
 /// <summary>
-/// Loads the root key, which encrypts stored secrets, from the environment or from a file of 64 hex digits. Also manages the <c>.next</c> and
-/// <c>.previous</c> files used during key rotation.
+/// Loads the root key, which encrypts stored secrets. The key comes from an environment variable, the cluster secret or a file of 64 hex
+/// digits. Also manages the two extra files of a key rotation: <c>.next</c> holds the new key, and <c>.previous</c> holds the old key.
 /// </summary>
 internal static class RootKeyFile
 {
@@ -21,12 +21,15 @@ internal static class RootKeyFile
     private const string PreviousSuffix = ".previous";
 
     /// <summary>
-    /// The suffixes of all files that can hold a needed key. A rotation renames the <c>.next</c> file to the main key file. A caller that
-    /// reads the files in the order listed here finds every key, even if the rename happens between two reads.
+    /// The suffixes of the key files that the server loads. The empty suffix is the main key file. Read the files in this order, so that no
+    /// key is missed if a rotation renames the <c>.next</c> file to the main key file between two reads.
     /// </summary>
     public static string[] Suffixes => [NextSuffix, "", PreviousSuffix];
 
-    /// <summary>Returns the key file's path, or null if the key comes from the environment or the store is in memory.</summary>
+    /// <summary>
+    /// Returns the key file's path. Returns null if the key comes from the environment, or if the store is in memory and no key file is
+    /// configured.
+    /// </summary>
     public static string? PathOf(BleepStoreOptions options, HostEnvironmentValues environment, IMetadataStore metadata)
         => !string.IsNullOrEmpty(environment.Variables.GetValueOrDefault(EnvironmentVariable))
             || (!metadata.IsDurable && options.Encryption.RootKeyFile is null)
@@ -38,7 +41,9 @@ internal static class RootKeyFile
     /// </summary>
     /// <param name="options">The configuration.</param>
     /// <param name="environment">The environment variables.</param>
-    /// <param name="mayCreate">False if the store already contains encrypted secrets.</param>
+    /// <param name="mayCreate">
+    /// Whether to create the key file if it is missing. Must be false if the store already contains encrypted secrets.
+    /// </param>
     /// <exception cref="RootKeyException">The key is missing or malformed.</exception>
     public static RootKey Open(BleepStoreOptions options, IReadOnlyDictionary<string, string> environment, bool mayCreate)
     {
@@ -55,10 +60,16 @@ internal static class RootKeyFile
     public static string? FromEnvironment(BleepStoreOptions options, IReadOnlyDictionary<string, string> environment)
         => new HostEnvironmentValues { Variables = environment }.WithClusterRootKey(options).Variables.GetValueOrDefault(EnvironmentVariable);
 
-    /// <summary>Loads the root key, including the next and previous keys of a rotation. A newly created key is durable before it is returned.</summary>
+    /// <summary>
+    /// Loads the root key, including the next and previous keys of a rotation. If this method creates the key, it syncs the key file to
+    /// disk before returning.
+    /// </summary>
     /// <param name="path">The key file, <c>encryption.root_key_file</c>.</param>
     /// <param name="fromEnvironment">The value of <see cref="EnvironmentVariable"/>, null or empty when it is not set.</param>
-    /// <param name="mayCreate">False if the store already contains encrypted secrets, which a new key could not decrypt.</param>
+    /// <param name="mayCreate">
+    /// Whether to create the key file if it is missing. Must be false if the store already contains encrypted secrets, because a new key
+    /// could not decrypt them.
+    /// </param>
     /// <exception cref="RootKeyException">The key is missing or malformed.</exception>
     public static RootKey Open(string path, string? fromEnvironment, bool mayCreate)
     {
@@ -81,7 +92,8 @@ internal static class RootKeyFile
 
             if (mayCreate)
             {
-                // An earlier process may have crashed right after creating the file. Make the file durable before the key encrypts anything.
+                // An earlier process may have crashed right after creating the file. Sync the directory, so that the file is durable before
+                // the key encrypts anything.
                 TrySyncDirectoryOf(path);
             }
 
@@ -121,7 +133,8 @@ internal static class RootKeyFile
         {
             var current = Read(path) ?? throw new FileNotFoundException("The file does not exist.");
 
-            // Existing backups need the old key, so a copy stays until the operator deletes it. The server never loads that copy.
+            // Existing backups need the old key, so also save it as retired-<id>.key. The server never loads that file, and only the
+            // operator deletes it.
             var retired = Path.Join(Path.GetDirectoryName(path), $"retired-{current.Id}.key");
             if (!File.Exists(retired))
             {
@@ -142,7 +155,7 @@ internal static class RootKeyFile
     /// <exception cref="RootKeyException">The file cannot be deleted.</exception>
     public static void RemovePrevious(string path) => Remove(path + PreviousSuffix);
 
-    /// <summary>Deletes the new key of a rotation that was abandoned before it encrypted anything.</summary>
+    /// <summary>Deletes the new key of an abandoned rotation. Call this only if that key has not encrypted anything.</summary>
     public static void RemoveNext(string path) => Remove(path + NextSuffix);
 
     private static void Remove(string path)

@@ -12,9 +12,10 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Server.RootKeys;
 
 /// <summary>
-/// Rotates the root key, which encrypts stored secrets, while the server runs. Writes the new key to its own file, re-encrypts every secret, and then
-/// replaces the key file. The previous key is kept until the next startup, because a request in flight can still commit a secret encrypted with that
-/// key. After a crash at any step, the next startup has every key it needs and finishes the rotation.
+/// Rotates the root key while the server runs. The root key encrypts stored secrets. A rotation writes the new key to its own file,
+/// re-encrypts every secret, and then replaces the key file. The previous key is kept until the next startup, because a request in flight
+/// can still store a secret that it encrypted with that key. After a crash at any step, the next startup has every key it needs and
+/// finishes the rotation.
 /// </summary>
 internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, string? path, ICrashPoints crashPoints, TimeProvider time) : IDisposable
 {
@@ -30,8 +31,8 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
         => new(metadata, rootKey, RootKeyFile.PathOf(options, environment, metadata), environment.CrashPoints, environment.Time);
 
     /// <summary>
-    /// Generates a new root key and returns the number of re-encrypted rows. Setting <paramref name="force"/> allows the rotation even if
-    /// stopped servers still have the old key.
+    /// Replaces the root key with a new one and returns the number of secrets that were re-encrypted. Setting <paramref name="force"/>
+    /// allows the rotation even if stopped servers still have the old key.
     /// </summary>
     /// <exception cref="RootKeyException">The key does not come from a file, another server needs the key, or the files cannot be changed.</exception>
     public async Task<int> RotateAsync(bool force, CancellationToken cancellationToken)
@@ -47,7 +48,8 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
         {
             await _guard.EnsureExclusiveAsync(force, cancellationToken);
 
-            // The previous key is about to be overwritten, so first re-encrypt any row that still uses it.
+            // This rotation overwrites the .previous key file that the last rotation left. First re-encrypt any secret that still uses the
+            // key in that file.
             var rewrapped = await RewrapAllAsync(cancellationToken);
             var next = RootKeyFile.OpenNext(Path);
             crashPoints.Hit("root-key.written");
@@ -66,7 +68,10 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
         }
     }
 
-    /// <summary>Finishes an interrupted rotation or a change of the cluster secret. Call this before serving requests.</summary>
+    /// <summary>
+    /// Finishes an interrupted rotation. Also re-encrypts the stored secrets if <c>cluster.secret</c> has changed, because the root key can
+    /// be derived from that setting. Call this before serving requests.
+    /// </summary>
     /// <exception cref="RootKeyException">The files cannot be changed, or another server is rotating the key.</exception>
     public async Task FinishAsync(CancellationToken cancellationToken)
     {
@@ -126,7 +131,8 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
             var old = page.Where(row => !rootKey.IsWrappedByCurrentKey(row.WrappedSecret.Span)).ToImmutableArray();
             count += old.Length;
 
-            // Update the rows concurrently so that they are committed together. A row that has changed in the meantime is skipped.
+            // Update the rows concurrently so that the metadata store can batch the writes. A row that has changed since it was read is
+            // skipped.
             await Task.WhenAll(old.Select(row => RewrapAsync(row, cancellationToken)));
             crashPoints.Hit("root-key.page");
             if (page.Length < PageSize)

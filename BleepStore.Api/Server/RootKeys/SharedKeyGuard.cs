@@ -6,11 +6,11 @@ namespace BleepStore.Api.Server.RootKeys;
 
 /// <summary>
 /// Prevents a key rotation from locking out other servers that share the metadata database. Each server has its own copy of the root key,
-/// which encrypts stored secrets. This class does nothing if the metadata engine is not shared.
+/// which encrypts stored secrets. This class does nothing if the metadata database cannot be shared between servers.
 /// </summary>
 /// <remarks>
-/// A rotation publishes the new key's ID and then looks for other servers. A starting server registers itself and then reads the ID.
-/// If a rotation and a startup overlap, at least one of them detects the other.
+/// The rotating server writes the new key's ID to the database and then looks for other servers. A starting server registers itself in the
+/// database and then looks for that ID. If both happen at the same time, at least one of the two servers detects the other.
 /// </remarks>
 internal sealed class SharedKeyGuard(IMetadataStore metadata, TimeProvider time)
 {
@@ -18,7 +18,10 @@ internal sealed class SharedKeyGuard(IMetadataStore metadata, TimeProvider time)
     private const string LocationProperty = "root-key.location";
     private const string MultipleLocations = "multiple";
 
-    /// <summary>Records where a starting server keeps its key. Call this after the server has registered itself in the metadata.</summary>
+    /// <summary>
+    /// Records a starting server's host name and key file path, so that a later rotation can tell whether several copies of the key exist.
+    /// Call this after the server has registered itself in the metadata.
+    /// </summary>
     /// <exception cref="RootKeyException">A rotation is in progress and this server does not have the new key.</exception>
     public async Task JoinAsync(RootKey key, string? path, CancellationToken cancellationToken)
     {
@@ -33,7 +36,9 @@ internal sealed class SharedKeyGuard(IMetadataStore metadata, TimeProvider time)
     }
 
     /// <summary>Throws <see cref="RootKeyException"/> if another server depends on the current key.</summary>
-    /// <param name="force">True to ignore stopped servers.</param>
+    /// <param name="force">
+    /// True to consider only running servers. False to also throw if another server has used the store in the past.
+    /// </param>
     public async Task EnsureExclusiveAsync(bool force, CancellationToken cancellationToken)
     {
         var (_, servers) = await metadata.ListServersAsync(cancellationToken);
@@ -53,7 +58,10 @@ internal sealed class SharedKeyGuard(IMetadataStore metadata, TimeProvider time)
         }
     }
 
-    /// <summary>Keeps servers that do not have <paramref name="next"/> from starting until <see cref="ReleaseAsync"/> is called.</summary>
+    /// <summary>
+    /// Announces a rotation to the key <paramref name="next"/>. Until <see cref="ReleaseAsync"/> is called, a server can start only if it
+    /// has that key.
+    /// </summary>
     public Task AcquireAsync(RootKey next, CancellationToken cancellationToken) => UpdateAsync(NextKeyProperty, _ => next.Id, cancellationToken);
 
     public Task ReleaseAsync(CancellationToken cancellationToken) => UpdateAsync(NextKeyProperty, _ => null, cancellationToken);

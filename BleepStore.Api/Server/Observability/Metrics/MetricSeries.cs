@@ -3,7 +3,7 @@ namespace BleepStore.Api.Server.Observability.Metrics;
 /// <summary>A time series: one instrument with one set of tags.</summary>
 internal abstract class MetricSeries(string labels)
 {
-    /// <summary>The tags as <c>a="x",b="y"</c>, escaped; empty without tags.</summary>
+    /// <summary>The tags as escaped Prometheus labels, such as <c>a="x",b="y"</c>. Empty if the series has no tags.</summary>
     public string Labels { get; } = labels;
 
     /// <summary>The sequence number of the last scrape in which this series was observed.</summary>
@@ -39,7 +39,7 @@ internal sealed class SumSeries(string labels) : MetricSeries(labels)
     }
 }
 
-/// <summary>The last value seen.</summary>
+/// <summary>A series that keeps only its latest measurement.</summary>
 internal sealed class LastValueSeries(string labels) : MetricSeries(labels)
 {
     private double _value;
@@ -50,7 +50,9 @@ internal sealed class LastValueSeries(string labels) : MetricSeries(labels)
 }
 
 /// <summary>A series that counts measurements in histogram buckets.</summary>
-/// <param name="boundaries">Upper bounds, inclusive, ascending; the last bucket is unbounded.</param>
+/// <param name="boundaries">
+/// The inclusive upper bound of each histogram bucket, in ascending order. One extra bucket counts all larger values.
+/// </param>
 internal sealed class HistogramSeries(string labels, double[] boundaries) : MetricSeries(labels)
 {
     private readonly long[] _counts = new long[boundaries.Length + 1];

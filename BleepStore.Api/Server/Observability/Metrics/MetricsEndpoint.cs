@@ -79,7 +79,8 @@ internal sealed class MetricsEndpoint(
 
     private bool IsAllowed(HttpContext context) => access.IsPublic || IsLocal(context) || HasToken(context.Request.Headers.Authorization.ToString());
 
-    // Behind a local proxy every request arrives from loopback, so forwarded requests never count as local.
+    // If a proxy runs on the same host, even remote requests arrive from a loopback address. A forwarded request is therefore never treated
+    // as local.
     private static bool IsLocal(HttpContext context)
         => context.Connection.RemoteIpAddress is { } address
         && IPAddress.IsLoopback(address)

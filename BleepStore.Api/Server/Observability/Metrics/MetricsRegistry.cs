@@ -3,8 +3,8 @@ using System.Diagnostics.Metrics;
 namespace BleepStore.Api.Server.Observability.Metrics;
 
 /// <summary>
-/// Aggregates the measurements that <c>/metrics</c> serves. They come from the runtime and from the meters of one .NET host (a process may
-/// run several hosts). If nothing listens to the meters, recording a measurement costs only one conditional branch.
+/// Aggregates the measurements that <c>/metrics</c> serves. Listens to the .NET runtime's meter and to this server's own meters, but not to
+/// those of other servers in the same process. If a meter has no listener, recording a measurement costs only one conditional branch.
 /// </summary>
 internal sealed class MetricsRegistry : IDisposable
 {
@@ -28,7 +28,9 @@ internal sealed class MetricsRegistry : IDisposable
         _listener.Start();
     }
 
-    /// <summary>Polls observable instruments and passes each family to the callback in name order. Calls are serialized.</summary>
+    /// <summary>
+    /// Polls the observable instruments, and then passes each metric to the callback in name order. Concurrent calls run one at a time.
+    /// </summary>
     public void Collect(Action<MetricFamily> export)
     {
         lock (_lock)

@@ -7,7 +7,7 @@ namespace BleepStore.Api.Server.Observability.Metrics;
 /// <summary>Publishes the standard Prometheus <c>process_*</c> metrics that the platform supports.</summary>
 internal sealed class ProcessInstruments
 {
-    /// <summary>A separate meter, so exporters with their own process metrics can exclude it.</summary>
+    /// <summary>These metrics have their own meter, so that an exporter that already reports process metrics can exclude them.</summary>
     public const string MeterName = "BleepStore.Process";
 
     private const string Descriptors = "/proc/self/fd";

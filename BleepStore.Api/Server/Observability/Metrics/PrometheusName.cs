@@ -1,6 +1,9 @@
 namespace BleepStore.Api.Server.Observability.Metrics;
 
-/// <summary>Converts instrument names using OpenTelemetry's Prometheus naming rules. BleepStore's own names are unchanged.</summary>
+/// <summary>
+/// Converts instrument names using OpenTelemetry's Prometheus naming rules. The names of BleepStore's own instruments already follow these
+/// rules, so they do not change.
+/// </summary>
 internal static class PrometheusName
 {
     public static string Of(string instrument, string? unit, MetricKind kind)
@@ -28,7 +31,7 @@ internal static class PrometheusName
         return isTotal || kind is MetricKind.Counter ? name + "_total" : name;
     }
 
-    /// <summary>Keeps ASCII letters and digits, except for a leading digit. Every other character becomes an underscore.</summary>
+    /// <summary>Replaces every character other than an ASCII letter or digit with an underscore. A leading digit is replaced too.</summary>
     public static string Sanitize(string name)
         => string.Create(name.Length, name, static (span, source) =>
         {

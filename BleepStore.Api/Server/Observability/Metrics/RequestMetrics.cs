@@ -26,7 +26,7 @@ internal sealed class RequestMetrics(StoreInstruments instruments) : IRequestObs
         }
     }
 
-    // A client may send any token as its method; only these become labels.
+    // A client can send any word as the HTTP method. To limit the number of series, only these methods get their own label value.
     private static string MethodLabel(string method) => method switch
     {
         "GET" or "PUT" or "POST" or "DELETE" or "HEAD" or "OPTIONS" => method,

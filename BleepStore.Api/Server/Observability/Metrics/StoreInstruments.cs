@@ -10,7 +10,7 @@ internal sealed class StoreInstruments
     // The default duration buckets of the Prometheus client libraries, in seconds.
     private static readonly double[] DurationBoundaries = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
-    // Powers of four from 256 bytes to 1 GiB, then S3's limit of a single PUT.
+    // Powers of four from 256 bytes to 1 GiB, followed by 5 GiB, which is S3's size limit for a single PUT.
     private static readonly long[] SizeBoundaries =
         [.. Enumerable.Range(4, 12).Select(exponent => 1L << (2 * exponent)), 5L << 30];
 

@@ -10,8 +10,8 @@ namespace BleepStore.Api.Server.Observability.Metrics;
 internal sealed partial class UsageGauges
 {
     /// <summary>
-    /// The upper limit of <c>observability.usage_series</c>. A <see cref="MetricFamily"/> must be able to hold twice this many series:
-    /// those of the current scrape and of the previous one.
+    /// The highest allowed value of <c>observability.usage_series</c>. A metric keeps the series of both the current and the previous
+    /// scrape, so this value must be less than half of <see cref="MetricFamily.MaxSeries"/>.
     /// </summary>
     public const int MaxLimit = 900;
 
@@ -28,12 +28,12 @@ internal sealed partial class UsageGauges
     {
         (_metadata, _scanner, _quotas, _time) = (metadata, new StoreScanner(metadata, readers), quotas, time);
         _cache = new(async token => UsageReport.Create(await ReadAsync(token), limit), error => Log.ReadFailed(logger, error), time);
-        Add("bucket_usage_bytes", "Size of a bucket's versions and open uploads.", report => report.Buckets, series => series.Bytes);
-        Add("bucket_usage_objects", "Versions and open uploads in a bucket.", report => report.Buckets, series => series.Objects);
+        Add("bucket_usage_bytes", "Size of a bucket's object versions and open multipart uploads.", report => report.Buckets, series => series.Bytes);
+        Add("bucket_usage_objects", "Number of object versions and open multipart uploads in a bucket.", report => report.Buckets, series => series.Objects);
         Add("bucket_quota_bytes", "A bucket's size limit.", report => report.Buckets, series => series.Quota.MaxBytes);
         Add("bucket_quota_objects", "A bucket's object limit.", report => report.Buckets, series => series.Quota.MaxObjects);
-        Add("account_usage_bytes", "Size of the versions and open uploads in an account's buckets.", report => report.Accounts, series => series.Bytes);
-        Add("account_usage_objects", "Versions and open uploads in an account's buckets.", report => report.Accounts, series => series.Objects);
+        Add("account_usage_bytes", "Size of the object versions and open multipart uploads in an account's buckets.", report => report.Accounts, series => series.Bytes);
+        Add("account_usage_objects", "Number of object versions and open multipart uploads in an account's buckets.", report => report.Accounts, series => series.Objects);
 
         void Add(string name, string description, Func<UsageReport, IReadOnlyList<UsageSeries>> rows, Func<UsageSeries, long?> value)
             => instruments.Meter.CreateObservableGauge(
@@ -64,7 +64,8 @@ internal sealed partial class UsageGauges
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {
-            // Counting timed out or failed. Its progress is saved, so the next scrape resumes it. Until then, the remaining buckets may report too little usage.
+            // GetUsageAsync scans a bucket whose usage counters are incomplete, and that scan timed out or failed. The next scrape resumes
+            // the scan where it stopped. Until all scans finish, the reported usage may be too low.
         }
 
         return buckets;

@@ -6,13 +6,19 @@ namespace BleepStore.Api.Server.Observability.Metrics;
 /// <summary>The usage of a bucket or an account, with the labels of its metric series.</summary>
 internal sealed record UsageSeries(KeyValuePair<string, object?>[] Labels, long Bytes, long Objects, BucketQuota Quota = default);
 
-/// <summary>The usage of a limited number of buckets and accounts. The remainder is summed into one series, so that totals stay correct.</summary>
+/// <summary>
+/// Usage per bucket and per account. Only a limited number of buckets get their own metric series. The remaining buckets are summed into
+/// one extra series, so that totals stay correct. Accounts are limited in the same way.
+/// </summary>
 internal sealed record UsageReport(IReadOnlyList<UsageSeries> Buckets, IReadOnlyList<UsageSeries> Accounts)
 {
-    /// <summary>The label value of the remainder. It is not a valid bucket name.</summary>
+    /// <summary>The label value of the series that sums the remaining buckets or accounts. No bucket can have this name.</summary>
     public const string Other = "_other";
 
-    /// <summary>Selects the largest accounts and buckets, up to the limit for each. Buckets that have a quota take priority over larger buckets.</summary>
+    /// <summary>
+    /// Selects up to <paramref name="limit"/> buckets: first those with a quota, and then the largest of the others. Also selects the
+    /// largest accounts, up to the same limit.
+    /// </summary>
     public static UsageReport Create(IReadOnlyList<QuotaStatus> buckets, int limit)
     {
         var byBucket = buckets.Select(row => new UsageSeries([new("bucket", row.Bucket.Name), new("account", row.Bucket.OwnerId)], row.Usage.Bytes, row.Usage.Objects, row.Quota));

@@ -3,7 +3,9 @@ using BleepStore.Api.Pipeline;
 
 namespace BleepStore.Api.Server.Observability.Tracing;
 
-/// <summary>Ends a child span when its task completes, and immediately restores the caller's current span.</summary>
+/// <summary>
+/// Ends a tracing span when its task completes. The parent span becomes current again immediately, without waiting for the task.
+/// </summary>
 internal static class Span
 {
     public static ValueTask<T> EndAsync<T>(Activity? span, ValueTask<T> work)
@@ -13,7 +15,8 @@ internal static class Span
             return work;
         }
 
-        // Starting the span made it current. Restore the parent so that concurrent calls become siblings.
+        // Starting the span made it current. Make its parent current again, so that the spans of concurrent calls are siblings instead of
+        // being nested.
         Activity.Current = span.Parent;
         return AwaitAsync(span, work);
     }

@@ -8,7 +8,9 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Server.Observability.Tracing;
 
-/// <summary>Adds a span to each metadata query and command. Costs one branch when tracing is disabled.</summary>
+/// <summary>
+/// Creates a tracing span for each metadata query and command. If tracing is disabled, the overhead is one conditional branch.
+/// </summary>
 internal sealed class TracedMetadataStore(IMetadataStore inner) : IMetadataStore
 {
     public string Engine => inner.Engine;

@@ -4,7 +4,9 @@ using BleepStore.Storage;
 
 namespace BleepStore.Api.Server.Observability.Tracing;
 
-/// <summary>Adds a span to each storage call made by a request. Costs one branch when tracing is disabled.</summary>
+/// <summary>
+/// Creates a tracing span for each storage call that a request makes. If tracing is disabled, the overhead is one conditional branch.
+/// </summary>
 internal sealed class TracedObjectStorage(IObjectStorage inner) : IObjectStorage
 {
     public string Name => inner.Name;
