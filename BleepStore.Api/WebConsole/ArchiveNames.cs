@@ -3,18 +3,19 @@ using System.Globalization;
 namespace BleepStore.Api.WebConsole;
 
 /// <summary>
-/// Assigns ZIP entry names that cannot escape the extraction directory or overwrite each other, even on a file system that ignores case. A name that
-/// is already taken by a file or folder gets a number, as in <c>report (2).txt</c>.
+/// Assigns ZIP entry names that cannot escape the extraction directory or overwrite each other, even on a file system that ignores case. If
+/// a file or folder already has the requested name, a number is added, as in <c>report (2).txt</c>.
 /// </summary>
 internal sealed class ArchiveNames
 {
     private const int Root = 0;
 
-    // Folders are identified by number rather than by path, which keeps memory proportional to the length of the keys.
+    // Each folder is identified by a number. Storing the full path of every folder would make memory use grow quadratically with the depth
+    // of an object key.
     private readonly Dictionary<(int Parent, string Segment), (int Id, string Name)> _folders = [];
     private readonly Dictionary<(int Parent, string Folded), int> _lastNumbers = [];
 
-    /// <summary>Returns true if the path is a valid entry name as it is.</summary>
+    /// <summary>Returns true if the path can be used as an entry name without changes.</summary>
     public static bool IsSafe(string path) => Array.TrueForAll(path.Split('/'), segment => segment.Length > 0 && Sanitize(segment) == segment);
 
     /// <summary>Returns an unused entry name for a file.</summary>
@@ -59,8 +60,8 @@ internal sealed class ArchiveNames
     private static string Sanitize(string segment)
         => segment.AsSpan().Trim(". ").IsEmpty ? "_" : string.Concat(segment.Select(c => char.IsControl(c) || c is '\\' or ':' ? '_' : c));
 
-    // Normalizes a name to detect collisions on Windows. Windows ignores case and trailing dots and spaces, and its ZIP tools replace
-    // forbidden characters with underscores.
+    // Normalizes a name to detect collisions on Windows. Windows ignores case, and it drops dots and spaces at the end of a name. Its ZIP
+    // tools also replace forbidden characters with underscores.
     private static string Fold(string name)
         => string.Concat(name.TrimEnd('.', ' ').Select(c => c is '<' or '>' or '"' or '|' or '?' or '*' ? '_' : char.ToUpperInvariant(c)));
 }

@@ -4,7 +4,7 @@ using BleepStore.Api.Server.Configuration;
 
 namespace BleepStore.Api.WebConsole;
 
-/// <summary>Resolves the URLs for share links and for links to the console.</summary>
+/// <summary>Determines the web console's URL, and the S3 endpoint that the console uses in share links (presigned URLs).</summary>
 internal sealed class ConsoleAddresses(BleepStoreOptions options)
 {
     private int? _adminPort = options.Server.AdminPort;
@@ -12,7 +12,10 @@ internal sealed class ConsoleAddresses(BleepStoreOptions options)
 
     public bool IsEnabled => options.Console.IsEnabled && _adminPort is not null;
 
-    /// <summary>The S3 endpoint for share links. Unless a public URL is configured, it is relative to the console's page.</summary>
+    /// <summary>
+    /// The S3 endpoint for share links. If neither a public S3 URL nor a public console URL is configured, this is a relative URL, which
+    /// the browser resolves against the console's URL.
+    /// </summary>
     public string ShareEndpoint => options.Console.S3Url ?? ConfiguredPage + ConsoleS3Endpoint.RelativeUrl;
 
     private string? ConfiguredPage => options.Console.Url is { } url ? url + ConsolePages.Path : null;

@@ -7,7 +7,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.WebConsole;
 
 /// <summary>
-/// Serves the console's own endpoints. ZIP downloads and permission queries are signed like S3 requests and run with the signer's permissions.
+/// Serves the web console's endpoints for ZIP downloads, permission queries and OpenID Connect sign-in. Requests for the first two are
+/// signed like S3 requests and run with the signer's permissions.
 /// </summary>
 internal sealed partial class ConsoleApi(
     ConsoleAddresses addresses, S3RequestParser parser, VerifiedRequest.Verifier verifier, ConsoleArchive archive, ConsolePermissions permissions,
@@ -23,7 +24,10 @@ internal sealed partial class ConsoleApi(
     public bool CanHandle(HttpContext context)
         => addresses.IsEnabled && ((context.Request.Method, context.Request.Path.Value) is ("POST", ArchivePath) or ("GET", PermissionsPath) || oidc.CanHandle(context));
 
-    /// <summary>Handles the request. A failure mid-response aborts the connection so that a truncated download does not look complete.</summary>
+    /// <summary>
+    /// Handles the request. If an error occurs after the response has started, the connection is aborted, so that a truncated download does
+    /// not look complete.
+    /// </summary>
     public async Task HandleAsync(HttpContext context)
     {
         var requestId = _requestIds.Next();

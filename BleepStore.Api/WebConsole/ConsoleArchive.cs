@@ -12,8 +12,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace BleepStore.Api.WebConsole;
 
 /// <summary>
-/// Streams multiple objects as a ZIP archive, because a browser page served over plain HTTP cannot build an archive and stream it to disk. The
-/// request uses a presigned URL, and each object is read with the signer's permissions.
+/// Streams multiple objects as a ZIP archive. The server builds the archive because a web page that was loaded over plain HTTP cannot
+/// stream a file to disk. The request uses a presigned URL, and each object is read with the signer's permissions.
 /// </summary>
 internal sealed class ConsoleArchive(Authorizer authorizer, ObjectReadHandler read, IMetadataStore metadata, ReaderRegistry readers)
 {
@@ -23,7 +23,10 @@ internal sealed class ConsoleArchive(Authorizer authorizer, ObjectReadHandler re
     private static readonly FormOptions Form = new() { ValueCountLimit = 8, ValueLengthLimit = MaxFormBytes, KeyLengthLimit = 64 };
 
     /// <summary>Writes the archive to the response.</summary>
-    /// <param name="context">A form POST with <c>keys</c> (a JSON array), <c>prefix</c> (removed from entry names) and <c>name</c> (the file name).</param>
+    /// <param name="context">
+    /// A form POST with three fields. <c>keys</c> is a JSON array of object keys. <c>prefix</c> is removed from each key to form its entry
+    /// name. <c>name</c> is the archive's file name.
+    /// </param>
     /// <param name="request">The authenticated request.</param>
     /// <param name="bucket">The bucket that contains the objects.</param>
     /// <exception cref="S3Exception">The form is too large or malformed.</exception>
@@ -67,8 +70,8 @@ internal sealed class ConsoleArchive(Authorizer authorizer, ObjectReadHandler re
         var names = new ArchiveNames();
         await using var archive = await ZipArchive.CreateAsync(output, ZipArchiveMode.Create, leaveOpen: true, entryNameEncoding: null, cancellationToken);
 
-        // A key that is not a valid ZIP entry name is renamed, and its new name can collide with another key. Add the keys that are valid
-        // entry names first, so that they keep their names.
+        // Add the objects whose keys are valid ZIP entry names first, so that they keep their names. The other objects are renamed, and a
+        // new name could match a valid key: for example, "a:b" becomes "a_b".
         var files = keys.Select(key => (Key: key, Path: key.StartsWith(prefix, StringComparison.Ordinal) ? key[prefix.Length..] : key));
         foreach (var (key, path) in files.OrderBy(file => !ArchiveNames.IsSafe(file.Path)))
         {
@@ -104,7 +107,8 @@ internal sealed class ConsoleArchive(Authorizer authorizer, ObjectReadHandler re
             return response.Error;
         }
 
-        // A slow download must not hold up garbage collection for the whole store, so protect only this object's blobs from now on.
+        // So far, the reader registration blocks garbage collection of all newly deleted data. The download may be slow, so narrow the
+        // registration to this object's data.
         await using var content = response.Content ?? Stream.Null;
         reader.KeepOnly(response.Reads);
         var entry = archive.CreateEntry(names.Add(path), CompressionLevel.Fastest);

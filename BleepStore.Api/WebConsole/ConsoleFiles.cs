@@ -19,7 +19,7 @@ internal sealed class ConsoleFiles
 
     private readonly Lazy<FrozenDictionary<string, ConsoleFile>> _files = new(Load);
 
-    /// <summary>The page modules. The console loads every module in the <c>pages</c> folder.</summary>
+    /// <summary>The paths of the JavaScript modules in the <c>pages</c> folder. The console loads all of them.</summary>
     public IEnumerable<string> Pages
         => _files.Value.Keys.Where(name => name.StartsWith(PagePrefix, StringComparison.Ordinal) && name.EndsWith(".js", StringComparison.Ordinal)).Order(StringComparer.Ordinal);
 

@@ -80,7 +80,8 @@ internal sealed class ConsolePages(BleepStoreOptions options, ConsoleAddresses a
         var headers = context.Response.Headers;
         headers.ETag = file.Tag;
 
-        // Send the Content Security Policy with a 304 too, so that browsers replace a policy that they cached from another release.
+        // Send the Content Security Policy even in a 304 response. Otherwise, a browser would keep using the policy that it cached from
+        // another BleepStore release.
         headers.ContentSecurityPolicy = Policy;
         if (context.Request.Headers.IfNoneMatch == new StringValues(file.Tag))
         {

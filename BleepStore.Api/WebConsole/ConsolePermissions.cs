@@ -12,9 +12,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.WebConsole;
 
 /// <summary>
-/// Reports the caller's allowed operations and a bucket's usage, so that the console can hide unavailable actions. If the caller lacks
-/// ListBuckets permission, the response also names the buckets in which the caller can list at least one folder. The result is only a hint:
-/// each operation is still authorized when called.
+/// Reports which operations the caller is allowed to use, so that the console can hide the other actions. Also reports a bucket's usage. If
+/// the caller lacks ListBuckets permission, the response also names the buckets in which the caller can list at least one folder. The
+/// result is only a hint: each operation is still authorized when called.
 /// </summary>
 internal sealed class ConsolePermissions(Authorizer authorizer, ListableFolders folders, IMetadataStore metadata)
 {
@@ -23,8 +23,9 @@ internal sealed class ConsolePermissions(Authorizer authorizer, ListableFolders 
     /// <summary>Writes the names of the allowed operations as JSON.</summary>
     /// <param name="context">The context to write the response to.</param>
     /// <param name="request">
-    /// The authenticated request. Its <c>key</c> query parameter is the object key used to evaluate object permissions. If it has a <c>prefix</c>
-    /// parameter, the response includes the listable <c>folders</c> at or below that prefix.
+    /// The authenticated request. Its <c>key</c> query parameter is the object key used to evaluate object permissions. If it has a
+    /// <c>prefix</c> parameter, the response includes a <c>folders</c> array: the folders at or below that prefix that the caller is
+    /// allowed to list.
     /// </param>
     /// <param name="bucket">The bucket to check, or null for service-level operations.</param>
     public async Task WriteAsync(HttpContext context, VerifiedRequest request, string? bucket)

@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace BleepStore.Api.WebConsole;
 
 /// <summary>
-/// Exposes S3, IAM and STS under <c>/console/s3/</c> on the admin listener, so that the console needs only one port. Like a reverse proxy's path
-/// prefix, this prefix is not part of the signed path.
+/// Exposes S3, IAM and STS under <c>/console/s3/</c> on the admin listener, so that the console needs only one port. Clients sign the path
+/// without the prefix: a request for <c>/console/s3/bucket/key</c> is signed as <c>/bucket/key</c>.
 /// </summary>
 internal sealed class ConsoleS3Endpoint(BleepStoreOptions options, ConsoleAddresses addresses)
 {
@@ -39,8 +39,8 @@ internal sealed class ConsoleS3Endpoint(BleepStoreOptions options, ConsoleAddres
     private bool IsWebIdentitySignIn(IHttpRequestFeature request) => options.Console.Oidc is not null && request is { Method: "POST", RawTarget: Prefix + "/" };
 
     // An operator may expose the console but keep the S3 port private. Require a signature here, so that public buckets do not become
-    // reachable through the console. This method checks only that a signature is present; the S3 pipeline verifies it later. The parameter
-    // name is case-sensitive, as it is in that pipeline.
+    // reachable through the console. This method checks only that a signature is present; the S3 pipeline verifies it later. Like the
+    // pipeline, this method treats the name X-Amz-Signature as case-sensitive.
     private static bool IsSigned(HttpRequest request)
         => request.Headers.Authorization.Count > 0 || request.Query.Keys.Contains("X-Amz-Signature", StringComparer.Ordinal);
 }

@@ -8,8 +8,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.WebConsole;
 
 /// <summary>
-/// Finds the folders that a caller can list in a bucket. Candidates come from the <c>s3:prefix</c> conditions of the applicable policies.
-/// Each candidate is then authorized, so the result reveals nothing that the caller could not list.
+/// Finds the folders that a caller can list in a bucket. Candidate folders come from the <c>s3:prefix</c> conditions of the applicable
+/// policies. Each candidate then goes through the normal authorization check, so the result reveals only folders that the caller is allowed
+/// to list.
 /// </summary>
 internal sealed class ListableFolders(AccessRules rules, IPrincipalPolicies principals, StoreRegion region, TimeProvider time)
 {

@@ -2,7 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace BleepStore.Api.WebConsole;
 
-/// <summary>Sets the response headers that stop an object from running in the console's origin, where it could read the user's session.</summary>
+/// <summary>
+/// Sets the response headers that stop a browser from running scripts in a stored object. The object is served from the console's origin,
+/// so such a script could read the user's session.
+/// </summary>
 internal static partial class ObjectSandbox
 {
     /// <summary>Gives a document an opaque origin, and blocks its scripts, forms and subresources.</summary>
@@ -23,7 +26,7 @@ internal static partial class ObjectSandbox
         response.Headers.XContentTypeOptions = "nosniff";
         response.Headers["Referrer-Policy"] = "no-referrer";
 
-        // Leave the stored headers of a HEAD response unchanged, because the console uses HEAD to read an object's metadata.
+        // The console uses HEAD to read an object's metadata, so a HEAD response keeps the object's own Cache-Control and Content-Type.
         if (HttpMethods.IsHead(context.Request.Method))
         {
             return;
@@ -36,14 +39,14 @@ internal static partial class ObjectSandbox
         }
     }
 
-    // The pattern must match the entire Content-Type value. A prefix match would be unsafe for two reasons: browsers use the last type in a
-    // list, and they render any type with a +xml suffix as a document.
+    // The pattern must match the entire Content-Type value. A prefix match would be unsafe for two reasons: if the value lists several
+    // types, browsers use the last one, and they also render any type with a +xml suffix as a document.
     [GeneratedRegex(@"\A(application/pdf|(audio|video)/[a-z0-9-]+)\z", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
     private static partial Regex ViewerType();
 
-    // Objects with these content types are served as plain text. Scripts, workers and style sheets are included because the console's
-    // Content Security Policy would trust them, as they come from the console's own origin. Multipart types are included because their
-    // parts can declare their own types.
+    // Objects with these content types are served as plain text. Scripts, workers and style sheets are included because they would come
+    // from the console's own origin, which the console's Content Security Policy trusts. Multipart types are included because their parts
+    // can declare their own types.
     [GeneratedRegex(
         "(java|ecma|j|live)script|text/css|multipart/",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture,

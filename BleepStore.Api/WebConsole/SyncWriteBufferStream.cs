@@ -3,8 +3,8 @@ using System.Buffers;
 namespace BleepStore.Api.WebConsole;
 
 /// <summary>
-/// Buffers synchronous writes until the next asynchronous write or flush. ZipArchive writes the last few kilobytes of each entry synchronously, which
-/// Kestrel's response stream does not allow.
+/// Buffers synchronous writes until the next asynchronous write or flush. ZipArchive writes the last few kilobytes of each entry
+/// synchronously, but Kestrel's response stream allows only asynchronous writes.
 /// </summary>
 /// <param name="output">The destination stream, which is left open.</param>
 internal sealed class SyncWriteBufferStream(Stream output) : Stream

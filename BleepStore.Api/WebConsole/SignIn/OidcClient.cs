@@ -10,7 +10,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.WebConsole.SignIn;
 
-/// <summary>The parts of a provider's discovery document that the authorization code flow needs.</summary>
+/// <summary>The parts of an OpenID Connect provider's discovery document that the authorization code flow needs.</summary>
 /// <param name="EndSession">The sign-out page, or null if the provider has none.</param>
 /// <param name="WantsSecretInBody">True if the provider accepts <c>client_secret_post</c> but not <c>client_secret_basic</c>.</param>
 internal sealed record OidcEndpoints(Uri Authorization, Uri Token, Uri? EndSession, bool WantsSecretInBody);
@@ -54,8 +54,12 @@ internal sealed class OidcClient(BleepStoreOptions options, OidcSettings setting
         return endpoints;
     }
 
-    /// <summary>Exchanges an authorization code for an ID token, which is not yet verified (RFC 6749 section 4.1.3, RFC 7636).</summary>
-    /// <exception cref="WebIdentityException">The provider is unreachable or rejected the code or the client.</exception>
+    /// <summary>
+    /// Exchanges an authorization code for an ID token (RFC 6749 section 4.1.3, RFC 7636). The caller must verify the token.
+    /// </summary>
+    /// <exception cref="WebIdentityException">
+    /// The provider is unreachable, or it rejected the authorization code or the console's client credentials.
+    /// </exception>
     /// <exception cref="S3Exception">Too many calls are in progress.</exception>
     public async Task<string> RedeemAsync(string code, string verifier, string redirectUri, CancellationToken cancellationToken)
     {
@@ -109,7 +113,7 @@ internal sealed class OidcClient(BleepStoreOptions options, OidcSettings setting
         }
     }
 
-    // Anonymous clients trigger these calls, so their number and duration are limited.
+    // Anonymous requests can trigger calls to the provider, so limit the number of concurrent calls and the duration of each call.
     private async Task<T> CallAsync<T>(Func<OidcProvider, CancellationToken, Task<T>> call, CancellationToken cancellationToken)
     {
         try
@@ -119,7 +123,8 @@ internal sealed class OidcClient(BleepStoreOptions options, OidcSettings setting
                 throw new S3Exception(S3Errors.SlowDown);
             }
 
-            // The provider's IAM registration supplies the thumbprints of a private CA.
+            // The provider's TLS certificate may be signed by a private CA. The thumbprints to trust come from the provider's record in
+            // IAM.
             var registration = await metadata.FindIdentityAsync(settings.RootAccountId, IdentityKind.OidcProvider, OidcNames.NameOf(Client.Issuer), cancellationToken);
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             timeout.CancelAfter(CallTimeout);

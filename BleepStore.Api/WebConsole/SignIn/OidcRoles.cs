@@ -11,8 +11,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.WebConsole.SignIn;
 
 /// <summary>
-/// Finds which of the console's configured roles the holder of an ID token can assume. STS repeats the check when the browser assumes a
-/// role.
+/// Finds the roles that a user can assume with an ID token. Only the roles listed in <c>console.oidc.roles</c> are considered. STS repeats
+/// the check when the browser assumes a role.
 /// </summary>
 internal sealed class OidcRoles(OidcSettings settings, IMetadataStore metadata, AccountDirectory accounts, WebIdentityActions sts)
 {
@@ -56,8 +56,8 @@ internal sealed class OidcRoles(OidcSettings settings, IMetadataStore metadata, 
             }
             catch (WebIdentityException e)
             {
-                // Continue with the next role. The provider may be unregistered in this role's account but registered in another role's
-                // account.
+                // Continue with the next role. Each account registers its own identity providers, so another role's account may accept this
+                // token.
                 error = e;
             }
         }

@@ -10,7 +10,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.WebConsole.SignIn;
 
 /// <summary>
-/// Serves the server's half of the authorization code flow. The browser keeps the state, nonce and PKCE verifier, so any server can handle any step.
+/// Implements the server side of the console's OpenID Connect sign-in (the authorization code flow). The browser stores the <c>state</c>
+/// value, the nonce and the PKCE verifier, so each step can go to a different server.
 /// </summary>
 internal sealed class OidcSignIn(BleepStoreOptions options, S3RequestParser parser, OidcClient provider, OidcRoles roles, AuditLog audit)
 {
@@ -80,7 +81,7 @@ internal sealed class OidcSignIn(BleepStoreOptions options, S3RequestParser pars
         var (code, verifier, nonce, redirectUri) = (Get(form, "code"), Get(form, "code_verifier"), Get(form, "nonce"), Get(form, "redirect_uri"));
 
         // Accept only the console's redirect URI. Another application may share the client ID, and this endpoint must not use the client
-        // secret to redeem that application's codes.
+        // secret to redeem that application's authorization codes.
         if (!Uri.TryCreate(redirectUri, UriKind.Absolute, out var page) || !page.PathAndQuery.EndsWith(ConsolePages.Path, StringComparison.Ordinal))
         {
             throw new S3Exception(S3Errors.InvalidRequest.WithMessage($"redirect_uri must end with {ConsolePages.Path}."));
@@ -92,7 +93,8 @@ internal sealed class OidcSignIn(BleepStoreOptions options, S3RequestParser pars
             throw new WebIdentityException(WebIdentityError.Invalid, "The ID token's issuer or nonce does not match this sign-in. Sign in again.");
         }
 
-        // STS accepts every registered client ID, but the console accepts only its own.
+        // ClaimsFor throws unless the token was issued for the console's client ID. STS is less strict: it accepts any client ID that is
+        // registered for the provider.
         record.Details.Add(("Subject", token.ClaimsFor([client.ClientId])["sub"][0]));
         var allowed = await roles.ListAllowedAsync(client.Roles, token, incoming, cancellationToken);
         return allowed.Count == 0
