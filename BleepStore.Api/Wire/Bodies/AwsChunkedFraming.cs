@@ -4,9 +4,10 @@ using System.Security.Cryptography;
 namespace BleepStore.Api.Wire.Bodies;
 
 /// <summary>
-/// Decodes an <c>aws-chunked</c> body directly into the caller's buffer. Each chunk is verified only after it has been read, so callers must not
-/// publish data before the stream ends successfully. See https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-streaming.html and
-/// …/sigv4-streaming-trailers.html
+/// Decodes an <c>aws-chunked</c> body directly into the caller's buffer. Each chunk is verified only after it has been read, so callers
+/// must not make the data visible to clients until the stream has ended without an error. See
+/// https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-streaming.html and
+/// https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-streaming-trailers.html.
 /// </summary>
 /// <param name="source">The raw body.</param>
 /// <param name="signatures">The chunk verifier, or null if chunks are unsigned.</param>
@@ -16,7 +17,8 @@ internal sealed class AwsChunkedFraming(Stream source, IChunkVerifier? signature
     private const int MaxHeaderBytes = 8 * 1024;
     private const int MaxTrailerBytes = 16 * 1024;
 
-    // Any data that this buffer receives after a chunk header must be copied again, so keep the buffer small. It grows only for long lines.
+    // The initial size of the buffer for chunk headers and trailers. A read into that buffer can also receive chunk data, which must then
+    // be copied to the caller's buffer. A small size keeps that copy short. The buffer grows only for long lines.
     private const int WindowBytes = 512;
 
     private readonly IncrementalHash? _chunkHash = signatures is null ? null : IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -119,7 +121,7 @@ internal sealed class AwsChunkedFraming(Stream source, IChunkVerifier? signature
         trailers.Verify(signatures);
     }
 
-    /// <summary>The next line without its CRLF; valid until the next call.</summary>
+    /// <summary>Returns the next line without its CRLF. The returned memory is valid only until the next call.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<ReadOnlyMemory<byte>> ReadLineAsync(int limit, BodyRejection tooLong, CancellationToken cancellationToken)
     {

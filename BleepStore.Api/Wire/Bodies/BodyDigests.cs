@@ -7,8 +7,8 @@ namespace BleepStore.Api.Wire.Bodies;
 /// <summary>The checksum of a fully read body.</summary>
 /// <param name="Algorithm">The algorithm chosen by the client or the multipart upload. Defaults to CRC64NVME.</param>
 /// <param name="Value">The value, most significant byte first.</param>
-/// <param name="SentByClient">Whether the client supplied a matching checksum.</param>
-/// <param name="Crc64Nvme">The additional CRC64NVME, if requested.</param>
+/// <param name="SentByClient">True if the client sent this checksum. False if only the server computed it.</param>
+/// <param name="Crc64Nvme">The body's CRC64NVME if <see cref="BodyRequirements.WantsCrc64Nvme"/> is set; otherwise, null.</param>
 internal sealed record BodyChecksum(ChecksumAlgorithm Algorithm, byte[] Value, bool SentByClient, byte[]? Crc64Nvme);
 
 /// <summary>Computes a body's digests while streaming and compares them with the expected values at the end.</summary>
@@ -23,7 +23,9 @@ internal sealed class BodyDigests : IDisposable
 
     /// <summary>Initializes the required hash algorithms.</summary>
     /// <param name="expected">The digests declared by the client.</param>
-    /// <param name="uploadAlgorithm">The algorithm to compute when the client sends none; CRC64NVME when null.</param>
+    /// <param name="uploadAlgorithm">
+    /// The multipart upload's checksum algorithm, used if the client sends no checksum. Null selects CRC64NVME.
+    /// </param>
     /// <param name="wantsCrc64Nvme">Whether to compute CRC64NVME in addition to the client's algorithm.</param>
     public BodyDigests(ExpectedDigests expected, ChecksumAlgorithm? uploadAlgorithm, bool wantsCrc64Nvme)
     {
@@ -32,7 +34,7 @@ internal sealed class BodyDigests : IDisposable
         _wantsCrc64Nvme = wantsCrc64Nvme;
         _crc64Nvme = wantsCrc64Nvme && _checksum.Algorithm != ChecksumAlgorithm.Crc64Nvme ? RunningChecksum.Create(ChecksumAlgorithm.Crc64Nvme) : null;
 
-        // Hash only once when SHA-256 is both the payload hash and the checksum.
+        // If the checksum algorithm is SHA-256, the checksum also serves as the signed payload hash, so no second hash is needed.
         if (expected.PayloadSha256 is not null && _checksum.Algorithm != ChecksumAlgorithm.Sha256)
             _sha256 = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     }
@@ -66,7 +68,8 @@ internal sealed class BodyDigests : IDisposable
 
         if (_expected.ContentMd5 is { } contentMd5 && !contentMd5.AsSpan().SequenceEqual(md5))
         {
-            // S3 reports the expected digest in hex for objects and in Base64 for parts. The calculated digest is always Base64.
+            // S3 reports the expected digest in hex for a whole object and in Base64 for a part of a multipart upload. The calculated
+            // digest is always Base64.
             throw new S3Exception(BodyRejection.ContentMd5Mismatch.Error()
                 .With("ExpectedDigest", _expected.IsPart ? Convert.ToBase64String(contentMd5) : Convert.ToHexStringLower(contentMd5))
                 .With("CalculatedDigest", Convert.ToBase64String(md5)));

@@ -6,7 +6,9 @@ namespace BleepStore.Api.Wire.Bodies;
 /// <summary>Decodes a request body's framing and returns its payload.</summary>
 internal abstract class BodyFraming(Stream source) : IDisposable
 {
-    /// <summary>Reads into a non-empty buffer. Returns 0 at a valid end of the body and must not be called again afterward.</summary>
+    /// <summary>
+    /// Reads into a non-empty buffer. Returns 0 when the body has ended without an error. Do not call this method again after that.
+    /// </summary>
     /// <exception cref="S3Exception">The framing or a signature is invalid, or the body is truncated.</exception>
     public abstract ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken);
 
@@ -18,7 +20,10 @@ internal abstract class BodyFraming(Stream source) : IDisposable
     {
     }
 
-    /// <summary>Reads from the connection. Nothing is read ahead of this call, so <c>100 Continue</c> is sent only when the body is needed.</summary>
+    /// <summary>
+    /// Reads from the connection. Kestrel sends <c>100 Continue</c> on the first read. This class never reads in advance, so the client is
+    /// asked for the body only when the body is needed.
+    /// </summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     protected async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {

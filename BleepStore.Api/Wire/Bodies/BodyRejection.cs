@@ -30,7 +30,7 @@ internal enum BodyRejection
 /// <summary>Maps rejection reasons to AWS error codes and messages.</summary>
 internal static class BodyRejections
 {
-    /// <summary>The error for a reason.</summary>
+    /// <summary>Returns the S3 error for a rejection reason.</summary>
     /// <param name="subject">The header or algorithm name to include in the message.</param>
     public static S3Error Error(this BodyRejection reason, string subject = "") => reason switch
     {

@@ -5,13 +5,13 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Wire.Bodies;
 
 /// <summary>An operation's constraints on its request body.</summary>
-/// <param name="MaxLengthBytes">The maximum decoded length.</param>
+/// <param name="MaxLengthBytes">The maximum length of the body, after <c>aws-chunked</c> decoding.</param>
 internal sealed record BodyRequirements(long MaxLengthBytes)
 {
     /// <summary>The error returned if the body is too large.</summary>
     public S3Error TooLarge { get; init; } = S3Errors.EntityTooLarge;
 
-    /// <summary>The minimum decoded length.</summary>
+    /// <summary>The minimum length of the body, after <c>aws-chunked</c> decoding.</summary>
     public long MinLengthBytes { get; init; }
 
     /// <summary>Whether Content-Length may be omitted, as for CreateBucket.</summary>
@@ -20,13 +20,16 @@ internal sealed record BodyRequirements(long MaxLengthBytes)
     /// <summary>The checksum algorithm required by the multipart upload, if any.</summary>
     public ChecksumAlgorithm? Algorithm { get; init; }
 
-    /// <summary>Whether to always compute CRC64NVME. Used for a part if its multipart upload specifies no algorithm.</summary>
+    /// <summary>
+    /// Whether to compute CRC64NVME even if the client uses another algorithm. Set for the parts of a multipart upload that specifies no
+    /// checksum algorithm.
+    /// </summary>
     public bool WantsCrc64Nvme { get; init; }
 
     /// <summary>Whether the client must send a checksum using <see cref="Algorithm"/>, as required for composite checksums.</summary>
     public bool RequiresAlgorithm { get; init; }
 
-    /// <summary>True for a part of an upload.</summary>
+    /// <summary>Whether the body is a part of a multipart upload.</summary>
     public bool IsPart { get; init; }
 
     /// <summary>Whether Content-MD5 or a checksum is required, as for DeleteObjects and bucket configuration.</summary>

@@ -2,7 +2,10 @@ using System.Text;
 
 namespace BleepStore.Api.Wire.Bodies;
 
-/// <summary>Parses a chunk header: <c>400;chunk-signature=…</c>, or <c>400</c> for unsigned chunks.</summary>
+/// <summary>
+/// Parses a chunk header of an <c>aws-chunked</c> body. The header is the chunk size in hex, followed by a signature if the chunk is
+/// signed: <c>400;chunk-signature=…</c> or just <c>400</c>.
+/// </summary>
 internal static class ChunkHeader
 {
     /// <summary>Length of a signature in characters.</summary>
@@ -12,7 +15,7 @@ internal static class ChunkHeader
 
     /// <summary>Returns false if the header is malformed.</summary>
     /// <param name="line">The line without its CRLF.</param>
-    /// <param name="isSigned">True if a signature is required; false if it is forbidden.</param>
+    /// <param name="isSigned">True if the header must have a signature; false if it must not have one.</param>
     /// <param name="signature">Receives the unverified signature.</param>
     /// <param name="sizeBytes">Length of the chunk's data.</param>
     public static bool TryParse(ReadOnlySpan<byte> line, bool isSigned, Span<char> signature, out long sizeBytes)

@@ -19,7 +19,9 @@ internal sealed class ChunkTrailers(ImmutableArray<string> declared, bool isSign
     public string? Find(string name) => _values.GetValueOrDefault(name);
 
     /// <summary>Parses one trailer line, excluding its CRLF.</summary>
-    /// <exception cref="S3Exception">MalformedTrailerError: the trailer is invalid, undeclared, duplicated, or follows the signature.</exception>
+    /// <exception cref="S3Exception">
+    /// MalformedTrailerError: the trailer is invalid, undeclared or duplicated, or it comes after the signature.
+    /// </exception>
     public void Add(ReadOnlySpan<byte> line)
     {
         // At least one widely used client adds an LF before the CRLF, and S3 accepts it.
@@ -45,7 +47,9 @@ internal sealed class ChunkTrailers(ImmutableArray<string> declared, bool isSign
     }
 
     /// <summary>Verifies that all declared trailers arrived and that their signature is valid.</summary>
-    /// <exception cref="S3Exception">MalformedTrailerError if a trailer is missing, or SignatureDoesNotMatch.</exception>
+    /// <exception cref="S3Exception">
+    /// MalformedTrailerError if a trailer is missing. SignatureDoesNotMatch if the signature is wrong.
+    /// </exception>
     public void Verify(IChunkVerifier? signatures)
     {
         if (_values.Count != declared.Length || (isSigned && _signature is null))

@@ -5,12 +5,14 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Wire.Bodies;
 
-/// <summary>The length and digests declared in the request headers. The body is verified against them on its final read.</summary>
+/// <summary>
+/// The length and digests declared in the request headers. The body is verified against these values after it has been read to the end.
+/// </summary>
 internal sealed record ExpectedDigests
 {
     private const string DecodedLengthHeader = "x-amz-decoded-content-length";
 
-    /// <summary>The decoded length, or null if not declared.</summary>
+    /// <summary>The body's length after <c>aws-chunked</c> decoding, or null if the request does not declare it.</summary>
     public long? LengthBytes { get; init; }
 
     /// <summary>Content-MD5; null when not sent.</summary>
@@ -22,7 +24,7 @@ internal sealed record ExpectedDigests
     /// <summary>The signed payload hash, or null if the payload is unsigned.</summary>
     public ReadOnlyMemory<byte>? PayloadSha256 { get; init; }
 
-    /// <summary>The algorithm of the header or trailer checksum, if any.</summary>
+    /// <summary>The algorithm of the checksum that the client sends in a header or trailer, or null if it sends none.</summary>
     public ChecksumAlgorithm? Algorithm { get; init; }
 
     /// <summary>The checksum from a header, or null if it is absent or sent in a trailer.</summary>
@@ -32,7 +34,9 @@ internal sealed record ExpectedDigests
     public ImmutableArray<string> Trailers { get; init; } = [];
 
     /// <summary>Parses the headers and checks that they are consistent and meet the operation's requirements.</summary>
-    /// <exception cref="S3Exception">A <see cref="BodyRejection"/> applies, or the algorithm is unknown.</exception>
+    /// <exception cref="S3Exception">
+    /// The headers are invalid (see <see cref="BodyRejection"/>), the declared length is too large, or the checksum algorithm is unknown.
+    /// </exception>
     public static ExpectedDigests Read(IncomingRequest request, PayloadMode payload, BodyRequirements requirements)
     {
         var contentMd5 = ReadContentMd5(request);

@@ -3,10 +3,10 @@ namespace BleepStore.Api.Wire.Bodies;
 /// <summary>Specifies how a request body is verified against the request signature.</summary>
 internal abstract record PayloadMode
 {
-    /// <summary>The signature covers the body's 32-byte SHA-256 hash, which is verified on the final read.</summary>
+    /// <summary>The signature covers the body's 32-byte SHA-256 hash, which is verified after the body has been read to the end.</summary>
     public sealed record SignedHash(ReadOnlyMemory<byte> Sha256) : PayloadMode;
 
-    /// <summary>The body is not signed: UNSIGNED-PAYLOAD, presigned or anonymous.</summary>
+    /// <summary>The body is not signed: the request specifies UNSIGNED-PAYLOAD, uses a presigned URL, or is anonymous.</summary>
     public sealed record Unsigned : PayloadMode;
 
     /// <summary>

@@ -3,8 +3,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Wire.Bodies;
 
 /// <summary>
-/// A request body that is verified as it is read. <see cref="Open"/> validates the headers, and the final read validates the length and digests.
-/// Callers must read until 0 is returned, even if they know the length.
+/// A request body that is verified as it is read. <see cref="Open"/> validates the headers, and the final read validates the length and
+/// digests. Callers must therefore keep reading until a read returns 0, even if they know the length.
 /// </summary>
 internal sealed class RequestBody : IDisposable
 {
@@ -21,28 +21,33 @@ internal sealed class RequestBody : IDisposable
         _declaredLength = expected.LengthBytes;
     }
 
-    /// <summary>The verified bytes. Asynchronous reads only, one at a time.</summary>
+    /// <summary>
+    /// The decoded body. The data is fully verified only after a read returns 0. The stream supports only asynchronous reads, one at a
+    /// time.
+    /// </summary>
     public Stream Content => _content;
 
-    /// <summary>The declared decoded length or, if none was declared, the number of bytes read so far.</summary>
+    /// <summary><see cref="DeclaredLength"/> if it is known; otherwise, the number of bytes read so far.</summary>
     public long LengthBytes => _declaredLength ?? _content.Count;
 
-    /// <summary>The declared decoded length, or null if unknown, as for a form upload.</summary>
+    /// <summary>
+    /// The length of the decoded body according to the request headers. Null if the length is unknown, as in a browser form upload.
+    /// </summary>
     public long? DeclaredLength => _declaredLength;
 
     /// <summary>True once the entire body has been read and verified.</summary>
     public bool IsVerified => _content.Result is not null;
 
-    /// <summary>MD5 of the bytes: the ETag of an object or a part. Known once <see cref="IsVerified"/>.</summary>
+    /// <summary>The body's MD5, used as the ETag of an object or part. Available only when <see cref="IsVerified"/> is true.</summary>
     public byte[] Md5 => Result.Md5;
 
-    /// <summary>The checksum to store with the bytes. Known once <see cref="IsVerified"/>.</summary>
+    /// <summary>The checksum to store with the data. Available only when <see cref="IsVerified"/> is true.</summary>
     public BodyChecksum Checksum => Result.Checksum;
 
     private (byte[] Md5, BodyChecksum Checksum) Result
         => _content.Result ?? throw new InvalidOperationException("Digests are not available until the body has been read to the end.");
 
-    /// <summary>Opens the body of a verified request. Reads nothing.</summary>
+    /// <summary>Opens the body of an authenticated request without reading from it.</summary>
     /// <exception cref="S3Exception">The headers are invalid or do not meet the requirements.</exception>
     public static RequestBody Open(IncomingRequest request, PayloadMode payload, BodyRequirements requirements)
     {
@@ -50,7 +55,9 @@ internal sealed class RequestBody : IDisposable
         return new RequestBody(CreateFraming(request.Body, payload, expected), expected, requirements);
     }
 
-    /// <summary>Buffers and verifies the entire body. Use this only for documents; stream object data from <see cref="Content"/>.</summary>
+    /// <summary>
+    /// Buffers and verifies the entire body. Use this only for XML and JSON documents. To stream object data, use <see cref="Content"/>.
+    /// </summary>
     /// <exception cref="S3Exception">The body is invalid or too large.</exception>
     public async ValueTask<byte[]> ReadAllAsync(CancellationToken cancellationToken)
     {

@@ -6,8 +6,8 @@ using BleepStore.Storage;
 namespace BleepStore.Api.Wire.Bodies;
 
 /// <summary>
-/// Counts and hashes a body in the caller's buffer. If the length or a digest does not match, the final read throws instead of returning 0, and so
-/// does every later read.
+/// Measures and hashes a request body as it is read into the caller's buffer. If the length or a digest does not match, the final read
+/// throws instead of returning 0. Every later read also throws.
 /// </summary>
 internal sealed class VerifiedStream(BodyFraming framing, BodyDigests digests, long? lengthBytes, BodyRequirements requirements) : ReadOnlyStream
 {
@@ -36,7 +36,7 @@ internal sealed class VerifiedStream(BodyFraming framing, BodyDigests digests, l
         if (Result is not null || buffer.IsEmpty)
             return 0;
 
-        // Set the flag first so that any exception, including cancellation, fails the stream permanently.
+        // Mark the stream as failed until this read succeeds. After any exception, including cancellation, the stream then stays failed.
         _failed = true;
         var count = await framing.ReadAsync(buffer, cancellationToken);
         Count += count;

@@ -7,9 +7,9 @@ using System.Runtime.Intrinsics.X86;
 namespace BleepStore.Api.Wire.Checksums;
 
 /// <summary>
-/// Uses carry-less multiplication to reduce a long message to 16 bytes that have the same CRC remainder. Processes four 16-byte blocks
-/// ("lanes") at a time. Based on V. Gopal et al., "Fast CRC Computation for Generic Polynomials Using PCLMULQDQ Instruction", Intel 2009.
-/// Bits are reflected, as described in the paper's section on bit order.
+/// Uses carry-less multiplication to reduce a long message to 16 bytes that have the same CRC remainder. This is called folding. Processes
+/// four 16-byte blocks ("lanes") at a time. Based on V. Gopal et al., "Fast CRC Computation for Generic Polynomials Using PCLMULQDQ
+/// Instruction", Intel 2009. Bits are reflected, as described in the paper's section on bit order.
 /// </summary>
 internal sealed class CarrylessFolding
 {
@@ -30,8 +30,8 @@ internal sealed class CarrylessFolding
     }
 
     /// <summary>Folds all complete lanes of <paramref name="data"/> into 16 bytes with the same remainder.</summary>
-    /// <param name="state">State before the data.</param>
-    /// <param name="data">At least <see cref="MinimumBytes"/>.</param>
+    /// <param name="state">The CRC state before <paramref name="data"/> is processed.</param>
+    /// <param name="data">The message, which must be at least <see cref="MinimumBytes"/> long.</param>
     /// <param name="folded">Receives the 16 bytes, which the caller processes with an initial state of zero.</param>
     /// <returns>The number of bytes consumed. The caller processes the rest.</returns>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]

@@ -21,9 +21,9 @@ internal enum ChecksumAlgorithm
 /// <summary>How a multipart object's checksum is computed. The numeric values are persisted.</summary>
 internal enum ChecksumType
 {
-    /// <summary>A checksum of the entire object, identical to that of a single PUT.</summary>
+    /// <summary>A checksum of the entire object. It has the same value as if the object had been uploaded in a single PUT.</summary>
     FullObject = 1,
 
-    /// <summary>A checksum of the concatenated part checksums, with a <c>-N</c> suffix.</summary>
+    /// <summary>A checksum of the concatenated part checksums, with the suffix <c>-N</c>, where N is the number of parts.</summary>
     Composite = 2,
 }

@@ -4,9 +4,9 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Wire.Checksums;
 
 /// <summary>The names and capabilities of a checksum algorithm.</summary>
-/// <param name="Name">As in <c>x-amz-checksum-algorithm</c> and XML.</param>
-/// <param name="HeaderName">The header or trailer that carries its value.</param>
-/// <param name="LengthBytes">Length of the value before base64.</param>
+/// <param name="Name">The name used in <c>x-amz-checksum-algorithm</c> and in XML.</param>
+/// <param name="HeaderName">The header or trailer that carries the checksum.</param>
+/// <param name="LengthBytes">The length of the checksum before Base64 encoding.</param>
 /// <param name="CanBeComposite">Whether the algorithm supports composite multipart checksums.</param>
 /// <param name="CanBeFullObject">Whether part checksums can be combined into a full-object checksum.</param>
 internal sealed record ChecksumAlgorithmInfo(
@@ -32,13 +32,13 @@ internal static class ChecksumAlgorithms
         new(ChecksumAlgorithm.XxHash128, "XXHASH128", "x-amz-checksum-xxhash128", 16, CanBeComposite: true, CanBeFullObject: false),
     ];
 
-    /// <summary>Headers and trailers that carry a value.</summary>
+    /// <summary>The names of the headers and trailers that carry a checksum.</summary>
     public static readonly ImmutableArray<string> HeaderNames = [.. All.Select(info => info.HeaderName)];
 
-    /// <summary>XML elements that carry a value.</summary>
+    /// <summary>The names of the XML elements that carry a checksum.</summary>
     public static readonly ImmutableArray<string> ElementNames = [.. All.Select(info => "Checksum" + info.Name)];
 
-    /// <summary>Headers that share the prefix but do not contain a checksum.</summary>
+    /// <summary>Headers that start with <see cref="HeaderPrefix"/> but do not contain a checksum.</summary>
     private static readonly ImmutableArray<string> OtherHeaders =
         ["x-amz-checksum-algorithm", "x-amz-checksum-mode", "x-amz-checksum-type"];
 
@@ -115,7 +115,7 @@ internal static class ChecksumAlgorithms
         if (!Convert.TryFromBase64String(text, value, out var written) || written != lengthBytes)
             return null;
 
-        // Round-trip to reject whitespace and nonzero padding bits, which the decoder accepts.
+        // The decoder accepts whitespace and nonzero padding bits. To reject such input, encode the value again and compare.
         return Convert.ToBase64String(value) == text ? value : null;
     }
 }

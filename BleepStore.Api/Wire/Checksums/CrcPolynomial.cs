@@ -5,8 +5,8 @@ using System.Runtime.Intrinsics.X86;
 namespace BleepStore.Api.Wire.Checksums;
 
 /// <summary>
-/// Computes and combines CRCs for one reflected polynomial, where the coefficient of x^j is bit (width - 1 - j). The initial value and final XOR are
-/// all ones.
+/// Computes and combines CRCs for one polynomial. Values use reflected bit order: the coefficient of x^j is bit (width - 1 - j). Both the
+/// initial value and the final XOR mask have all bits set.
 /// </summary>
 internal sealed class CrcPolynomial
 {
@@ -61,7 +61,9 @@ internal sealed class CrcPolynomial
     public ulong Combine(ulong first, ulong second, long secondLengthBytes)
         => Multiply(PowerOfX(checked((ulong)secondLengthBytes * 8)), first) ^ second;
 
-    /// <summary>The portable slicing-by-8 implementation. Public so that tests can compare it with the folding implementation.</summary>
+    /// <summary>
+    /// The portable slicing-by-8 implementation. Public so that tests can compare it with <see cref="CarrylessFolding"/>.
+    /// </summary>
     public ulong UpdateByTable(ulong state, ReadOnlySpan<byte> data)
     {
         if (ReferenceEquals(this, Crc32C))

@@ -12,7 +12,7 @@ internal interface IMd5Lanes<TSelf>
     /// <summary>The number of lanes.</summary>
     static abstract int Count { get; }
 
-    /// <summary>The minimum number of messages for which SIMD is faster than sequential hashing.</summary>
+    /// <summary>The smallest number of messages that is faster to hash together with SIMD than one at a time.</summary>
     static abstract int MinBatchSize { get; }
 
     /// <summary>Broadcasts a value to all lanes.</summary>

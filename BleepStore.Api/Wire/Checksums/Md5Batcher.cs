@@ -4,9 +4,9 @@ using System.Runtime.Intrinsics.X86;
 namespace BleepStore.Api.Wire.Checksums;
 
 /// <summary>
-/// Hashes several bodies at once with SIMD. A single MD5 is inherently sequential, but computing several in parallel, one per vector lane,
-/// takes only slightly longer than computing one. When more bodies are being hashed than there are CPUs, each buffer waits briefly so that
-/// a batch can fill. Otherwise, buffers are hashed immediately.
+/// Computes the MD5 of several request bodies at once with SIMD. A single MD5 is inherently sequential, but computing several in parallel,
+/// one per vector lane, takes only slightly longer than computing one. When more bodies are being hashed than there are CPUs, each buffer
+/// of data waits briefly to form a batch with buffers from other bodies. Otherwise, buffers are hashed immediately.
 /// </summary>
 internal sealed class Md5Batcher
 {
@@ -14,12 +14,12 @@ internal sealed class Md5Batcher
     public static readonly TimeSpan MaxBatchDelay = TimeSpan.FromMilliseconds(1);
 
     /// <summary>
-    /// If a batch is still nearly empty when its wait ends, uploads are too slow to fill batches. This many buffers are then hashed without
-    /// batching.
+    /// The number of buffers to hash without batching after a batch times out nearly empty. Such a timeout means that uploads are too slow
+    /// to fill batches.
     /// </summary>
     public const int BypassCountAfterTimeout = 64;
 
-    // Limits how many bodies PipelinedMd5 hashes on a second thread, because each of them needs about 1 MiB of memory.
+    // PipelinedMd5 needs about 1 MiB of memory for each body that it hashes on a second thread, so the number of such bodies is limited.
     private const int MaxPipelinedBodies = 8;
 
     private readonly Lock _lock = new();
@@ -56,15 +56,17 @@ internal sealed class Md5Batcher
 
     /// <summary>Creates an instance with the given vector width.</summary>
     /// <param name="time">Provides the batch timer.</param>
-    /// <param name="processors">The maximum number of concurrent batches. Batching starts when active bodies exceed this count.</param>
+    /// <param name="processors">
+    /// The maximum number of concurrent batches. Batching starts when more than this many bodies are being hashed.
+    /// </param>
     public static Md5Batcher Create<TLanes>(TimeProvider time, int processors)
         where TLanes : unmanaged, IMd5Lanes<TLanes>
         => new(TLanes.Count, TLanes.MinBatchSize, Hash<TLanes>, time, processors);
 
-    /// <summary>Registers an active large body.</summary>
+    /// <summary>Records that hashing of a large body has started.</summary>
     public void Enter() => Interlocked.Increment(ref _bodies);
 
-    /// <summary>Unregisters an active large body.</summary>
+    /// <summary>Records that hashing of a large body has ended.</summary>
     public void Leave() => Interlocked.Decrement(ref _bodies);
 
     /// <summary>Returns true if the next buffer should be batched instead of hashed immediately.</summary>
@@ -160,9 +162,7 @@ internal sealed class Md5Batcher
         }
     }
 
-    /// <summary>
-    /// Hashes the same number of blocks for every digest. That number is the fewest blocks that any of the digests has pending.
-    /// </summary>
+    /// <summary>Hashes the digests in parallel, one per lane, until one of them has no pending blocks left.</summary>
     private static unsafe void Hash<TLanes>(Span<Md5Digest> digests)
         where TLanes : unmanaged, IMd5Lanes<TLanes>
     {

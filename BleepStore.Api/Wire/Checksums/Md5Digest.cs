@@ -5,7 +5,10 @@ using System.Threading.Tasks.Sources;
 
 namespace BleepStore.Api.Wire.Checksums;
 
-/// <summary>An incremental MD5 (RFC 1321) that can batch large buffers with other digests for SIMD hashing. Not thread-safe.</summary>
+/// <summary>
+/// Computes an MD5 (RFC 1321) incrementally. A large buffer may go to the <see cref="Md5Batcher"/>, which uses SIMD to hash it together
+/// with the buffers of other instances. Not thread-safe.
+/// </summary>
 internal sealed class Md5Digest(Md5Batcher batches) : IValueTaskSource, IDisposable
 {
     public const int LengthBytes = 16;
@@ -76,7 +79,8 @@ internal sealed class Md5Digest(Md5Batcher batches) : IValueTaskSource, IDisposa
     }
 
     /// <summary>
-    /// Tells the <see cref="Md5Batcher"/> that another large body is being hashed. Called automatically for the first large buffer.
+    /// Tells the <see cref="Md5Batcher"/> that this instance is hashing a large request body. Called automatically for the first large
+    /// buffer.
     /// </summary>
     public void Begin()
     {

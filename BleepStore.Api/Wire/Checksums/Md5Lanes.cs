@@ -36,7 +36,10 @@ internal readonly struct OneLane(uint value) : IMd5Lanes<OneLane>
     public static OneLane F(OneLane b, OneLane c, OneLane d) => new(d._value ^ (b._value & (c._value ^ d._value)));
 
     /// <inheritdoc/>
-    /// <remarks>The two terms share no bits, so they can be added separately. Only one of them waits for <paramref name="b"/>, the previous step's result.</remarks>
+    /// <remarks>
+    /// <c>b AND d</c> and <c>c AND NOT d</c> share no bits, so adding them is equivalent to OR. The CPU can then add <c>c AND NOT d</c> to
+    /// the sum without waiting for <paramref name="b"/>, which is the result of the previous MD5 step.
+    /// </remarks>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static OneLane AddG(OneLane sum, OneLane b, OneLane c, OneLane d) => new(sum._value + (c._value & ~d._value) + (b._value & d._value));
 
@@ -73,7 +76,8 @@ internal readonly struct EightLanes(Vector256<uint> value) : IMd5Lanes<EightLane
     {
         for (var i = 0; i < 16; i += 4)
         {
-            // Transpose so that each 128-bit lane holds one word from four messages instead of four words from one.
+            // Each 128-bit half of a loaded vector holds four words of one message. Transpose the vectors so that each half holds the same
+            // word of four messages.
             var (m0, m1, m2, m3) = (Load(blocks, i), Load(blocks + 1, i), Load(blocks + 2, i), Load(blocks + 3, i));
             var (low01, high01) = (Avx2.UnpackLow(m0, m1).AsUInt64(), Avx2.UnpackHigh(m0, m1).AsUInt64());
             var (low23, high23) = (Avx2.UnpackLow(m2, m3).AsUInt64(), Avx2.UnpackHigh(m2, m3).AsUInt64());

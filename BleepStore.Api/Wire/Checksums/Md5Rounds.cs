@@ -97,7 +97,7 @@ internal static class Md5Rounds
         where TLanes : unmanaged, IMd5Lanes<TLanes>
         => b + TLanes.RotateLeft(TLanes.AddG(AddInputs(a, ref words, word, sine), b, c, d), bits);
 
-    // These terms are added first, because they do not depend on the previous step.
+    // These terms do not depend on the previous step's result. Adding them first lets the CPU overlap the two steps.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static TLanes AddInputs<TLanes>(TLanes a, ref TLanes words, int word, int sine)
         where TLanes : unmanaged, IMd5Lanes<TLanes>

@@ -11,17 +11,17 @@ internal sealed class MultipartChecksum(ChecksumAlgorithm algorithm, ChecksumTyp
     // The CRC of empty input is zero, so the first part needs no special case.
     private ulong _crc;
 
-    /// <summary>The number of parts appended, which is the N in a composite checksum's suffix.</summary>
+    /// <summary>The number of parts appended, which appears as the <c>-N</c> suffix of a composite checksum.</summary>
     public int PartCount { get; private set; }
 
     /// <summary>Appends the next part's checksum. Call in part number order.</summary>
-    /// <param name="value">The part's checksum of the same algorithm, as stored.</param>
-    /// <param name="lengthBytes">The part's plaintext length.</param>
+    /// <param name="value">The part's stored checksum. It must use the same algorithm as the object's checksum.</param>
+    /// <param name="lengthBytes">The part's length before any encryption.</param>
     /// <exception cref="ArgumentException">The checksum has the wrong length for the algorithm.</exception>
     public void Append(ReadOnlySpan<byte> value, long lengthBytes)
     {
         if (value.Length != algorithm.Info().LengthBytes)
-            throw new ArgumentException($"A {algorithm.Info().Name} has {algorithm.Info().LengthBytes} bytes.", nameof(value));
+            throw new ArgumentException($"A {algorithm.Info().Name} checksum must be {algorithm.Info().LengthBytes} bytes long.", nameof(value));
 
         PartCount++;
         if (_polynomial is null)
@@ -37,11 +37,11 @@ internal sealed class MultipartChecksum(ChecksumAlgorithm algorithm, ChecksumTyp
         _crc = _polynomial.Combine(_crc, crc, lengthBytes);
     }
 
-    /// <summary>The object's checksum as stored, without the <c>-N</c>. Called once.</summary>
+    /// <summary>Returns the object's checksum in the form that is stored, without the <c>-N</c> suffix. Call once.</summary>
     public byte[] Finish() => _polynomial is null ? _composite!.Finish() : CrcChecksum.ToBytes(algorithm, _crc);
 
     /// <summary>Formats a stored checksum for a response.</summary>
-    /// <param name="partCount">Number of parts; only read for a composite checksum.</param>
+    /// <param name="partCount">The number of parts. Used only for a composite checksum.</param>
     public static string Format(ReadOnlySpan<byte> value, ChecksumType type, int partCount)
         => type == ChecksumType.FullObject
             ? Convert.ToBase64String(value)

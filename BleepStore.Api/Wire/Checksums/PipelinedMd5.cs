@@ -3,12 +3,14 @@ using System.IO.Pipelines;
 namespace BleepStore.Api.Wire.Checksums;
 
 /// <summary>
-/// Computes the MD5 of a request body. MD5 is the slowest step of a large upload. If a CPU is spare, this class therefore hashes a copy of
-/// the data on another thread. Meanwhile, the caller can store one buffer and receive the next. Not thread-safe.
+/// Computes the MD5 of a request body. MD5 is the slowest step of a large upload, so this class hashes a copy of the data on another thread
+/// whenever a CPU is available. Meanwhile, the caller can store one buffer and receive the next. Not thread-safe.
 /// </summary>
 internal sealed class PipelinedMd5(Md5Batcher batches) : IDisposable
 {
-    /// <summary>The first bytes of a body are hashed directly, because a small body gains nothing from a second thread.</summary>
+    /// <summary>
+    /// The number of bytes at the start of a body that are hashed without the second thread. A small body gains nothing from that thread.
+    /// </summary>
     public const int DirectBytes = 256 << 10;
 
     private static readonly PipeOptions Options = new(pauseWriterThreshold: 1 << 20, resumeWriterThreshold: 768 << 10, minimumSegmentSize: 64 << 10, useSynchronizationContext: false);

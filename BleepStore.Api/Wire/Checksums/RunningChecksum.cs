@@ -4,7 +4,7 @@ using System.Security.Cryptography;
 
 namespace BleepStore.Api.Wire.Checksums;
 
-/// <summary>An incremental checksum. Not thread-safe or reusable.</summary>
+/// <summary>An incremental checksum. An instance is not thread-safe and cannot be reused.</summary>
 internal abstract class RunningChecksum : IDisposable
 {
     public abstract ChecksumAlgorithm Algorithm { get; }

@@ -27,8 +27,8 @@ internal static class BucketName
     public static string ToArn(string name) => "arn:aws:s3:::" + name;
 
     /// <summary>
-    /// Returns true if the name is valid under current or legacy AWS rules. A request for a missing bucket with such a name returns
-    /// NoSuchBucket instead of InvalidBucketName.
+    /// Returns true if the name is valid under current or legacy AWS rules. The result selects the error for a missing bucket: NoSuchBucket
+    /// if true, and InvalidBucketName if false.
     /// </summary>
     public static bool CouldExist(string name) => name.Length is >= 3 and <= 255 && !name.AsSpan().ContainsAnyExcept(LegacyAllowed) && !IsAddress(name);
 

@@ -41,8 +41,8 @@ internal static class EncodedWords
     }
 
     /// <summary>
-    /// Encodes a value, if necessary, as space-separated words of at most 75 characters. Like S3 and javax.mail, uses Q encoding for mostly ASCII
-    /// text and Base64 otherwise.
+    /// Encodes a value, if necessary, as space-separated encoded words of at most 75 characters each. Like S3 and javax.mail, uses Q
+    /// encoding for mostly ASCII text and Base64 otherwise.
     /// </summary>
     public static string Encode(string value)
     {

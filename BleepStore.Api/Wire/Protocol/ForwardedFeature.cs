@@ -2,6 +2,6 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Api.Wire.Protocol;
 
-/// <summary>Marks a request whose client address, scheme and host came from a trusted proxy.</summary>
-/// <param name="AlternateHosts">Alternate host values that the client may have signed.</param>
+/// <summary>Marks a request whose client address, scheme and host were taken from the headers of a trusted proxy.</summary>
+/// <param name="AlternateHosts">Other Host header values that the client may have signed before the proxy rewrote the header.</param>
 internal sealed record ForwardedFeature(ImmutableArray<string> AlternateHosts);

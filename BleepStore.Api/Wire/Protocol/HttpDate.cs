@@ -15,7 +15,10 @@ internal static class HttpDate
                 ? time
                 : null;
 
-    /// <summary>Strips the weekday, which is redundant and which some clients get wrong. Returns an empty span if the prefix is not a weekday.</summary>
+    /// <summary>
+    /// Strips the weekday, which is redundant and which some clients get wrong. Returns an empty span if the text before the first comma is
+    /// not a weekday.
+    /// </summary>
     public static ReadOnlySpan<char> WithoutWeekday(ReadOnlySpan<char> text)
     {
         var comma = text.IndexOf(',');

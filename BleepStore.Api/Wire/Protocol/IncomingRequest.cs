@@ -4,13 +4,17 @@ using System.Net;
 
 namespace BleepStore.Api.Wire.Protocol;
 
-/// <summary>A parsed request that has not been authenticated. Handlers receive it only after verification.</summary>
+/// <summary>
+/// A parsed request that has not been authenticated. Handlers receive it only after its signature, if any, has been verified.
+/// </summary>
 internal sealed record IncomingRequest
 {
     /// <summary>HTTP method in upper case, as sent.</summary>
     public required string Method { get; init; }
 
-    /// <summary>Path of the request target as sent: still percent-encoded, dot segments kept, without the query.</summary>
+    /// <summary>
+    /// The URL path exactly as sent, without the query. It is still percent-encoded and keeps any <c>.</c> and <c>..</c> segments.
+    /// </summary>
     public required string RawPath { get; init; }
 
     public required S3Query Query { get; init; }
@@ -27,7 +31,7 @@ internal sealed record IncomingRequest
     /// <summary>Alternate host values that the client may have signed before a proxy rewrote the header.</summary>
     public ImmutableArray<string> AlternateHosts { get; init; } = [];
 
-    /// <summary>The client address after resolving trusted proxies, or null if unknown.</summary>
+    /// <summary>The client's address, or null if unknown. Behind a trusted proxy, this is the address that the proxy reports.</summary>
     public IPAddress? RemoteAddress { get; init; }
 
     /// <summary>True when the client's connection is encrypted.</summary>
@@ -51,7 +55,7 @@ internal sealed record IncomingRequest
     /// <summary>The raw, unverified body. Handlers must read it through <c>RequestBody</c>, which verifies it.</summary>
     public required Stream Body { get; init; }
 
-    /// <summary>Content-Length, null when chunked or absent.</summary>
+    /// <summary>The Content-Length header, or null if the header is absent or the request uses chunked transfer encoding.</summary>
     public required long? ContentLength { get; init; }
 
     /// <summary>Returns a header's value, or null if absent. Multiple values are joined with commas.</summary>

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace BleepStore.Api.Wire.Protocol;
 
-/// <summary>Escapes untrusted text to prevent log injection and terminal control sequences.</summary>
+/// <summary>Escapes untrusted text so that it cannot forge log entries or send control sequences to a terminal.</summary>
 internal static class LogText
 {
     // Control characters, quotes, backslashes, line separators, and bidirectional or zero-width marks.

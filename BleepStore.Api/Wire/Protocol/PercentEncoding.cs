@@ -62,8 +62,8 @@ internal static class PercentEncoding
         }
     }
 
-    /// <summary>Encodes for a canonical query or an <c>encoding-type=url</c> listing.</summary>
-    /// <param name="keepSlash">Leaves <c>/</c> unescaped, for paths and listed keys.</param>
+    /// <summary>Encodes text for the canonical query string of a signature, or for a list response with <c>encoding-type=url</c>.</summary>
+    /// <param name="keepSlash">True to leave <c>/</c> unescaped, as needed for paths and for object keys in list responses.</param>
     public static string Encode(string text, bool keepSlash)
     {
         if (!text.AsSpan().ContainsAnyExcept(keepSlash ? UnreservedAndSlash : Unreserved))

@@ -1,8 +1,8 @@
 namespace BleepStore.Api.Wire.Protocol;
 
 /// <summary>An AWS service that uses the Query protocol: form-encoded requests and XML responses.</summary>
-/// <param name="Name">Name in credential scopes and actions.</param>
-/// <param name="Version">Value of the parameter <c>Version</c>.</param>
+/// <param name="Name">The service name used in SigV4 credential scopes and as the prefix of policy actions, such as <c>iam</c>.</param>
+/// <param name="Version">The API version, which requests send in the <c>Version</c> parameter.</param>
 /// <param name="Namespace">The XML namespace of responses.</param>
 internal sealed record QueryService(string Name, string Version, string Namespace)
 {

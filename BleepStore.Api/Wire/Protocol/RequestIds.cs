@@ -6,8 +6,8 @@ using System.Text;
 namespace BleepStore.Api.Wire.Protocol;
 
 /// <summary>
-/// Generates request IDs with a randomly seeded SplitMix64. IDs are unique within a process and unlikely to collide across processes. They are not
-/// suitable as secrets.
+/// Generates request IDs with the SplitMix64 pseudorandom generator and a random seed. An instance never repeats an ID, and IDs from
+/// different instances are unlikely to collide. The IDs are not suitable as secrets.
 /// </summary>
 internal sealed class RequestIds
 {
@@ -20,7 +20,7 @@ internal sealed class RequestIds
 
     public RequestIds() => RandomNumberGenerator.Fill(MemoryMarshal.AsBytes(new Span<ulong>(ref _state)));
 
-    /// <summary>Sixteen hex digits.</summary>
+    /// <summary>Returns a new ID of 16 hex digits.</summary>
     public string Next()
     {
         var mixed = Interlocked.Add(ref _state, Step);

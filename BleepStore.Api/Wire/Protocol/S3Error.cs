@@ -2,7 +2,10 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Api.Wire.Protocol;
 
-/// <summary>An S3 error. Handlers return it; parsers, authentication and body streams throw it in an <see cref="S3Exception"/>.</summary>
+/// <summary>
+/// An S3 error. Handlers return it as a value. Parsers, authentication code and body streams throw it wrapped in an
+/// <see cref="S3Exception"/>.
+/// </summary>
 /// <param name="Code">The error code that clients branch on.</param>
 internal sealed record S3Error(int Status, string Code, string Message)
 {
