@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace BleepStore.Api.Wire.Protocol;
 
-/// <summary>Parses integers strictly. The .NET parser would ignore trailing NUL characters.</summary>
+/// <summary>Parses integers strictly. <c>int.TryParse</c> alone is too lenient, because it ignores trailing NUL characters.</summary>
 internal static class S3Number
 {
     /// <summary>Parses a string of ASCII digits. Returns false on other characters or overflow.</summary>

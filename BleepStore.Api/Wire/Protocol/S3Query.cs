@@ -25,7 +25,9 @@ internal sealed class S3Query(ImmutableArray<QueryParameter> parameters)
     /// <summary>All parameters in the order sent, duplicates included.</summary>
     public ImmutableArray<QueryParameter> Parameters { get; } = parameters;
 
-    /// <summary>The same query with <c>+</c> parsed as a literal plus, or null if it contains no plus sign.</summary>
+    /// <summary>
+    /// The same query with each <c>+</c> parsed as a plus sign instead of a space. Null if the query string contains no <c>+</c>.
+    /// </summary>
     public S3Query? WithLiteralPlus { get; private init; }
 
     /// <summary>The value of the first parameter of that name; null when absent.</summary>

@@ -24,7 +24,7 @@ internal sealed class S3Response
     /// <summary>Headers in the order added.</summary>
     public ReadOnlySpan<KeyValuePair<string, string>> Headers => CollectionsMarshal.AsSpan(_headers);
 
-    /// <summary>The optional XML body, without its declaration. Disposed after sending.</summary>
+    /// <summary>The optional XML body, without the XML declaration. Disposed after sending.</summary>
     public S3XmlWriter? Document { get; private init; }
 
     /// <summary>The optional body stream. Disposed after sending.</summary>
@@ -34,12 +34,15 @@ internal sealed class S3Response
     public long? ContentLength { get; private init; }
 
     /// <summary>
-    /// The stored object data that <see cref="Content"/> or <see cref="Deferred"/> reads. The store's garbage collection must keep this
-    /// data until the reading ends.
+    /// Identifies the object data that is read by <see cref="Content"/> or <see cref="Deferred"/>. Garbage collection must not delete this
+    /// data while it is being read.
     /// </summary>
     public HeldContent Reads { get; private init; } = HeldContent.None;
 
-    /// <summary>The final response of an operation that is still running. The writer keeps the connection alive until this task completes.</summary>
+    /// <summary>
+    /// The final response of an operation that is still running. <see cref="S3ResponseWriter"/> keeps the connection alive until this task
+    /// completes.
+    /// </summary>
     public Task<S3Response>? Deferred { get; private init; }
 
     /// <summary>Writes a body of unknown length. Its first flush sends the headers.</summary>
@@ -59,11 +62,14 @@ internal sealed class S3Response
 
     public static S3Response FromError(S3Error error) => new(error.Status) { Error = error };
 
-    /// <summary>Creates an XML response. It is rendered immediately so that a slow client does not keep the source records in memory.</summary>
+    /// <summary>
+    /// Creates an XML response. The XML is rendered immediately, so that the records used to build it need not stay in memory while a slow
+    /// client receives the response.
+    /// </summary>
     public static S3Response FromXml(Action<S3XmlWriter> write) => new(200) { Document = Render(write) };
 
     /// <summary>Sends <paramref name="length"/> bytes; <paramref name="content"/> is null for HEAD.</summary>
-    /// <param name="reads">The stored data that <paramref name="content"/> reads.</param>
+    /// <param name="reads">The object data that garbage collection must keep while <paramref name="content"/> is being read.</param>
     public static S3Response FromContent(int status, Stream? content, long length, HeldContent reads)
         => new(status) { Content = content, ContentLength = length, Reads = reads };
 
@@ -80,7 +86,7 @@ internal sealed class S3Response
     /// <summary>Adds a header unless its value is null or empty.</summary>
     public S3Response With(string name, string? value) => string.IsNullOrEmpty(value) ? this : WithAllowEmpty(name, value);
 
-    /// <summary>Adds a header even if its value is empty, as user metadata can be.</summary>
+    /// <summary>Adds a header even if its value is empty. User metadata, for example, can have empty values.</summary>
     public S3Response WithAllowEmpty(string name, string value)
     {
         (_headers ??= new(InitialHeaderCapacity)).Add(new(name, value));

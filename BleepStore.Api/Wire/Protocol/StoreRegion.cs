@@ -1,10 +1,10 @@
 namespace BleepStore.Api.Wire.Protocol;
 
 /// <summary>The store's configured region.</summary>
-/// <param name="Name">As in credential scopes, e.g. <c>us-east-1</c>.</param>
+/// <param name="Name">The region name, such as <c>us-east-1</c>.</param>
 internal sealed record StoreRegion(string Name)
 {
-    /// <summary>True if a request may name any region. Buckets are still created in <see cref="Name"/>.</summary>
+    /// <summary>True if a request may name any region. Buckets are always created in the configured region.</summary>
     public bool AcceptsAny { get; init; }
 
     /// <summary>Returns true if the text has the format of an AWS region, such as <c>eu-west-1</c> or <c>us-gov-west-1</c>.</summary>

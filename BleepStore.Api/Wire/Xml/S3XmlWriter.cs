@@ -5,10 +5,9 @@ using System.Text;
 namespace BleepStore.Api.Wire.Xml;
 
 /// <summary>
-/// A minimal UTF-8 XML writer. XmlWriter is too slow: writing a listing of 10,000 elements with it would take as long as
-/// reading that listing from the metadata.
-/// Output uses small pooled buffers so that the pool does not retain large arrays. Dispose returns the buffers to the pool.
-/// Element names are not escaped, so the caller must validate any name that comes from a user.
+/// A minimal UTF-8 XML writer. .NET's XmlWriter is too slow: for a list response of 10,000 elements, writing the XML would take as long as
+/// reading the entries from the metadata store. Output uses small pooled buffers so that the pool does not retain large arrays. Dispose
+/// returns the buffers to the pool. Element names are not escaped, so the caller must validate any name that comes from a user.
 /// </summary>
 internal sealed class S3XmlWriter : IDisposable
 {
@@ -18,12 +17,12 @@ internal sealed class S3XmlWriter : IDisposable
     private const int MaxNumberLength = 20;
     private const int MaxTimeLength = 33;
 
-    // Characters that need escaping. Like AWS, this writes character references even for characters that XML 1.0 forbids.
+    // Characters that need escaping. Like AWS, this writer emits character references even for characters that XML 1.0 forbids.
     private static readonly SearchValues<char> Special = SearchValues.Create(
         [.. "&<>\r\uFFFE\uFFFF", .. Enumerable.Range(0, ' ').Select(code => (char)code).Except(['\t', '\n', '\r'])]);
 
-    // Printable ASCII characters that need no escaping. Most text contains only these. Checking for that first is several times as fast as
-    // searching for the Special set, which includes non-ASCII characters.
+    // Printable ASCII characters that need no escaping. Most text contains nothing else, so AppendText checks this set first. That check is
+    // several times as fast as a search for the Special set, which includes non-ASCII characters.
     private static readonly SearchValues<char> PlainAscii = SearchValues.Create([.. Enumerable.Range(' ', 128 - ' ').Select(code => (char)code).Except("&<>")]);
 
     private readonly List<string> _open = [];
@@ -100,7 +99,7 @@ internal sealed class S3XmlWriter : IDisposable
         Append("\""u8);
     }
 
-    /// <summary>Text inside the open element.</summary>
+    /// <summary>Writes text inside the open element.</summary>
     public void Text(string text)
     {
         CloseTag();
@@ -153,7 +152,7 @@ internal sealed class S3XmlWriter : IDisposable
         EndElement(tag);
     }
 
-    /// <summary>An entity tag in quotes.</summary>
+    /// <summary>Writes an <c>ETag</c> element, with the value in quotes.</summary>
     public void ETag(string eTag)
     {
         var tag = StartElement("ETag");
@@ -172,7 +171,7 @@ internal sealed class S3XmlWriter : IDisposable
         }
     }
 
-    /// <summary>An owner or initiator: id and display name.</summary>
+    /// <summary>Writes an element that contains an ID and a display name, such as <c>Owner</c> or <c>Initiator</c>.</summary>
     public void Principal(string name, string id, string displayName)
     {
         Start(name);
@@ -203,7 +202,8 @@ internal sealed class S3XmlWriter : IDisposable
         return tag;
     }
 
-    // Buffers are held until Dispose, so the name remains valid after the writer moves to a new buffer.
+    // The tag argument points into an output buffer. It stays valid after the writer moves to a new buffer, because all buffers are kept
+    // until Dispose.
     private void EndElement(ReadOnlyMemory<byte> tag)
     {
         Reserve(tag.Length + "</>".Length);

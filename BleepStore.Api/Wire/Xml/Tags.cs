@@ -7,7 +7,9 @@ namespace BleepStore.Api.Wire.Xml;
 /// <summary>Parses, validates and writes tags: https://docs.aws.amazon.com/AmazonS3/latest/userguide/object-tagging.html</summary>
 internal static class Tags
 {
-    /// <summary>Parses the query-encoded <c>x-amz-tagging</c> header. Returns no tags if it is null.</summary>
+    /// <summary>
+    /// Parses the <c>x-amz-tagging</c> header, which has the format of a query string. Returns no tags if the header is null.
+    /// </summary>
     /// <exception cref="S3Exception">InvalidArgument or InvalidTag.</exception>
     public static ImmutableArray<KeyValuePair<string, string>> FromHeader(string? header)
     {
@@ -41,7 +43,7 @@ internal static class Tags
     public static ImmutableArray<KeyValuePair<string, string>> FromXml(ReadOnlyMemory<byte> document)
         => CheckObject(ReadSet(XmlNode.Parse(document, "Tagging")));
 
-    /// <summary>Parses a form's <c>tagging</c> field. As in S3, unknown XML elements are ignored.</summary>
+    /// <summary>Parses the <c>tagging</c> field of a POST form upload. As in S3, unknown XML elements are ignored.</summary>
     /// <exception cref="S3Exception">MalformedXML or InvalidTag.</exception>
     public static ImmutableArray<KeyValuePair<string, string>> FromForm(ReadOnlyMemory<byte> document)
         => XmlNode.Parse(document) is { Name: "Tagging" } root ? CheckObject([.. (root.Child("TagSet")?.All("Tag") ?? []).Select(ReadTag)]) : [];
@@ -77,7 +79,7 @@ internal static class Tags
         writer.End();
     }
 
-    // A missing TagSet clears the tags, like an empty one.
+    // A missing TagSet is treated as an empty TagSet, which clears the tags.
     private static ImmutableArray<KeyValuePair<string, string>> ReadSet(XmlNode document)
         => document.Allow("TagSet").Child("TagSet") is { } set ? Read(set) : [];
 
@@ -131,7 +133,7 @@ internal static class Tags
         return tags;
     }
 
-    // Letters, digits and white space of any script, and + - = . _ : / @
+    // Allows Unicode letters, digits, combining marks and spaces, and these characters: + - = . _ : / @
     private static bool IsAllowed(string text)
         => text.EnumerateRunes().All(rune => System.Text.Rune.IsLetterOrDigit(rune) || System.Text.Rune.GetUnicodeCategory(rune)
             is UnicodeCategory.SpaceSeparator or UnicodeCategory.NonSpacingMark or UnicodeCategory.SpacingCombiningMark || "+-=._:/@".Contains(rune.ToString(), StringComparison.Ordinal));

@@ -26,7 +26,9 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
         CheckCharacters = false,
     };
 
-    /// <summary>Parses a document whose root must be <paramref name="root"/> in S3's namespace or in none.</summary>
+    /// <summary>
+    /// Parses a document. Its root element must be named <paramref name="root"/>, and must have either the S3 namespace or no namespace.
+    /// </summary>
     /// <exception cref="S3Exception">MalformedXML: the document is invalid.</exception>
     public static XmlNode Parse(ReadOnlyMemory<byte> document, string root)
         => Parse(document) is var node && node.Name == root ? node : throw new S3Exception(S3Errors.MalformedXML);
@@ -142,7 +144,10 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
 
     private static ReadOnlySpan<byte> StripBom(ReadOnlySpan<byte> document) => document.StartsWith("\uFEFF"u8) ? document[3..] : document;
 
-    /// <summary>Limits the length of XML tags before parsing, because XmlReader buffers all of a tag's attributes at about 100 bytes each.</summary>
+    /// <summary>
+    /// Rejects overlong XML tags before parsing. XmlReader keeps all of a tag's attributes in memory, and needs about 100 bytes for each
+    /// attribute.
+    /// </summary>
     private static void RejectLongTags(ReadOnlySpan<char> text)
     {
         while (text.IndexOf('<') is var start and >= 0)

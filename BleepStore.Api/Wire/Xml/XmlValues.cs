@@ -25,7 +25,7 @@ internal static class XmlValues
     public static string? OneOf(this XmlNode node, string name, params ReadOnlySpan<string> words)
         => node.TrimmedText(name) is not { } word ? null : words.Contains(word) ? word : throw Malformed();
 
-    /// <summary>True or false; null when absent.</summary>
+    /// <summary>Reads a Boolean child element. Returns null if absent.</summary>
     public static bool? Flag(this XmlNode node, string name) => node.TrimmedText(name) switch
     {
         null => null,
@@ -34,7 +34,7 @@ internal static class XmlValues
         _ => throw Malformed(),
     };
 
-    /// <summary>A whole number, which may be negative; null when absent.</summary>
+    /// <summary>Reads an integer child element, which may be negative. Returns null if absent.</summary>
     public static long? Number(this XmlNode node, string name)
     {
         if (node.TrimmedText(name) is not { } word)
