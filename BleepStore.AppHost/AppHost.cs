@@ -31,7 +31,8 @@ catch (SettingException e)
     return e.ExitCode;
 }
 
-// Three peers, each with its own data directory and etcd member. Without containers, each server starts etcd itself.
+// Three cluster nodes, each with its own data directory and etcd member. The etcd members run as containers if containers are in use.
+// Otherwise, each node starts its etcd member as a child process.
 static void AddCluster(IDistributedApplicationBuilder builder, HostSettings settings)
 {
     var cluster = LocalCluster.Open(settings, builder.AppHostDirectory);
@@ -47,7 +48,7 @@ static void AddCluster(IDistributedApplicationBuilder builder, HostSettings sett
     }
 }
 
-// Two stateless servers that share a database and a bucket.
+// Two stateless servers that share a PostgreSQL database for metadata and an upstream S3 bucket for object data.
 static void AddGateways(IDistributedApplicationBuilder builder, HostSettings settings, string name)
 {
     var postgres = settings.UsesContainers ? builder.AddPostgres("postgres") : builder.AddLocalPostgres("postgres");
@@ -62,7 +63,7 @@ static void AddGateways(IDistributedApplicationBuilder builder, HostSettings set
     }
 }
 
-// One server per cloud provider, on emulators of that provider's database and object storage.
+// One server per cloud provider. Each server uses emulators of its provider's database and object storage.
 static void AddClouds(IDistributedApplicationBuilder builder, HostSettings settings, string name)
 {
     var dynamoDb = settings.UsesContainers ? builder.AddLocalStackDynamoDb("dynamodb") : builder.AddLocalDynamoDb("dynamodb");

@@ -3,8 +3,8 @@ using BleepStore.Api.Server.Configuration;
 namespace BleepStore.AppHost;
 
 /// <summary>
-/// Finds command-line mistakes that .NET configuration would silently ignore. Aspire and the .NET host accept any configuration key as
-/// an argument, so an unknown name is an error only if it resembles an AppHost setting.
+/// Finds command-line mistakes that .NET configuration would silently ignore. An unknown option is an error only if it resembles an AppHost
+/// setting. Any other option may be meant for Aspire or the .NET host, which accept any configuration key as an argument.
 /// </summary>
 internal static class HostArguments
 {
@@ -26,7 +26,7 @@ internal static class HostArguments
         "dcp-dependency-check-timeout", "deploy", "include-exception-details", "list-steps", "log-level", "operation", "output-path", "publisher", "step",
     ];
 
-    /// <summary>Validates the arguments, and writes a warning for each option that is unknown but may be Aspire's.</summary>
+    /// <summary>Validates the arguments, and writes a warning for each unknown option that may be meant for Aspire.</summary>
     /// <exception cref="SettingException">A setting is misspelled or has no value.</exception>
     public static void Check(string[] args, TextWriter warnings)
     {
@@ -63,7 +63,8 @@ internal static class HostArguments
 
     private static string? FindIntendedSetting(string name)
     {
-        // Other parameters, such as Parameters:s3-secret-key, are valid and have similar names.
+        // Never treat an Aspire parameter as a misspelling. For example, Parameters:s3-secret-key is valid even though it resembles
+        // Parameters:secret-key.
         if (name.StartsWith("parameters:", StringComparison.Ordinal))
             return null;
 

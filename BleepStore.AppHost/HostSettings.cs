@@ -22,7 +22,10 @@ internal sealed record HostSettings
     /// <summary>The admin API port, or null if the admin API is disabled.</summary>
     public int? AdminPort { get; private init; }
 
-    /// <summary>The first node's cluster port. Each node uses three ports, and the nodes' base ports are ten apart.</summary>
+    /// <summary>
+    /// The first node's cluster port. Each node uses three consecutive ports. With the default of 9100, the first node uses 9100-9102, the
+    /// second 9110-9112, and the third 9120-9122.
+    /// </summary>
     public int ClusterPort { get; private init; }
 
     /// <summary>The dashboard port, or null if the dashboard is disabled.</summary>
@@ -31,7 +34,7 @@ internal sealed record HostSettings
     /// <summary>The S3, admin and dashboard ports that are enabled.</summary>
     public IReadOnlyList<int> Ports => [.. new[] { S3Port, AdminPort, DashboardPort }.OfType<int>()];
 
-    /// <summary>How long to wait for in-flight requests at shutdown, or null for the server's own setting.</summary>
+    /// <summary>How long to wait for in-flight requests at shutdown, or null to use the server's own setting.</summary>
     public TimeSpan? ShutdownTimeout { get; private init; }
 
     /// <summary>The absolute path of the data directory, or null if not specified.</summary>
@@ -77,13 +80,16 @@ internal sealed record HostSettings
         return settings.Ports.Distinct().Count() == settings.Ports.Count ? settings : throw new SettingException("Use different ports for s3:port, admin:port and dashboard:port.");
     }
 
-    /// <summary>Returns a copy with free ports, for an additional server.</summary>
+    /// <summary>Returns a copy with newly allocated S3 and admin ports, for use by an additional server.</summary>
     public HostSettings WithFreePorts() => this with { S3Port = LoopbackPort.Allocate(), AdminPort = AdminPort is null ? null : LoopbackPort.Allocate() };
 
     /// <summary>Returns a copy with a different data directory.</summary>
     public HostSettings WithDataDirectory(string directory) => this with { DataDirectory = directory };
 
-    /// <summary>Creates the Aspire options. The dashboard uses plain HTTP on loopback and requires no token, even without a launch profile.</summary>
+    /// <summary>
+    /// Creates the Aspire options. They configure the dashboard to use plain HTTP on loopback and to require no login token. No launch
+    /// profile is needed for this.
+    /// </summary>
     public DistributedApplicationOptions ToOptions(string[] args)
     {
         List<string> all = [.. NormalizeSwitches(args), "--DcpPublisher:WaitForResourceCleanup=true"];
@@ -99,7 +105,8 @@ internal sealed record HostSettings
             ];
             all.Add(string.Create(CultureInfo.InvariantCulture, $"--ASPNETCORE_URLS=http://localhost:{port}"));
 
-            // The dashboard listens only on loopback, so suppress its unsecured telemetry warning. It reads this setting from the environment.
+            // The dashboard listens only on loopback, so suppress its warning about unsecured telemetry. The dashboard reads this setting
+            // from an environment variable.
             Environment.SetEnvironmentVariable("DASHBOARD__OTLP__SUPPRESSUNSECUREDTELEMETRYMESSAGE", "true");
             all.AddRange(fallback.Where(setting => Environment.GetEnvironmentVariable(setting.Split('=')[0]) is null).Select(setting => "--" + setting));
         }

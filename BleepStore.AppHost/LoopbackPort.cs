@@ -5,10 +5,14 @@ using System.Security.Cryptography;
 
 namespace BleepStore.AppHost;
 
-/// <summary>Checks ports before startup. If a port were in use, the health check and dashboard links would reach an unrelated server.</summary>
+/// <summary>
+/// Checks before startup that ports are free. If another program held a port, the health check and the dashboard links would reach that
+/// program instead of the server.
+/// </summary>
 internal static class LoopbackPort
 {
-    // Stay below the ephemeral port range. The system could give a port in that range to another socket before the resource binds it.
+    // Stay below the ephemeral port range. The operating system could assign an ephemeral port to another socket between the check and the
+    // start of the Aspire resource.
     private const int RangeStart = 15500;
     private const int RangeLength = 4500;
 

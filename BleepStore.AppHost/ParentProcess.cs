@@ -4,8 +4,8 @@ using System.Runtime.InteropServices;
 namespace BleepStore.AppHost;
 
 /// <summary>
-/// Finds the parent <c>dotnet run</c> process so that Aspire can shut down when that process exits. Otherwise, the AppHost would keep
-/// running after the parent receives SIGKILL, which cannot be forwarded.
+/// Finds the parent <c>dotnet run</c> process so that Aspire can shut down when that process exits. Otherwise, killing the parent with
+/// SIGKILL would leave the AppHost running, because the parent cannot forward that signal.
 /// </summary>
 internal static partial class ParentProcess
 {

@@ -7,7 +7,7 @@ public static class BleepStoreDataExtensions
 {
     private const string ContainerDirectory = "/app/data";
 
-    /// <summary>Stores data in a per-user directory in run mode, or in a container volume when published.</summary>
+    /// <summary>Persists the server's data. Run mode uses a per-user directory, and publish mode uses a container volume.</summary>
     /// <param name="builder">The server resource builder.</param>
     /// <param name="name">The volume name. Defaults to a name derived from the AppHost and resource names.</param>
     public static IResourceBuilder<BleepStoreResource> WithDataVolume(this IResourceBuilder<BleepStoreResource> builder, string? name = null)

@@ -6,7 +6,8 @@ namespace Aspire.Hosting;
 public static class BleepStoreReferenceExtensions
 {
     /// <summary>
-    /// Injects the server's connection string and the standard endpoint, credential and region environment variables for the AWS SDKs and CLI.
+    /// Injects the server's connection string. Also sets the standard environment variables that give the AWS SDKs and CLI their endpoint,
+    /// credentials and region.
     /// </summary>
     /// <param name="builder">The resource that uses the server.</param>
     /// <param name="source">The server to reference.</param>

@@ -40,7 +40,7 @@ public sealed class BleepStoreResource : ExecutableResource, IResourceWithConnec
     /// <summary>The S3 endpoint URL, such as <c>http://127.0.0.1:9000</c>.</summary>
     public ReferenceExpression UriExpression => ReferenceExpression.Create($"{PrimaryEndpoint.Property(EndpointProperty.Url)}");
 
-    /// <summary><c>Endpoint=…;AccessKey=…;SecretKey=…;Region=…</c></summary>
+    /// <summary>The connection string, in the format <c>Endpoint=…;AccessKey=…;SecretKey=…;Region=…</c>.</summary>
     public ReferenceExpression ConnectionStringExpression
         => ReferenceExpression.Create($"Endpoint={UriExpression};AccessKey={AccessKeyReference};SecretKey={SecretKeyParameter};Region={Region}");
 

@@ -7,11 +7,13 @@ internal static class BleepStoreServerLocator
 {
     private const string PathKey = "bleepstoreserverpath";
 
-    /// <summary>The <c>dotnet</c> host running this AppHost, falling back to the one on PATH.</summary>
+    /// <summary>The <c>dotnet</c> executable that runs this AppHost. If its path is unknown, <c>dotnet</c> is looked up on PATH.</summary>
     public static string Command => Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") is { Length: > 0 } path ? path : "dotnet";
 
     /// <summary>Returns the path of the server assembly.</summary>
-    /// <exception cref="DistributedApplicationException">The AppHost was built without the package's targets, or the package is missing.</exception>
+    /// <exception cref="DistributedApplicationException">
+    /// The AppHost was built without this package's MSBuild targets, or the server assembly is missing.
+    /// </exception>
     public static string Find(Assembly? appHost)
     {
         var path = appHost?.GetCustomAttributes<AssemblyMetadataAttribute>().LastOrDefault(metadata => metadata.Key == PathKey)?.Value

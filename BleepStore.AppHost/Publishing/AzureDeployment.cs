@@ -1,15 +1,15 @@
 namespace BleepStore.AppHost.Publishing;
 
 /// <summary>
-/// Selects the deployment to publish. The two deployments share no data, so the default must never switch an existing environment from one
-/// to the other.
+/// Selects the Azure deployment to publish: stateless (the default) or single-volume. The two share no data. If a single-volume azd
+/// environment exists, the user must therefore choose explicitly, so that the environment is not switched by accident.
 /// </summary>
 internal static class AzureDeployment
 {
     public const string Stateless = "stateless";
     public const string SingleVolume = "single-volume";
 
-    // azd saves this output when it provisions the server's file share.
+    // When azd provisions the server's file share, it saves a variable with this prefix in the environment's .env file.
     private const string VolumeOutput = "SERVICE_BLEEPSTORE_VOLUME_";
 
     /// <summary>Returns <see cref="Stateless"/> or <see cref="SingleVolume"/>.</summary>
@@ -27,7 +27,7 @@ internal static class AzureDeployment
         _ => throw new SettingException($"Invalid value '{settings.AzureDeployment}' for azure:deployment. Use {Stateless} or {SingleVolume}."),
     };
 
-    // azd does not tell the AppHost which environment it deploys, so check all of them.
+    // azd does not tell the AppHost which environment is being deployed, so check every environment.
     private static string? FindVolumeEnvironment(string azdDirectory)
         => (Directory.Exists(azdDirectory) ? Directory.GetFiles(azdDirectory, ".env", SearchOption.AllDirectories) : [])
             .Where(file => File.ReadLines(file).Any(line => line.StartsWith(VolumeOutput, StringComparison.OrdinalIgnoreCase)))

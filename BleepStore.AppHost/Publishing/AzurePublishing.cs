@@ -10,7 +10,8 @@ internal static class AzurePublishing
     {
         server.WithHttpEndpoint(targetPort: 9000, name: "s3", env: "BLEEPSTORE__SERVER__PORT").WithExternalHttpEndpoints();
 
-        // Aspire would trust forwarded headers from any client. The server uses server.trusted_proxies instead.
+        // By default, Aspire makes a project trust forwarded headers from any client. The server must trust them only from the addresses in
+        // server.trusted_proxies.
         server.DisableForwardedHeaders();
         var deployment = AzureDeployment.Select(settings, Path.GetFullPath("../.azure", server.ApplicationBuilder.AppHostDirectory));
         return deployment == AzureDeployment.Stateless ? server.PublishAsStateless() : server.PublishWithVolume();
@@ -48,15 +49,18 @@ internal static class AzurePublishing
         };
         app.WithOutputsOf(platform, "environmentId", "identityName", "identityClientId", "postgresHost", "blobEndpoint", "vaultUri");
 
-        // azd ignores these two settings and takes the server's environment variables from app.bicep. Other tools may deploy the server
-        // without Bicep. By default, such a server would create a store on the container's temporary disk. With these settings, it fails to
-        // start instead, because it has no PostgreSQL connection string.
+        // The two settings below protect against tools that deploy the server without Bicep. Such a server would otherwise store its data
+        // on the container's temporary disk. With these settings, it fails to start instead, because it has no PostgreSQL connection
+        // string. azd ignores both settings and takes the server's environment variables from app.bicep.
         return server.WithAnnotation(new DeploymentTargetAnnotation(app))
             .WithSetting("metadata.engine", "postgres")
             .WithSetting("storage.backend", "azure");
     }
 
-    /// <summary>azd derives the file share's name from the resource and volume names, so neither name may change.</summary>
+    /// <summary>
+    /// Publishes the single-volume deployment. Do not rename the resource or the volume, because azd derives the file share's name from
+    /// those names.
+    /// </summary>
     private static Server PublishWithVolume(this Server server)
         => server
             .WithHttpEndpoint(targetPort: 9001, name: "admin", env: "BLEEPSTORE__SERVER__ADMIN_PORT")

@@ -5,8 +5,8 @@ using static BleepStore.AppHost.Services.EmulatorAccounts;
 namespace BleepStore.AppHost.Services;
 
 /// <summary>
-/// Adds the containers that have no Aspire integration. Several of them advertise their own address to clients, so their host ports are
-/// chosen in advance.
+/// Adds the containers that have no Aspire integration. Host ports are chosen before the containers start, because several containers must
+/// advertise their host address to clients.
 /// </summary>
 internal static class Containers
 {
@@ -84,7 +84,9 @@ internal static class Containers
             .WithAzuriteDefaults(port);
     }
 
-    /// <summary>Configures an Azurite container or process, and creates the blob container before dependent resources start.</summary>
+    /// <summary>
+    /// Configures an Azurite container or process, and creates the Blob Storage container for object data before dependent resources start.
+    /// </summary>
     public static IResourceBuilder<T> WithAzuriteDefaults<T>(this IResourceBuilder<T> azurite, int port)
         where T : IResourceWithArgs
     {

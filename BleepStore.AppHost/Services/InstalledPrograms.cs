@@ -1,6 +1,8 @@
 namespace BleepStore.AppHost.Services;
 
-/// <summary>Locates the installed programs that run in place of containers when no container runtime is available.</summary>
+/// <summary>
+/// Locates installed programs, such as <c>redis-server</c>. The AppHost runs them as local processes when it does not use containers.
+/// </summary>
 internal static class InstalledPrograms
 {
     /// <summary>Searches the given directories and then PATH.</summary>

@@ -63,7 +63,8 @@ internal static class LocalEmulators
         var scripts = Path.GetFullPath("../BleepStore.Emulators/node", builder.AppHostDirectory);
         var process = builder.AddResource(new ServiceProcess(name, InstalledPrograms.Get("node", "nodejs"), scripts, connectionString));
 
-        // npm writes this file last, so the installation is current if the file is newer than the lock file.
+        // npm writes node_modules/.package-lock.json at the end of an installation. If that file is newer than package-lock.json, the
+        // installed packages are up to date.
         if (File.GetLastWriteTimeUtc(Path.Join(scripts, "node_modules", ".package-lock.json")) > File.GetLastWriteTimeUtc(Path.Join(scripts, "package-lock.json")))
             return process;
 

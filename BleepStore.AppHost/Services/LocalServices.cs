@@ -3,14 +3,17 @@ using Microsoft.Extensions.Hosting;
 
 namespace BleepStore.AppHost.Services;
 
-/// <summary>Runs the installed Redis, RabbitMQ and PostgreSQL servers. Connection strings have the same form as those of Aspire's containers.</summary>
+/// <summary>
+/// Runs the installed Redis, RabbitMQ and PostgreSQL servers. Their connection strings have the same format as when Aspire runs these
+/// servers in containers.
+/// </summary>
 internal static class LocalServices
 {
     private const int PostgresPort = 15432;
     private const string PostgresVersions = "/usr/lib/postgresql";
 
     // The script's arguments are the data directory, the PostgreSQL bin directory and the port.
-    // PostgreSQL cannot run as root, so root switches to the postgres user.
+    // PostgreSQL cannot run as root. When started as root, the script runs PostgreSQL as the postgres user.
     private const string StartPostgres = """
         as=
         if [ "$(id -u)" = 0 ]; then chown postgres "$1"; as="setpriv --reuid=postgres --regid=postgres --clear-groups"; fi
@@ -18,7 +21,10 @@ internal static class LocalServices
         exec $as "$2/postgres" -D "$1/data" -h 127.0.0.1 -p "$3" -k "$1"
         """;
 
-    /// <summary>Adds Redis. Its streams are kept between runs, in the data directory if one is specified.</summary>
+    /// <summary>
+    /// Adds Redis. Its streams are kept between runs. They are stored under <paramref name="dataDirectory"/>, or under the temporary
+    /// directory if that argument is null.
+    /// </summary>
     public static IResourceBuilder<IResourceWithConnectionString> AddLocalRedis(this IDistributedApplicationBuilder builder, string name, string? dataDirectory)
     {
         var program = InstalledPrograms.Get("redis-server", "redis-server");

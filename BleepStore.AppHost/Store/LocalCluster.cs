@@ -3,7 +3,7 @@ using BleepStore.AppHost.Services;
 
 namespace BleepStore.AppHost.Store;
 
-/// <summary>The state of the three-node cluster that persists between runs.</summary>
+/// <summary>Describes the local three-node cluster. This state persists between runs.</summary>
 /// <param name="Root">The directory that contains each node's data directory.</param>
 /// <param name="FirstPort">The first node's cluster port. Peer addresses must stay the same across restarts.</param>
 /// <param name="Secret">The value of <c>cluster.secret</c>.</param>
@@ -17,8 +17,8 @@ internal sealed record LocalCluster(string Root, int FirstPort, string Secret, s
     public static IReadOnlyList<string> Servers { get; } = ["bleepstore", "bleepstore-2", "bleepstore-3"];
 
     /// <summary>
-    /// Opens or creates the cluster. An existing cluster keeps running etcd the way it did originally, in containers or as local
-    /// processes, because etcd holds the cluster's commit log.
+    /// Opens or creates the cluster. A new cluster runs etcd either in containers or as local processes. An existing cluster cannot switch
+    /// between the two, because it would lose its commit log, which is stored in etcd.
     /// </summary>
     /// <exception cref="SettingException">A port or the cluster's etcd is unavailable.</exception>
     public static LocalCluster Open(HostSettings settings, string appHostDirectory)

@@ -4,10 +4,13 @@ using Server = Aspire.Hosting.ApplicationModel.IResourceBuilder<Aspire.Hosting.A
 
 namespace BleepStore.AppHost.Store;
 
-/// <summary>Configures a server project from the AppHost's settings. Anything else comes from the environment and the server's configuration file.</summary>
+/// <summary>
+/// Configures a server project from the AppHost's settings. The server reads its other settings from environment variables and its
+/// configuration file.
+/// </summary>
 internal static class ServerDefaults
 {
-    /// <summary>The server that listens on the configured ports. Other servers get free ports.</summary>
+    /// <summary>The name of the server that listens on the configured ports. The other servers get automatically chosen ports.</summary>
     private const string PrimaryServer = "bleepstore";
 
     /// <summary>Adds endpoints, credentials, the health check and dashboard commands. When publishing, adds the Azure deployment instead.</summary>
@@ -44,7 +47,10 @@ internal static class ServerDefaults
         where T : IResourceWithEnvironment
         => server.WithEnvironment("OTEL_TRACES_SAMPLER", server.ApplicationBuilder.Configuration["OTEL_TRACES_SAMPLER"] ?? "parentbased_always_on");
 
-    /// <summary>Adds a credential parameter. It overrides the server's own setting only if the user specified the parameter.</summary>
+    /// <summary>
+    /// Adds an Aspire parameter for the access key or the secret key. The parameter is passed to the server only if the user specified a
+    /// value for it. Otherwise, the server uses its own setting.
+    /// </summary>
     private static ParameterResource AddKey(this Server server, string name, string key, string defaultValue)
     {
         var builder = server.ApplicationBuilder;
@@ -71,8 +77,8 @@ internal static class ServerDefaults
     }
 
     /// <summary>
-    /// Sets the data directory from the argument or the environment. If neither specifies one, the server uses the same default
-    /// directory as under <c>dotnet run</c>.
+    /// Sets the data directory to <paramref name="directory"/>, or else to <c>BLEEPSTORE__DATA</c>. If neither is set, the server uses the
+    /// same default directory as when it is started directly with <c>dotnet run</c>.
     /// </summary>
     private static Server WithData(this Server server, string? directory)
     {
@@ -103,7 +109,7 @@ internal static class ServerDefaults
         return server;
     }
 
-    // The server runs in its own project directory, where a relative path would point elsewhere. Make the path absolute.
+    // Make the path absolute, because the server has a different working directory than the AppHost.
     private static string? FindPathInEnvironment(string variable)
         => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } path ? Path.GetFullPath(path) : null;
 

@@ -13,7 +13,10 @@ internal static class ServerSettings
     public static IResourceBuilder<ParameterResource> AddRootKey(this IDistributedApplicationBuilder builder, string name)
         => builder.AddParameter(name, RandomNumberGenerator.GetHexString(64, lowercase: true), secret: true);
 
-    /// <summary>Selects the database that the server already references. Servers that share the database must share the root key.</summary>
+    /// <summary>
+    /// Selects the metadata engine. The caller must also connect the server to the database, for example with <c>WithReference</c>. Servers
+    /// that share a database must use the same root key.
+    /// </summary>
     public static Server WithMetadataEngine(this Server server, string engine, IResourceBuilder<ParameterResource> rootKey)
         => server.WithSetting("metadata.engine", engine).WithEnvironment("BLEEPSTORE_ROOT_KEY", rootKey)
 
@@ -78,8 +81,8 @@ internal static class ServerSettings
         => server.WithSetting("queue.enabled", "true").WithSetting("queue.backend", type);
 
     /// <summary>
-    /// Adds a notification target whose name and type are both the given broker type. The server reads the
-    /// broker's address from the connection string with that name.
+    /// Adds a notification target for a broker type, such as <c>redis</c>. The type is also used as the target's name. The server reads the
+    /// broker's address from the connection string of the same name.
     /// </summary>
     public static Server WithNotificationTarget(this Server server, int index, string type)
     {

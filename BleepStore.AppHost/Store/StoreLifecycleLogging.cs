@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.AppHost.Store;
 
 /// <summary>
-/// Logs a server's endpoint and exit code. If there is no dashboard, it also stops the AppHost in two cases: a server exits during
-/// startup, or the last server exits.
+/// Logs a server's endpoint and exit code. If the dashboard is disabled, this class also stops the AppHost when a server exits during
+/// startup or when the last server exits.
 /// </summary>
 internal static partial class StoreLifecycleLogging
 {
