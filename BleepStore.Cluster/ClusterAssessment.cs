@@ -9,12 +9,12 @@ namespace BleepStore.Cluster;
 /// </summary>
 internal static class ClusterAssessment
 {
-    // These health checks cover the disk pool that all nodes share, so they fail on every node at once. The status lists each pool problem
-    // once instead of once per node.
+    // These health checks cover the disk pool that all nodes share, so they fail on all nodes at the same time. To avoid duplicates, they
+    // are omitted from each node's problems whenever the pool reports problems itself.
     private static readonly string[] PoolChecks = ["disks:", "lost_blobs:"];
 
     /// <summary>Adds the problems, warnings and safe-to-stop flags to a status.</summary>
-    /// <param name="pool">The state of the object data, or null if a cloud provider stores it.</param>
+    /// <param name="pool">The status of the disk pool, or null if a cloud provider stores the object data.</param>
     /// <param name="outsiders">The IDs of nodes that are running or rejoining, but are missing from the member list.</param>
     public static ClusterStatus Assess(ClusterStatus status, PoolStatus? pool, params string[] outsiders)
     {
@@ -42,8 +42,8 @@ internal static class ClusterAssessment
         => $"The configuration of node {node} names no other node. If {node} loses its disks, it will start a separate, empty store. "
             + "Add the other nodes to its cluster.peers and restart it.";
 
-    // After its disks change, the pool checks the placement of every blob. Until that check has finished, the pool may not have counted
-    // every blob that lacks shards.
+    // After the set of disks changes, the pool checks where the shards (replicas or erasure-coded pieces) of every blob are stored. Until
+    // that check finishes, the count of under-replicated blobs may be too low, so the check itself is reported as a problem.
     private static ImmutableArray<string> FindProblems(PoolStatus? pool)
         => pool is { IsSurveying: true, Problems.IsEmpty: true } ? ["The cluster is checking the placement of all objects after a change of its disks."] : pool?.Problems ?? [];
 

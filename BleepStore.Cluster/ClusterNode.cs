@@ -15,7 +15,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Cluster;
 
-/// <summary>The local cluster node: a metadata replica that follows the commit log in etcd, and this node's link to the disk pool.</summary>
+/// <summary>The local cluster node. Applies etcd's commit log to a local metadata replica, and shares the local disks with peers.</summary>
 internal sealed class ClusterNode : IAsyncDisposable
 {
     private static readonly TimeSpan MembershipPollInterval = TimeSpan.FromSeconds(2);
@@ -51,9 +51,7 @@ internal sealed class ClusterNode : IAsyncDisposable
 
     public HealthExchange Health { get; }
 
-    /// <summary>
-    /// The pool of all nodes' disks. Null until the storage is open. Always null if a cloud provider stores the object data.
-    /// </summary>
+    /// <summary>The pool of all nodes' disks. Null until the storage is open, and always null with a cloud storage backend.</summary>
     public PoolObjectStorage? Pool { get => Replicas?.Pool; set => Replicas = value is null ? null : new NodeReplicas(_disks!, value); }
 
     /// <summary>This node's part of the <see cref="Pool"/>, or null if there is no pool.</summary>
@@ -66,10 +64,10 @@ internal sealed class ClusterNode : IAsyncDisposable
     public string? ChecksumProblem => _replica?.ChecksumProblem;
 
     /// <summary>Starts the node and joins the cluster.</summary>
-    /// <param name="hasBlobs">True if the node has served this store before.</param>
+    /// <param name="hasBlobs">True if the node's storage directories already belong to a store.</param>
     /// <param name="isConverting">True if a standalone store on this node is being converted to a cluster.</param>
     /// <param name="loggers">Disposed with the node.</param>
-    /// <param name="fatal">Called once if the node is removed from the cluster.</param>
+    /// <param name="fatal">Called if the node must stop: it was removed from the cluster, or it holds a different store.</param>
     [SuppressMessage("Reliability", "CA2000", Justification = "The node disposes them.")]
     public static async Task<ClusterNode> StartAsync(
         ClusterSettings settings, bool hasBlobs, bool isConverting, TimeProvider time, ILoggerFactory loggers, Action<string> fatal, CancellationToken cancellationToken)
@@ -115,13 +113,13 @@ internal sealed class ClusterNode : IAsyncDisposable
     public static bool IsNew(ClusterSettings settings) => settings.Etcd is null ? EtcdProcess.IsNew(settings) : ExternalEtcdMembership.IsNew(settings);
 
     /// <summary>
-    /// Returns true for a new node without known peers. Returns false during cluster recovery and for the last member of a cluster, because
-    /// there are no peers to find.
+    /// Returns true if the node is new and knows no peers, so that it must look for a cluster. A node that is being recovered, or is the
+    /// last member of its cluster, also knows no peers. For such a node the result is false, because there are no peers to find.
     /// </summary>
     public static bool MustFindCluster(ClusterSettings settings)
         => IsNew(settings) && PeerRegistry.GetPeers(settings).IsEmpty && !new ReplicaDirectory(settings.ReplicaDirectory).IsRecovering;
 
-    /// <summary>Waits until a peer serves its storage, so that this node can refill an empty disk. Returns false on timeout.</summary>
+    /// <summary>Waits until a peer has an online disk from which this node can refill an empty disk. Returns false on timeout.</summary>
     public async Task<bool> WaitForPeerStorageAsync(TimeProvider time, CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();
@@ -166,7 +164,7 @@ internal sealed class ClusterNode : IAsyncDisposable
         return rows;
     }
 
-    /// <summary>Serves the local disks to peers, and returns the disks of all nodes. The result owns <paramref name="local"/>.</summary>
+    /// <summary>Serves the local disks to peers. Returns the disks of all nodes as a set that owns <paramref name="local"/>.</summary>
     public async Task<IDiskSet> ShareDisksAsync(IDiskSet local, TimeProvider time, CancellationToken cancellationToken)
     {
         var (stopping, storeId) = (_shutdown.Token, _replica?.FindStoreId());
@@ -202,7 +200,7 @@ internal sealed class ClusterNode : IAsyncDisposable
         return ClusterAssessment.Assess(status, pool is null ? null : await pool, [.. outsiders.Select(node => node.Id)]);
     }
 
-    /// <summary>Returns the number of log positions by which the local metadata trails the quorum, or null if that cannot be determined.</summary>
+    /// <summary>Returns how many log positions the local metadata replica is behind the quorum, or null if unknown.</summary>
     public Task<long?> FindLagAsync(CancellationToken cancellationToken) => ProbeAsync<long>(
         async token => _rows is { } rows && await rows.ReadHeadAsync(token) is { } head ? Math.Max(0, head.Version - rows.Replica.View.ReceivedPosition) : null,
         cancellationToken);
@@ -227,7 +225,7 @@ internal sealed class ClusterNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Adds a member, which joins when it starts.</summary>
+    /// <summary>Adds a node to the member list. The node joins the cluster when it starts.</summary>
     /// <exception cref="ClusterChangeException">The node cannot be added.</exception>
     public async Task AddAsync(string host, int port, CancellationToken cancellationToken)
     {
@@ -246,7 +244,7 @@ internal sealed class ClusterNode : IAsyncDisposable
         await ChangeAsync(() => _membership.AddAsync(peer, cancellationToken));
     }
 
-    /// <summary>Removes a member once the remaining nodes have replicated all data.</summary>
+    /// <summary>Removes a member. Returns <c>copying</c> instead if the remaining nodes have not replicated all data yet.</summary>
     /// <param name="name">The node's ID or address.</param>
     /// <param name="isForced">True to skip waiting for replication.</param>
     /// <exception cref="ClusterChangeException">The node cannot be removed.</exception>
@@ -337,8 +335,8 @@ internal sealed class ClusterNode : IAsyncDisposable
     private async Task<ImmutableArray<ClusterMember>> FindMembersAsync(CancellationToken cancellationToken)
         => await _membership.FindAsync(cancellationToken) ?? throw new ClusterChangeException("No cluster node is reachable.");
 
-    // Waits until this node has been added to the cluster. Even before that, the node could serve requests by using etcd on the other
-    // nodes, but the cluster would not track the replicas stored on this node.
+    // Delays startup until this node has been added to the cluster. Without this wait, a non-member could serve requests by using etcd on
+    // the other nodes, and would store replicas that the cluster does not track.
     private async Task<ClusterNode> WaitUntilAddedAsync(TimeProvider time, CancellationToken cancellationToken)
     {
         try
@@ -376,7 +374,7 @@ internal sealed class ClusterNode : IAsyncDisposable
             _detector.ExpectedNodes = [.. members.Select(member => member.Peer).Where(peer => peer.Id.Length == 0 && peer.EtcdPeer != _settings.Self.EtcdPeer)];
             foreach (var learner in otherMembers.Where(member => member is { HasStarted: true, IsLearner: true }))
             {
-                // Promote a learner only once it has a full metadata replica. After compaction, the log alone cannot rebuild the metadata.
+                // Require a full metadata replica. The learner's commit log is not enough, because compaction removes old commits.
                 if (await _peerReplicas.FindAsync(learner.Peer, cancellationToken) is { Synced: > 0 })
                 {
                     await _membership.TryPromoteAsync(learner, cancellationToken);

@@ -8,10 +8,12 @@ public sealed record ClusterNodeHealth
     /// <summary>True if the node can serve requests.</summary>
     public bool IsReady { get; init; }
 
-    /// <summary>The number of log positions by which the node's metadata trails the quorum, or null if the node cannot reach a quorum.</summary>
+    /// <summary>
+    /// How far the node's metadata replica is behind the end of the commit log, in log positions. Null if the node cannot reach a quorum.
+    /// </summary>
     public long? MetadataLag { get; init; }
 
-    /// <summary>The space that object data may still use on the node's disks, or null if a cloud provider stores the object data.</summary>
+    /// <summary>The free space available for object data on the node's disks, or null if a cloud provider stores the object data.</summary>
     public long? FreeBytes { get; init; }
 
     /// <summary>True if the node's configuration lets it find the cluster after it loses its disks.</summary>
@@ -24,10 +26,16 @@ public sealed record ClusterNodeHealth
     public required ImmutableArray<string> Problems { get; init; }
 }
 
-/// <summary>The state of one node's shards. A shard is a full replica of a blob, or one piece of an erasure-coded blob.</summary>
+/// <summary>
+/// The state of one node's shards. A blob is the data of an object or part. A shard is a full replica of a blob, or one piece of an
+/// erasure-coded blob.
+/// </summary>
 public sealed record ClusterReplicaHealth
 {
-    /// <summary>True while the node is looking for absent shards, or has <see cref="Missing"/> or <see cref="Corrupt"/> shards.</summary>
+    /// <summary>
+    /// True while the node is checking its disks for absent shards, or while <see cref="Missing"/> or <see cref="Corrupt"/> is greater than
+    /// zero.
+    /// </summary>
     public bool IsRepairing { get; init; }
 
     /// <summary>The number of under-replicated blobs for which this node could store the missing shard.</summary>
@@ -39,10 +47,10 @@ public sealed record ClusterReplicaHealth
     /// <summary>The number of blobs in the cluster that have too few intact shards to be restored.</summary>
     public long Lost { get; init; }
 
-    /// <summary>The number of shards that repair has written to the node since the node started.</summary>
+    /// <summary>The number of shards written to the node by repairs since the node started.</summary>
     public long Repaired { get; init; }
 
-    /// <summary>The time at which the node last finished verifying all its replicas, if it ever has.</summary>
+    /// <summary>When the node last finished a scrub, which verifies all of its shards. Null if it has never finished one.</summary>
     public DateTimeOffset? LastScrubbed { get; init; }
 
     /// <summary>The time since <see cref="LastScrubbed"/>, or since the node's first startup if it has never finished a scrub.</summary>

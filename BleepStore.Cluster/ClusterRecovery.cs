@@ -7,7 +7,7 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Cluster;
 
-/// <summary>Turns the surviving node of a cluster that has permanently lost its quorum into a one-node cluster.</summary>
+/// <summary>Recovers a cluster that has permanently lost its quorum, by turning a surviving node into a one-node cluster.</summary>
 internal static class ClusterRecovery
 {
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
@@ -38,13 +38,14 @@ internal static class ClusterRecovery
     }
 
     /// <summary>
-    /// Prepares the first start after <see cref="RunAsync"/>. Does nothing at any other start. It applies the embedded etcd's commits to
-    /// the metadata replica, and then deletes etcd's files. The commit log then restarts from the replica.
+    /// Continues the recovery at the first start after <see cref="RunAsync"/>, and does nothing at any other start. Applies the commits in
+    /// this node's etcd member to the metadata replica, and then deletes etcd's files. A new commit log then starts from the state of the
+    /// replica.
     /// </summary>
     /// <remarks>
-    /// The old files must not stay in use. After a crash, etcd's database can be ahead of the commit index in its WAL.
-    /// <c>--force-new-cluster</c> drops the entries after that index from the WAL, but not from the database. A member that is added later
-    /// replays the WAL, and would end up with different revisions.
+    /// etcd's old files cannot be reused. After a crash, etcd's database can be ahead of the commit index in its WAL.
+    /// <c>--force-new-cluster</c> removes the entries beyond that index from the WAL, but not from the database. A member that is added
+    /// later replays the WAL, so its etcd revisions would differ from this node's.
     /// </remarks>
     public static async Task DiscardEtcdAsync(
         ClusterSettings settings, Func<EtcdProcess> startEtcd, Func<ReplicatedRowStore> openRows, TimeProvider time, CancellationToken cancellationToken)
@@ -56,8 +57,8 @@ internal static class ClusterRecovery
             return;
         }
 
-        // The replica's own recovery marker is removed as soon as the replica follows the log. This second marker lets the next start
-        // resume the recovery after a crash.
+        // This marker file lets the next start resume the recovery after a crash. The replica's own marker (IsRecovering) is not enough,
+        // because it is removed below, as soon as the replica starts following the old commit log.
         await File.WriteAllTextAsync(marker, "", cancellationToken);
         FileCalls.SyncDirectory(settings.Directory);
         if (!EtcdProcess.IsNew(settings))

@@ -20,7 +20,7 @@ public sealed record ClusterPeer(string Id, string Host, int Port)
     /// <summary>The advertised address, as <c>host:port</c>.</summary>
     public string Addr => string.Create(CultureInfo.InvariantCulture, $"{Host}:{Port}");
 
-    /// <summary>The URL of the peer API, which serves blobs.</summary>
+    /// <summary>The base URL of the peer API, which nodes use to exchange object data and other requests.</summary>
     public Uri Blobs => UrlOf(Port);
 
     /// <summary>The etcd peer URL.</summary>
@@ -69,8 +69,8 @@ public sealed record ClusterSettings
     public bool ReadsLocally { get; init; }
 
     /// <summary>
-    /// The number of commits kept in the log so that an unavailable node can catch up. A node that falls further behind receives a full
-    /// snapshot.
+    /// The number of commits kept in the commit log, so that a node can catch up after downtime. A node that has missed more commits
+    /// receives a full snapshot of the metadata.
     /// </summary>
     public int SnapshotThreshold { get; init; } = 100_000;
 

@@ -13,7 +13,10 @@ public sealed record ClusterNodeStatus(string Id, string Addr, string State, ulo
     /// <summary>The node's configured failure domain, or null.</summary>
     public string? Zone { get; init; }
 
-    /// <summary>True if the other nodes form a quorum, are all ready, lack no shards, and can serve every object without this node.</summary>
+    /// <summary>
+    /// True if the node can be stopped safely. The other nodes must form a quorum and be able to serve every object without this node. Each
+    /// of them must also be ready and have all the data that it should store.
+    /// </summary>
     public bool SafeToStop { get; init; }
 
     /// <summary>The node's own report, or null if it did not provide one.</summary>

@@ -11,8 +11,8 @@ namespace BleepStore.Cluster.Coordination;
 internal sealed class DnsPeerFinder(DnsDiscovery dns)
 {
     /// <summary>
-    /// Waits until all expected nodes respond, or until one reports that it already belongs to a cluster. Returns the IDs and addresses
-    /// that the nodes advertise. The IP addresses from DNS are not returned, because they may change.
+    /// Waits until all expected nodes respond, or until any node reports that it already belongs to a cluster. Returns the IDs and
+    /// addresses that the nodes advertise. The IP addresses from DNS are not returned, because they may change.
     /// </summary>
     public async Task<ImmutableArray<ClusterPeer>> FindOthersAsync(
         ClusterSettings settings, ClusterCertificates certificates, TimeProvider time, ILogger logger, CancellationToken cancellationToken)

@@ -1,6 +1,8 @@
 namespace BleepStore.Cluster.Coordination;
 
-/// <summary>Detects from etcd's output that its data directory is outdated or corrupt. In that case, restarting etcd will not help.</summary>
+/// <summary>
+/// Watches etcd's output for signs that etcd's data directory is outdated or corrupt. In that case, restarting etcd will not help.
+/// </summary>
 internal sealed class EtcdCrashes(TimeProvider time)
 {
     private const int MaxCrashes = 3;
@@ -18,7 +20,8 @@ internal sealed class EtcdCrashes(TimeProvider time)
 
     public void OnOutput(string line)
     {
-        // The leader has sent a commit index beyond the end of this member's log.
+        // etcd logs "tocommit(" when the leader sends a commit index beyond the end of this member's log. This means that the member has
+        // lost commits.
         _hasLostCommits |= line.Contains("tocommit(", StringComparison.Ordinal);
         _hasCorruption |= CorruptionTexts.Any(text => line.Contains(text, StringComparison.Ordinal));
         _lacksResources |= ResourceTexts.Any(text => line.Contains(text, StringComparison.Ordinal));

@@ -5,9 +5,9 @@ using BleepStore.Metadata.Files;
 
 namespace BleepStore.Cluster.Coordination;
 
-/// <summary>Identifies an etcd data directory and how recent it is.</summary>
-/// <param name="DirectoryId">A random ID that changes whenever the directory is created again.</param>
-/// <param name="Counter">Increases every few seconds while the member has a leader.</param>
+/// <summary>Identifies an etcd data directory, and records how recent its contents are.</summary>
+/// <param name="DirectoryId">A random ID that changes whenever the directory is recreated.</param>
+/// <param name="Counter">Increases every few seconds while this node's etcd member sees a Raft leader.</param>
 internal sealed record Generation(ulong DirectoryId, ulong Counter, ulong MemberId, ulong ClusterId)
 {
     public static Generation? Parse(string text)
@@ -18,9 +18,9 @@ internal sealed record Generation(ulong DirectoryId, ulong Counter, ulong Member
 }
 
 /// <summary>
-/// Keeps this node's <see cref="Generation"/> in etcd's data directory. Peers remember the highest generation that they have seen. A lower
-/// generation on disk means that the directory was rolled back. A member with such a directory must not vote, because it has forgotten
-/// votes and commits that it acknowledged.
+/// Keeps this node's <see cref="Generation"/> in etcd's data directory. Peers remember the highest generation that they have seen from this
+/// node. If the generation on disk is lower, the directory was rolled back, for example by restoring a VM snapshot. The etcd member must
+/// then not vote, because it has forgotten its earlier votes and the commits that it acknowledged.
 /// </summary>
 internal sealed class EtcdGeneration
 {
@@ -34,7 +34,10 @@ internal sealed class EtcdGeneration
         _current = settings.Etcd is null && File.Exists(_path) ? Generation.Parse(File.ReadAllText(_path)) : null;
     }
 
-    /// <summary>The durable generation. Null until the member has seen a leader, and always null with an external etcd.</summary>
+    /// <summary>
+    /// The generation that is saved on disk. Null until this node's etcd member has seen a Raft leader, and always null with an external
+    /// etcd.
+    /// </summary>
     public Generation? Current => _current;
 
     public bool IsRolledBack => _current?.DirectoryId == Volatile.Read(ref _rolledBackDirectory);
@@ -73,11 +76,14 @@ internal sealed class EtcdGeneration
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Keep the previous generation. Peers must see only durable generations, or a crash would look like a rollback.
+            // Keep the previous generation. If peers saw a generation that is not saved on disk, they would report a rollback after this
+            // node's next crash.
         }
     }
 
-    /// <summary>Discards the generation, so that the next one starts afresh and is not mistaken for a rollback.</summary>
+    /// <summary>
+    /// Discards the generation. The next generation gets a new directory ID, so peers do not mistake its low counter for a rollback.
+    /// </summary>
     public void Reset()
     {
         _current = null;

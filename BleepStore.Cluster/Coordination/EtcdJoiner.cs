@@ -6,13 +6,13 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Cluster.Coordination;
 
 /// <summary>Joins a new or existing cluster when this node has no usable etcd data. Not thread-safe.</summary>
-/// <param name="hasBlobs">True if the node has served this store before.</param>
+/// <param name="hasBlobs">True if the node's storage directories already belong to a store.</param>
 internal sealed class EtcdJoiner(ClusterSettings settings, ClusterCertificates certificates, EtcdGeneration generation, bool hasBlobs, TimeProvider time, ILogger logger) : IDisposable
 {
     private readonly string _replacementMarker = Path.Join(settings.Directory, "replacing");
 
-    // This file records that the node removed its own etcd member, and may therefore add itself again. A node that an operator removed must
-    // not do that.
+    // This file records that the node removed its own etcd member, and may therefore add itself again. A node that was removed by an
+    // operator has no such file and must not add itself.
     private readonly string _selfRemovalMarker = SelfRemovalMarkerOf(settings);
     private ImmutableArray<ClusterPeer> _peers = [];
     private EtcdMembership? _others;
@@ -23,10 +23,12 @@ internal sealed class EtcdJoiner(ClusterSettings settings, ClusterCertificates c
     /// </summary>
     public bool IsReplacing => File.Exists(_replacementMarker);
 
-    /// <summary>Called before the node removes its own member.</summary>
+    /// <summary>Called before the node removes its own etcd member from the cluster.</summary>
     public Func<CancellationToken, Task> BeforeSelfRemoval { get; init; } = static _ => Task.CompletedTask;
 
-    /// <summary>Returns true from just before the node removes its own member until it has been added again.</summary>
+    /// <summary>
+    /// Returns true if the node is about to remove its own etcd member, or has removed it and has not yet added it again.
+    /// </summary>
     public static bool HasRemovedSelf(ClusterSettings settings) => File.Exists(SelfRemovalMarkerOf(settings));
 
     public void BeginReplacement()
@@ -42,8 +44,8 @@ internal sealed class EtcdJoiner(ClusterSettings settings, ClusterCertificates c
     }
 
     /// <summary>
-    /// Returns a client for the current peers. The client is reused across attempts, because under load, opening a connection can take
-    /// longer than one attempt's timeout.
+    /// Returns a client for the current peers. The client is reused across join attempts, because opening a new connection under load can
+    /// take longer than the timeout of one attempt.
     /// </summary>
     public EtcdMembership GetOthers()
     {
@@ -61,9 +63,9 @@ internal sealed class EtcdJoiner(ClusterSettings settings, ClusterCertificates c
     public void Dispose() => _others?.Dispose();
 
     /// <summary>
-    /// Determines the member list with which etcd starts. A wiped or rolled-back member has lost Raft votes and commits, so it is removed
-    /// and added again under a new ID. That requires a quorum. If the node was never a member, or an operator removed it, it waits until an
-    /// operator adds it.
+    /// Determines the initial member list for etcd. If this node was wiped or rolled back, its etcd member has lost Raft votes and commits.
+    /// The member is therefore removed and added again with a new ID, which requires a quorum of the other nodes. If the node was never a
+    /// member or was removed by an operator, this method throws until an operator adds the node.
     /// </summary>
     public async ValueTask<(ImmutableArray<string> Members, bool IsNew)> JoinAsync(ImmutableArray<string> configured, CancellationToken cancellationToken)
     {
@@ -71,7 +73,7 @@ internal sealed class EtcdJoiner(ClusterSettings settings, ClusterCertificates c
         if (IsReplacing && !await others.HasQuorumAsync(cancellationToken))
         {
             throw new IOException(
-                "This node's etcd data is outdated or lost, so it can rejoin only while the other nodes have a quorum. Start them. "
+                "This node's etcd data is outdated or lost. The node can rejoin only while the other nodes have a quorum. Start the other nodes. "
                 + "If they cannot form a quorum, run bleepstore cluster recover on the node that was most recently in service.");
         }
 
@@ -84,7 +86,7 @@ internal sealed class EtcdJoiner(ClusterSettings settings, ClusterCertificates c
         {
             await RequireAllNewAsync(cancellationToken);
             return hasBlobs || IsReplacing
-                ? throw new IOException($"This node was part of a cluster before, but {settings.Directory} is empty on every node. Restore it from a backup on one node.")
+                ? throw new IOException($"This node was part of a cluster before, but {settings.Directory} is empty on every node. On one node, restore that directory from a backup.")
                 : (configured, true);
         }
 
@@ -131,8 +133,8 @@ internal sealed class EtcdJoiner(ClusterSettings settings, ClusterCertificates c
     private static string SelfRemovalMarkerOf(ClusterSettings settings) => Path.Join(settings.Directory, "removed-self");
 
     /// <summary>
-    /// Throws unless every peer is reachable and new. Without this check, a wiped node could bootstrap an empty cluster under its old
-    /// identity and cause data loss.
+    /// Throws if any peer is unreachable or already belongs to a cluster. Without this check, a wiped node could bootstrap an empty cluster
+    /// under its old identity and cause data loss.
     /// </summary>
     private async Task RequireAllNewAsync(CancellationToken cancellationToken)
     {

@@ -10,14 +10,14 @@ using MembersClient = BleepStore.Metadata.Etcd.Api.Cluster.ClusterClient;
 namespace BleepStore.Cluster.Coordination;
 
 /// <summary>
-/// Uses etcd's member list as the cluster membership when each node runs an etcd member. The configured peers are used only to create the
-/// cluster and to request the member list.
+/// Manages cluster membership when each node runs its own etcd member. etcd's member list defines which nodes are in the cluster. The
+/// configured peers are used only to create the cluster and to request the member list.
 /// </summary>
 /// <param name="seeds">The nodes to query.</param>
 /// <param name="getClusterId">Returns the expected etcd cluster ID, or 0 to accept any.</param>
 internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCertificates certificates, Func<ulong>? getClusterId = null) : IMembership
 {
-    // etcd rejects membership changes until it is healthy, which takes a few seconds after each change.
+    // After each membership change, etcd rejects further changes for a few seconds, until it is healthy again.
     private const int MaxAttempts = 30;
     private const char ZoneSeparator = '@';
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
@@ -32,7 +32,8 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCert
     }
 
     /// <summary>
-    /// Returns the member ID and cluster ID of the first queried member that reports a leader. Returns null if no member reports a leader.
+    /// Finds the first queried member that sees a Raft leader, and returns its response header, which contains the member ID and cluster
+    /// ID. Returns null if no member sees a leader.
     /// </summary>
     public async ValueTask<ResponseHeader?> FindMemberWithLeaderAsync(CancellationToken cancellationToken)
         => (await _etcd.SendToAllAsync((invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken))
@@ -78,7 +79,10 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCert
     /// <inheritdoc/>
     public void Dispose() => _etcd.Dispose();
 
-    /// <summary>Returns a node's etcd member name. The name includes the node's zone, which is how other nodes learn the zone.</summary>
+    /// <summary>
+    /// Returns a node's etcd member name. The name includes the node's zone, as in <c>n1@rack1</c>, so that other nodes can read the zone
+    /// from the member list.
+    /// </summary>
     public static string NameOf(ClusterPeer peer) => peer.Zone is null ? peer.Id : $"{peer.Id}{ZoneSeparator}{peer.Zone}";
 
     /// <summary>Formats a URL as etcd expects it.</summary>

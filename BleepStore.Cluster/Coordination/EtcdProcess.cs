@@ -32,8 +32,8 @@ internal sealed class EtcdProcess : IDisposable
     private readonly Thread _thread;
     private volatile Process? _process;
 
-    /// <summary>Starts etcd. A new, wiped or stale node joins as a new member.</summary>
-    /// <param name="hasBlobs">True if the node has served this store before.</param>
+    /// <summary>Starts etcd. If the node's etcd data is missing or outdated, etcd joins the cluster as a new member.</summary>
+    /// <param name="hasBlobs">True if the node's storage directories already belong to a store.</param>
     /// <param name="fatal">Called once if the node is removed from the cluster.</param>
     public EtcdProcess(ClusterSettings settings, ClusterCertificates certificates, StaleNodeDetector detector, bool hasBlobs, TimeProvider time, ILogger logger, Action<string> fatal)
     {
@@ -44,7 +44,7 @@ internal sealed class EtcdProcess : IDisposable
         _crashes = new EtcdCrashes(time);
         _generation.OnRollback = Kill;
 
-        // Start etcd from a dedicated, long-lived thread. With --pdeathsig, Linux kills etcd as soon as the starting thread exits.
+        // Start etcd from a dedicated, long-lived thread. With --pdeathsig, Linux kills etcd as soon as the thread that started it exits.
         _thread = new Thread(Run) { IsBackground = true, Name = Program };
         _thread.Start();
     }
@@ -122,8 +122,8 @@ internal sealed class EtcdProcess : IDisposable
     }
 
     /// <summary>
-    /// Waits for etcd to exit, and polls the local member in the meantime. Whenever the member has a leader, this method marks the cluster
-    /// as bootstrapped and advances the <see cref="Generation"/> counter. Peers use that counter to detect a rolled-back disk.
+    /// Waits for etcd to exit, and polls the local member in the meantime. Whenever the member sees a Raft leader, this method marks the
+    /// cluster as bootstrapped and advances the <see cref="Generation"/> counter. Peers use that counter to detect a rolled-back disk.
     /// </summary>
     private void WaitForExit(Process process)
     {
@@ -172,8 +172,8 @@ internal sealed class EtcdProcess : IDisposable
         {
             (members, isNew) = isRecovering ? ([$"{EtcdMembership.NameOf(_settings.Self)}={Text(_settings.Self.EtcdPeer)}"], true) : Blocking.Wait(_joiner.JoinAsync(members, _shutdown.Token));
 
-            // Delete the old etcd data only now that the node has rejoined. No commit is lost, because the quorum that removed the old
-            // member has them all.
+            // The old etcd data must be kept until the node has rejoined. Deleting it at this point loses nothing, because the quorum that
+            // removed the old member has every commit.
             _generation.Reset();
             _crashes.Reset();
             if (Directory.Exists(_data))
@@ -198,8 +198,8 @@ internal sealed class EtcdProcess : IDisposable
             "--data-dir", _data,
             "--initial-cluster", string.Join(',', members),
             "--initial-cluster-state", isNew ? "new" : "existing",
-            // etcd derives its IDs from the token. With the default token, a wiped first node would reuse its former cluster's IDs and
-            // crash on messages from that cluster.
+            // etcd derives its cluster and member IDs from the token, so a new one-node cluster gets a random token. Otherwise, if the node
+            // that created a cluster were wiped, it would get the same IDs again and crash on messages from its former cluster.
             "--initial-cluster-token", isNew && members.Length == 1 ? RandomNumberGenerator.GetHexString(32) : "etcd-cluster",
             "--listen-peer-urls", Listen(_settings.Self.EtcdPeer), "--initial-advertise-peer-urls", Text(_settings.Self.EtcdPeer),
             "--listen-client-urls", Listen(_settings.Self.EtcdClient), "--advertise-client-urls", Text(_settings.Self.EtcdClient),
@@ -208,7 +208,7 @@ internal sealed class EtcdProcess : IDisposable
             "--election-timeout", Text(_settings.ElectionTimeoutMs), "--heartbeat-interval", Text(_settings.HeartbeatIntervalMs), "--pre-vote",
             // Automatic compaction is off because only the BleepStore nodes know which commits they still need.
             "--quota-backend-bytes", "8589934592", "--auto-compaction-retention", "0",
-            // etcd keeps this many entries in memory, plus 5,000.
+            // etcd keeps up to snapshot-count + 5,000 Raft log entries in memory.
             "--snapshot-count", "1000",
             "--max-request-bytes", "16777216",
             "--logger", "zap", "--log-level", "error",

@@ -14,12 +14,12 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Cluster.Coordination;
 
 /// <summary>
-/// Stores the membership in one key of an external etcd cluster, updated by compare-and-swap. Each node also keeps its member ID on disk.
-/// If a node is in the member list but no longer has its ID on disk, the node was wiped and gets a new ID.
+/// Stores the member list in a single key of an external etcd cluster, and updates the key by compare-and-swap. Each node also keeps its
+/// member ID on disk. If a node is in the member list but no longer has its ID on disk, the node was wiped and gets a new ID.
 /// </summary>
 internal sealed class ExternalEtcdMembership : IMembership
 {
-    // Large enough for the largest commit.
+    // The request size that etcd must accept. It is enough for the largest metadata commit.
     private const int BytesPerRequest = 9 << 20;
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
@@ -45,7 +45,7 @@ internal sealed class ExternalEtcdMembership : IMembership
     public static bool IsNew(ClusterSettings settings) => ReadMemberId(settings) == 0;
 
     /// <summary>Retries until the node has joined.</summary>
-    /// <param name="hasBlobs">True if the node has served this store before.</param>
+    /// <param name="hasBlobs">True if the node's storage directories already belong to a store.</param>
     /// <param name="isConverting">True if a standalone store on this node is being converted to a cluster.</param>
     public async Task JoinAsync(bool hasBlobs, bool isConverting, TimeProvider time, ILogger logger, CancellationToken cancellationToken)
     {
@@ -71,7 +71,7 @@ internal sealed class ExternalEtcdMembership : IMembership
     }
 
     /// <inheritdoc/>
-    /// <remarks>Also detects that this node was removed or replaced.</remarks>
+    /// <remarks>Also calls the <c>fatal</c> callback if this node was removed or replaced.</remarks>
     public async Task<ImmutableArray<ClusterMember>?> FindAsync(CancellationToken cancellationToken)
     {
         try
@@ -211,10 +211,11 @@ internal sealed class ExternalEtcdMembership : IMembership
     {
         if (hasRows || (hasBlobs && !_settings.Others.IsEmpty))
         {
-            throw new IOException($"etcd has no cluster under {_prefix}, but this node was a member of one. Restore etcd from a backup, or see bleepstore cluster recover.");
+            throw new IOException($"etcd has no cluster under {_prefix}, but this node was a member of one. Restore etcd from a backup, or recover the cluster with 'bleepstore cluster recover'.");
         }
 
-        // Log compaction discards the history of every key in etcd, so etcd cannot be shared with another application.
+        // When BleepStore compacts its commit log, etcd discards the history of all keys, including those of other applications. The etcd
+        // cluster therefore cannot be shared.
         var (first, after) = (ByteString.CopyFrom(0), ByteString.CopyFromUtf8(_prefix + "\uffff"));
         foreach (var (from, to) in new[] { (first, ByteString.CopyFromUtf8(_prefix)), (after, first) })
         {
@@ -237,7 +238,7 @@ internal sealed class ExternalEtcdMembership : IMembership
         }
         catch (RowStoreException)
         {
-            // etcd rejects an oversized request immediately, so a timeout does not indicate a low limit.
+            // Ignore other errors, such as a timeout. If the size limit were too low, etcd would have rejected the request immediately.
         }
     }
 

@@ -19,7 +19,7 @@ internal interface IMembership : IDisposable
     Task RemoveAsync(ClusterMember member, CancellationToken cancellationToken);
 
     /// <summary>Reports the status of each member.</summary>
-    /// <param name="rows">Each member's replica status, or null if it is unreachable.</param>
+    /// <param name="rows">The status of each member's metadata replica. An entry is null if the member is unreachable.</param>
     Task<ClusterStatus> GetStatusAsync(ClusterPeer self, ImmutableArray<ClusterMember> members, ImmutableArray<ReplicaStatus?> rows, CancellationToken cancellationToken);
 
     /// <summary>The error for a node that was removed.</summary>

@@ -1,6 +1,9 @@
 namespace BleepStore.Cluster.Coordination;
 
-/// <summary>Remembers the highest <see cref="Generation"/> seen from each peer. Losing the file only weakens rollback detection.</summary>
+/// <summary>
+/// Saves the highest <see cref="Generation"/> seen from each peer in a file, to detect when a peer's disk is rolled back. If the file is
+/// lost, a rollback may go undetected, but nothing else is affected.
+/// </summary>
 internal sealed class PeerGenerations
 {
     private readonly Lock _gate = new();

@@ -8,9 +8,10 @@ namespace BleepStore.Cluster.Coordination;
 
 /// <summary>
 /// Detects nodes that have lost data.
-/// Every second, each node sends every other member a greeting with its store ID, its cluster
-/// size and its <see cref="Generation"/> (a counter of its progress). The responses reveal a node whose disk was rolled back.
-/// The greetings also tell a wiped node that it belongs to a cluster.
+/// Every second, each node sends a greeting to every other member. A greeting is a message with the sender's store ID, cluster size and
+/// <see cref="Generation"/> (a counter on its disk that keeps increasing). The receiver responds with the highest generation that it has
+/// seen from the sender. If that generation is higher than the sender's current one, the sender's disk was rolled back. Greetings also tell
+/// a wiped node that it belongs to a cluster.
 /// </summary>
 internal sealed class StaleNodeDetector(ClusterSettings settings, ClusterCertificates certificates, TimeProvider time, ILogger logger, Action<string> fatal) : IAsyncDisposable
 {
@@ -35,8 +36,8 @@ internal sealed class StaleNodeDetector(ClusterSettings settings, ClusterCertifi
     public Func<string?> FindStoreId { get; set; } = static () => null;
 
     /// <summary>
-    /// The nodes that were added but have not joined. They receive greetings too, which reveals whether one of them serves a different
-    /// store.
+    /// The nodes that were added but have not joined. They receive greetings too, so that each can check whether it holds a different store
+    /// than the cluster.
     /// </summary>
     public IReadOnlyList<ClusterPeer> ExpectedNodes { get; set; } = [];
 
@@ -68,8 +69,8 @@ internal sealed class StaleNodeDetector(ClusterSettings settings, ClusterCertifi
     }
 
     /// <summary>
-    /// Waits briefly for a greeting from a running cluster that lists this empty node as a member. If one arrives, the node rejoins that
-    /// cluster instead of creating a new store.
+    /// Waits briefly for a greeting when this node has no data. A greeting means that a running cluster still lists the node as a member.
+    /// The node then rejoins that cluster instead of creating a new store.
     /// </summary>
     public async Task WaitForFormerClusterAsync(CancellationToken cancellationToken)
     {
@@ -84,8 +85,8 @@ internal sealed class StaleNodeDetector(ClusterSettings settings, ClusterCertifi
     }
 
     /// <summary>
-    /// Notifies the peers that this node is about to remove its own etcd member and rejoin. Otherwise, they would report the smaller
-    /// cluster as healthy.
+    /// Notifies the peers that this node is about to remove its own etcd member and rejoin. Otherwise, the peers would report the cluster
+    /// as healthy while this node is missing from the member list.
     /// </summary>
     public Task AnnounceRejoinAsync(CancellationToken cancellationToken) => Task.WhenAll(PeerRegistry.GetPeers(settings).Select(async peer =>
     {
@@ -123,8 +124,8 @@ internal sealed class StaleNodeDetector(ClusterSettings settings, ClusterCertifi
             _rejoining.TryRemove(sender, out _);
         }
 
-        // If the store IDs differ, only the node in the smaller cluster stops. This keeps a leftover node of an old cluster from shutting
-        // down a new cluster that reuses the old addresses.
+        // If the store IDs differ, stop this node only if the sender's cluster is larger. Otherwise, a node left over from an old cluster
+        // could shut down a new cluster that reuses the old addresses.
         if (storeId != None && FindStoreId() is { } ownId && ownId != storeId
             && int.TryParse(size, CultureInfo.InvariantCulture, out var nodes) && nodes > PeerRegistry.GetMembers(settings).Length + 1)
         {

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Cluster.Disks;
 
 /// <summary>The disks of all cluster members. This class owns the local disks and serves them to peers.</summary>
-/// <param name="server">Stopped before the local disks are closed.</param>
+/// <param name="server">The peer API server. Disposing this instance stops the server before it closes the local disks.</param>
 internal sealed class ClusterDisks(ClusterPeer self, IDiskSet local, PeerServer server, ClusterCertificates certificates, TimeProvider time, ILogger logger) : IDiskSet
 {
     // StartTimeout limits how long a starting node waits for its peers. AnnouncementTimeout limits how long a node takes to respond when a
@@ -41,7 +41,9 @@ internal sealed class ClusterDisks(ClusterPeer self, IDiskSet local, PeerServer 
 
     private Snapshot Current => _snapshot is var snapshot && snapshot.Source == local.Disks ? snapshot : Refresh();
 
-    /// <summary>Starts serving the local disks and exchanges reports with the peers. Waits briefly for peers that are starting too.</summary>
+    /// <summary>
+    /// Starts serving the local disks and exchanges disk reports with the peers. Waits briefly for peers that are also starting.
+    /// </summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         server.MapDisks(new DiskEndpoints(this).HandleAsync);
@@ -56,7 +58,8 @@ internal sealed class ClusterDisks(ClusterPeer self, IDiskSet local, PeerServer 
     }
 
     /// <summary>
-    /// Sets the other cluster members. A rejoining node has no ID for a while, so a member without an ID keeps the ID that was last known for its address.
+    /// Sets the other cluster members. While a node is rejoining, its entry in the member list has no node ID. For such an entry, the
+    /// existing link to the same address is kept.
     /// </summary>
     public void SetPeers(IEnumerable<ClusterPeer> others)
     {
@@ -93,8 +96,8 @@ internal sealed class ClusterDisks(ClusterPeer self, IDiskSet local, PeerServer 
     public NodeDisks Report() => new(self.Id, StoreId, [.. Current.Local.Select(static disk => new ReportedDisk(disk.Id, disk.Status))]);
 
     /// <summary>
-    /// Returns true if a report comes from the expected peer. If another node or store responded at the peer's address, the reported disks
-    /// must not receive shards.
+    /// Returns true if a disk report comes from the expected peer. The peer's address might instead be in use by a different node, or by a
+    /// node of a different store. Shards must not be written to that node's disks.
     /// </summary>
     public bool IsFrom(NodeDisks report, ClusterPeer peer)
         => report.Node == peer.Id && (report.StoreId is null || StoreId is null || StoreId == report.StoreId);
@@ -145,7 +148,8 @@ internal sealed class ClusterDisks(ClusterPeer self, IDiskSet local, PeerServer 
 
         if (_links.FirstOrDefault(link => link.Peer.Id == node) is { } known)
         {
-            // The first call might just join a poll that began before the peer was ready. Poll again if the peer is still offline.
+            // If a poll is already running, PollAsync only waits for it, and that poll may have begun before the peer was ready. Poll again
+            // if the peer is still offline.
             await known.PollAsync();
             await (known.IsOnline ? Task.CompletedTask : known.PollAsync());
         }

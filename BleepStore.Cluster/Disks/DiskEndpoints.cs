@@ -39,7 +39,8 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
             };
             SetResult(context, e is BlobCorruptException corrupt ? corrupt.Detail : e.Message);
 
-            // The sender reads the response only after it has sent the body. It would mistake an early close for a broken connection.
+            // Drain the request body, because the peer reads the response only after it has sent the whole body. If the request were closed
+            // early, the peer would see a broken connection instead of this error.
             await context.Request.Body.CopyToAsync(Stream.Null, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -74,8 +75,9 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
     }
 
     /// <summary>
-    /// Sends a range. An error in the first frame becomes the response status. A later error ends the response early, and the peer learns the
-    /// cause when it requests the rest.
+    /// Sends a byte range of a shard. Shards are stored in 64 KiB frames. The first frame is read before the response starts, so an error
+    /// in that frame is reported in the status code. An error in a later frame truncates the response. The peer then requests the rest of
+    /// the range, and gets the error as the status code of that request.
     /// </summary>
     private static async Task SendAsync(HttpContext context, IDisk disk, Shard shard, long offset, long length)
     {

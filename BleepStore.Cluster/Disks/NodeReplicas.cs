@@ -13,14 +13,18 @@ internal sealed class NodeReplicas(ClusterDisks disks, PoolObjectStorage pool)
 
     public RepairCounter Repairs => _disks.Repairs;
 
-    /// <summary>The space that shards may still use on the node's online disks. Directories on one device count once.</summary>
+    /// <summary>
+    /// The free space available for shards on the node's online disks. If several storage directories are on the same device, the device is
+    /// counted only once.
+    /// </summary>
     public long FreeBytes => _disks.Disks.OfType<ILocalDisk>().Select(static disk => disk.Status).Where(static status => status.IsOnline)
         .DistinctBy(static status => status.Device.Length > 0 ? status.Device : status.Path, StringComparer.Ordinal).Sum(static status => Math.Max(0, status.AvailableBytes));
 
-    /// <summary>Returns the state of this node's shards, without the scrub's progress. Performs no I/O.</summary>
+    /// <summary>Returns the state of this node's shards. The scrub properties are left unset. Performs no I/O.</summary>
     public ClusterReplicaHealth Describe()
     {
-        // Read IsPending before the counts. The inventory updates the counts before it clears IsPending, so no missing shard is overlooked.
+        // The inventory updates the counts in Pool.Status first and clears IsPending afterward. Read them in the opposite order, so that
+        // the counts are complete whenever IsPending was false.
         var isSearching = Inventory.IsPending;
         var status = Pool.Status;
         var own = status.Nodes.GetValueOrDefault(_disks.Self.Id);

@@ -3,14 +3,14 @@ using BleepStore.Storage;
 namespace BleepStore.Cluster.Disks;
 
 /// <summary>
-/// One request to a peer's disk. It fails as soon as the peer goes offline. Its timeout covers only the time spent waiting for the peer, so a
-/// slow client is never mistaken for a stalled peer.
+/// One request to a peer's disk. It fails as soon as the peer goes offline. Its timeout covers only the time spent waiting for the peer, so
+/// a slow S3 client is never mistaken for a stalled peer.
 /// </summary>
 internal sealed class PeerCall(PeerLink link, PeerConnection connection) : IDisposable
 {
     /// <summary>
-    /// The timeout for a single dead connection, as a last resort. Polling detects an unresponsive node much sooner, and a node reports its
-    /// own hung disks.
+    /// A last-resort timeout for when one connection hangs although the peer is healthy. Other failures are detected much sooner: polling
+    /// finds an unresponsive node, and each node reports its own hung disks.
     /// </summary>
     public static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(1);
 
@@ -66,7 +66,7 @@ internal sealed class PeerCall(PeerLink link, PeerConnection connection) : IDisp
         }
     }
 
-    /// <summary>True if the call timed out, was canceled, or lost its peer.</summary>
+    /// <summary>True if the call timed out, was canceled, or was aborted because the peer went offline.</summary>
     public bool IsAborted => _limit.IsCancellationRequested;
 
     public void StartTimeout() => _limit.CancelAfter(StallTimeout);
