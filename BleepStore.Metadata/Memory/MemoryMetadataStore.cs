@@ -8,8 +8,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Memory;
 
 /// <summary>
-/// The non-durable <c>memory</c> engine. Each command produces a new snapshot of immutable sorted maps. The contract tests use it as the reference
-/// model.
+/// The non-durable <c>memory</c> engine. Each command produces a new snapshot of immutable sorted maps. The contract tests use this engine
+/// as the reference model.
 /// </summary>
 /// <param name="maxBytes">The limit on the estimated size of all rows, or null for no limit.</param>
 public sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore

@@ -25,7 +25,10 @@ internal sealed record MemoryState
     /// <summary>Noncurrent versions and delete markers.</summary>
     public OrderedMap<RowKey, ObjectRecord> Versions { get; init; } = new(RowKeyOrder.Instance, Bytes);
 
-    /// <summary>Maps a bucket, key and version id to the version's order, the unique write timestamp by which <see cref="Versions"/> is sorted.</summary>
+    /// <summary>
+    /// Maps a bucket, key and version id to the version's order (its unique write timestamp). The order is needed to look up the version in
+    /// <see cref="Versions"/>.
+    /// </summary>
     public OrderedMap<RowKey, long> VersionOrders { get; init; } = new(RowKeyOrder.Instance, None);
 
     public OrderedMap<RowKey, (UploadRecord Upload, long LastActivity)> Uploads { get; init; } =
@@ -69,7 +72,7 @@ internal sealed record MemoryState
 
     public OrderedMap<string, CredentialRecord> Credentials { get; init; } = new(KeyOrder.Instance, _ => 512);
 
-    /// <summary>Identities by account, kind and name in lower case.</summary>
+    /// <summary>IAM identities, keyed by account, kind and lowercase name.</summary>
     public OrderedMap<(string Account, IdentityKind Kind, string Name), IdentityRecord> Identities { get; init; } =
         new(IdentityOrder.Instance, Bytes);
 
@@ -77,7 +80,7 @@ internal sealed record MemoryState
 
     public OrderedMap<string, string> Properties { get; init; } = new(KeyOrder.Instance, value => 2L * value.Length);
 
-    /// <summary>The lifecycle scan's checkpoint.</summary>
+    /// <summary>The position at which the background scan that applies lifecycle rules resumes.</summary>
     public LifecyclePlace? LifecyclePlace { get; init; }
 
     public OrderedMap<(uint Node, uint Boot), BootRecord> Boots { get; init; } = new(Comparer<(uint, uint)>.Default, None);

@@ -8,7 +8,9 @@ namespace BleepStore.Metadata.Memory;
 /// <summary>The key of an object, version or upload row. Also used as a seek position between rows.</summary>
 /// <param name="BucketId">The bucket.</param>
 /// <param name="Key">The object key.</param>
-/// <param name="UploadId">The upload id, a version's sort key, or empty for an object.</param>
+/// <param name="UploadId">
+/// For an upload row, the upload id. For a version row, a string that sorts newer versions first. For an object row, empty.
+/// </param>
 /// <param name="Bound">The kind of seek position. Stored rows always use the default.</param>
 internal readonly record struct RowKey(long BucketId, string Key, string UploadId = "", KeyBoundKind Bound = KeyBoundKind.At)
 {
@@ -73,7 +75,9 @@ internal sealed class IdentityOrder : IComparer<(string Account, IdentityKind Ki
     }
 }
 
-/// <summary>Orders composite keys by number, then text. Used by the expiration indexes.</summary>
+/// <summary>
+/// Orders composite keys by number, then text. Used by the indexes that sort completed uploads and idempotency records by time.
+/// </summary>
 internal sealed class NumberTextOrder : IComparer<(long Number, string Text)>
 {
     public static readonly NumberTextOrder Instance = new();

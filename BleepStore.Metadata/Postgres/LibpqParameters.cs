@@ -13,7 +13,7 @@ internal static class LibpqParameters
     // Npgsql requires this capitalization.
     private static readonly string[] AuthenticationMethods = ["Password", "MD5", "GSS", "SSPI", "ScramSHA256", "None"];
 
-    // Npgsql itself reads the other variables, such as PGUSER and PGPASSWORD.
+    // The libpq environment variables that this class reads. Npgsql reads others itself, such as PGUSER and PGPASSWORD.
     private static readonly (string Name, string Variable)[] Variables =
     [
         ("host", "PGHOST"), ("hostaddr", "PGHOSTADDR"), ("port", "PGPORT"), ("dbname", "PGDATABASE"), ("sslmode", "PGSSLMODE"),
@@ -65,7 +65,7 @@ internal static class LibpqParameters
                 Path.Join(environment("PGSYSCONFDIR") ?? "/etc/postgresql-common", "pg_service.conf"),
             ];
             var section = files.Where(File.Exists).Select(file => LibpqSyntax.FindService(File.ReadLines(file), service)).FirstOrDefault(found => found is not null);
-            foreach (var (name, value) in section ?? throw new FormatException($"The service is not defined in {string.Join(" or ", files)}."))
+            foreach (var (name, value) in section ?? throw new FormatException($"The service named in the connection string is not defined in {string.Join(" or ", files)}."))
             {
                 parameters.TryAdd(name, value);
             }
@@ -148,7 +148,7 @@ internal static class LibpqParameters
         _ => (name, value),
     };
 
-#pragma warning disable CA5398 // The operator chooses the versions. None leaves the choice to the operating system.
+#pragma warning disable CA5398 // The operator chooses the TLS versions. SslProtocols.None leaves the choice to the operating system.
     private static SslProtocols ParseProtocols(string minimum, string maximum) => (minimum.ToUpperInvariant(), maximum.ToUpperInvariant()) switch
     {
         ("" or "TLSV1" or "TLSV1.1", "") => SslProtocols.None,

@@ -7,7 +7,7 @@ namespace BleepStore.Metadata.Postgres;
 /// <summary>Runs a write transaction in one round trip. It succeeds only after the required synchronous standbys have confirmed the commit.</summary>
 internal static class PostgresCommit
 {
-    // These settings last for one transaction, so they work behind a pooler and override the role's settings.
+    // These settings override those of the database role. They last for only one transaction, so they also work behind a connection pooler.
     // The lock timeout keeps other commits from piling up behind a commit that is waiting for a standby.
     private const string Settings = $"""
         SELECT set_config('client_min_messages', 'warning', true), set_config('lock_timeout', '3s', true), {PostgresStatements.PlanForLookups},
@@ -19,8 +19,8 @@ internal static class PostgresCommit
     /// <summary>Returns the rows of the first statement. Takes ownership of the connection.</summary>
     public static async ValueTask<List<T>> RunAsync<T>(NpgsqlConnection connection, IEnumerable<NpgsqlBatchCommand> statements, Func<DbDataReader, T> decode, CancellationToken cancellationToken)
     {
-        // If a commit is canceled while it waits for a standby, it becomes visible to readers. On cancellation, therefore, stop waiting for
-        // the commit but leave it running.
+        // Canceling a commit that is waiting for a standby does not roll it back. Instead, readers see the commit before it is replicated.
+        // If the caller cancels, therefore, stop waiting but leave the commit running.
         var commit = ExecuteAsync(connection, statements, decode);
         try
         {
@@ -37,8 +37,8 @@ internal static class PostgresCommit
     {
         await using (connection)
         {
-            // If an administrator cancels the wait for the standbys, PostgreSQL reports success with a warning. The warning has no code and
-            // its text is localized, so recognize it by the routine that raised it.
+            // If an administrator cancels the wait for the standbys, PostgreSQL reports success with a warning. The warning has no specific
+            // SQLSTATE and its text is localized, so recognize the warning by the PostgreSQL routine that raised it.
             var isOnlyLocal = false;
             connection.Notice += (_, e) => isOnlyLocal |= e.Notice.Routine == "SyncRepWaitForLSN";
             await using var batch = new NpgsqlBatch(connection) { Timeout = 0, BatchCommands = { new NpgsqlBatchCommand(Settings) } };

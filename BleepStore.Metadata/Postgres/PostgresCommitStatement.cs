@@ -7,11 +7,15 @@ using NpgsqlTypes;
 
 namespace BleepStore.Metadata.Postgres;
 
-/// <summary>Builds the one statement that checks a commit's conditions and applies its changes. The statement returns whether the conditions held.</summary>
+/// <summary>
+/// Builds a single SQL statement that checks a commit's conditions and applies its changes. Each condition expects a row to have a given
+/// value or to be absent. The statement returns whether all conditions held.
+/// </summary>
 /// <remarks>
-/// The statement first locks the rows that the conditions expect to exist, then inserts the rows that they expect to be absent, and then
-/// writes all other rows. The first two steps run in key order, so commits cannot deadlock. An absent row cannot be locked: if two
-/// transactions create the same row at the same time, the later one fails with a unique violation. No other conflict raises an error.
+/// The statement has three steps. First, it locks the rows that are expected to exist. Second, it inserts the rows that are expected to be
+/// absent. Third, it writes all other rows. The first two steps run in key order, so commits cannot deadlock. An absent row cannot be
+/// locked: if two transactions create the same row at the same time, the later one fails with a unique violation. No other conflict raises
+/// an error.
 /// </remarks>
 internal static class PostgresCommitStatement
 {
@@ -57,8 +61,8 @@ internal static class PostgresCommitStatement
             sql.Append(CultureInfo.InvariantCulture, $", deleted AS (DELETE FROM {table} WHERE key = ANY({Keys(deletes)}) AND {Hold})");
         }
 
-        // PostgreSQL first runs the WITH clauses that the final SELECT reads. Selecting from "inserted" makes those inserts precede the
-        // other writes.
+        // PostgreSQL runs a WITH clause early if the final SELECT reads from it. Select from "inserted", so that it runs before "put" and
+        // "deleted".
         command.CommandText = sql.Append(insertedKeys is null ? " SELECT hold FROM conditions" : " SELECT count(*) > 0 FROM inserted").ToString();
         return command;
 

@@ -4,7 +4,7 @@ using Npgsql;
 
 namespace BleepStore.Metadata.Postgres;
 
-/// <summary>Translates PostgreSQL and connection errors to row store faults.</summary>
+/// <summary>Translates PostgreSQL errors and connection errors to <see cref="RowStoreException"/>.</summary>
 internal static class PostgresFaults
 {
     public const string CheckStandby = "If synchronous replication is configured, check that the standby is connected (pg_stat_replication).";
@@ -26,7 +26,7 @@ internal static class PostgresFaults
         PostgresException { SqlState: PostgresErrorCodes.ProtocolViolation } error
             when Array.Find(PoolerErrors, known => error.MessageText.Contains(known.Text, StringComparison.Ordinal)).Remedy is { } remedy
             => new RowStoreException(RowStoreFault.Rejected, $"PostgreSQL: {error.MessageText}. {remedy}", e),
-        // The session may have ended after the commit record was written, whatever the error code says.
+        // A fatal error ends the session. The transaction may already have committed, regardless of the error code.
         PostgresException { InvariantSeverity: "FATAL" or "PANIC" } error when isCommit
             => new RowStoreException(RowStoreFault.Unknown, $"PostgreSQL: {error.MessageText} ({error.SqlState}).", e),
         PostgresException { SqlState: PostgresErrorCodes.LockNotAvailable }

@@ -35,7 +35,9 @@ internal sealed class PostgresHost : IAsyncDisposable
         return await Source.OpenConnectionAsync(cancellationToken);
     }
 
-    /// <summary>Stops reusing the current connections, so that the next request follows a DNS name or proxy that has moved to another server.</summary>
+    /// <summary>
+    /// Discards the pooled connections. If the host's DNS name or proxy now points to another server, the next request reaches that server.
+    /// </summary>
     public void Reconnect() => Source.Clear();
 
     public async ValueTask DisposeAsync()

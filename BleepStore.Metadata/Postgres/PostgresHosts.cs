@@ -4,14 +4,15 @@ using Npgsql;
 namespace BleepStore.Metadata.Postgres;
 
 /// <summary>
-/// Sends each request to the host that last acted as the primary, and tries the other hosts if that host is unreachable or is a standby. Npgsql's own
-/// failover always starts at the first host, so it would keep waiting for a dead host and would return to a former primary.
+/// Sends each request to the host that last acted as the primary, and tries the other hosts if that host is unreachable or is a standby.
+/// Npgsql's own failover is not used, because it always starts at the first host. If that host is down, requests keep waiting for it. If
+/// that host is a former primary that has restarted, requests go back to it.
 /// </summary>
 internal sealed class PostgresHosts(PostgresHost[] hosts) : IAsyncDisposable
 {
     private volatile int _primary;
 
-    /// <summary>Runs a request that takes ownership of its connection.</summary>
+    /// <summary>Opens a connection and passes it to <paramref name="request"/>, which takes ownership of the connection.</summary>
     /// <exception cref="RowStoreException">The request failed.</exception>
     public async ValueTask<T> RunAsync<T>(Func<NpgsqlConnection, ValueTask<T>> request, bool isCommit, CancellationToken cancellationToken)
     {
@@ -42,7 +43,8 @@ internal sealed class PostgresHosts(PostgresHost[] hosts) : IAsyncDisposable
 
                 if (isSent && !isStandby)
                 {
-                    // A pooler accepts connections even when its server is down, so the retry must start at another host.
+                    // A pooler accepts connections even when the PostgreSQL server behind it is down. Make the caller's retry start at the
+                    // next host.
                     if (e is PostgresException { SqlState: PostgresErrorCodes.ProtocolViolation } or NpgsqlException { InnerException: TimeoutException })
                     {
                         _primary = (index + 1) % hosts.Length;

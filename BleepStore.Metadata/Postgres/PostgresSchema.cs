@@ -4,7 +4,7 @@ using Npgsql;
 namespace BleepStore.Metadata.Postgres;
 
 /// <summary>
-/// Creates the schema and tables that are missing. PostgreSQL requires the CREATE privilege even for IF NOT EXISTS, so this class first
+/// Creates the schema and tables if they are missing. PostgreSQL requires the CREATE privilege even for IF NOT EXISTS, so this class first
 /// checks what exists.
 /// </summary>
 internal static class PostgresSchema
