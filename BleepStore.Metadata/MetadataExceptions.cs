@@ -8,7 +8,10 @@ public sealed class MetadataBusyException(string message) : IOException(message)
 
 /// <summary>Thrown when the metadata engine fails or is unreachable.</summary>
 /// <param name="message">What failed.</param>
-/// <param name="outcomeUnknown">True if the command may have been applied. The caller must then keep the command's blobs.</param>
+/// <param name="outcomeUnknown">
+/// True if the command may have been applied. The caller must then keep any object data that it wrote for the command, because the metadata
+/// may refer to that data.
+/// </param>
 /// <param name="innerException">The engine's error.</param>
 public sealed class MetadataUnavailableException(string message, bool outcomeUnknown, Exception? innerException = null)
     : IOException(message, innerException)
@@ -30,6 +33,6 @@ public sealed class MetadataUnavailableException(string message, bool outcomeUnk
 /// <summary>Thrown when metadata is corrupt, unrecognized or from a newer release. At startup, the server prints the message and exits.</summary>
 public sealed class MetadataFormatException(string message) : Exception(message)
 {
-    /// <summary>Whether a read-only open failed only because the database has no store yet.</summary>
+    /// <summary>True if the database was opened in read-only mode and does not contain a BleepStore store yet.</summary>
     internal bool IsEmptyDatabase { get; init; }
 }

@@ -1,8 +1,8 @@
 namespace BleepStore.Metadata;
 
 /// <summary>
-/// Controls whether the current async flow accepts stale reads. If it does, engines with a local replica read from that replica, even without a
-/// quorum. Other engines ignore the setting.
+/// Controls whether the current async flow accepts stale reads. If it does, a metadata engine that has a local replica reads from that
+/// replica, even if the cluster has no quorum. Other engines ignore the setting.
 /// </summary>
 public static class ReadConsistency
 {

@@ -5,29 +5,30 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata;
 
 /// <summary>
-/// Tracks active readers so that garbage collection never deletes data in use. Data that a reader protects in this way is called pinned.
-/// Pins rely on command sequence numbers, not clocks.
+/// Tracks active readers so that garbage collection never deletes data in use. A reader, such as a GetObject request, protects data by
+/// pinning it. Pins do not rely on clocks. They use sequence numbers, which the store assigns to metadata commands (writes) in increasing
+/// order.
 /// <para>
 /// A reader calls <see cref="Enter"/> before its first query and passes the published sequence, the number of the latest visible command.
 /// This pins everything that later commands delete. The reader then looks up its records. Before any slow I/O, it calls
 /// <see cref="Registration.KeepOnly"/> to narrow the pin to the content it needs. It may keep that pin indefinitely.
 /// </para>
 /// <para>
-/// The garbage collector reads the published sequence, then <see cref="Oldest"/>, then <see cref="Held"/>, in that order. It may then
-/// collect the data that commands up to sequence <see cref="Oldest"/> have deleted, except for data that <see cref="Held"/> reports as
-/// pinned.
+/// The garbage collector reads the published sequence, then <see cref="Oldest"/>, then <see cref="Held"/>, in that order. It may collect
+/// data that was deleted at or before sequence <see cref="Oldest"/>, unless <see cref="Held"/> reports that data as pinned.
 /// </para>
 /// <para>
 /// To see why this is safe, consider a blob deleted at sequence S. A reader can have found the blob only if it entered at a sequence below
-/// S. If that reader has not narrowed its pin, the oldest sequence is below S, so the blob is kept. If the reader has narrowed its pin, it
-/// recorded the content it needs before it stopped holding back the oldest sequence. The collector therefore finds any needed blob in
-/// <see cref="Held"/>. A reader that enters after the collector's check sees sequence S or later and cannot find the blob.
+/// S. If that reader has not narrowed its pin, <see cref="Oldest"/> is below S, so the blob is kept. If the reader has narrowed its pin and
+/// still needs the blob, <see cref="Held"/> reports the blob. There is no gap between these two cases, because a reader records the content
+/// that it needs before it releases its sequence number. A reader that enters after the collector's check sees sequence S or later and
+/// cannot find the blob.
 /// </para>
 /// <para>
 /// A backup is a long-running reader. While it reads the metadata snapshot, it pins all blobs with a <see cref="HeldContent.Others"/>
-/// predicate. After that, it pins only the blobs that it has yet to copy. A blob can still be collected if it was deleted before the backup
-/// entered, was written after the snapshot, or has already been copied. The registry's memory use does not depend on the number of blobs
-/// that a predicate pins.
+/// predicate. After that, it pins only the blobs that it has yet to copy. A backup therefore does not protect blobs that were deleted
+/// before it started, were written after its snapshot, or have already been copied. The registry's memory use does not depend on the number
+/// of blobs that a predicate pins.
 /// </para>
 /// </summary>
 public sealed class ReaderRegistry
@@ -141,8 +142,8 @@ public sealed class ReaderRegistry
         internal HeldContent? Content => Volatile.Read(ref _content);
 
         /// <summary>
-        /// Narrows the pin to the given content. A later call may narrow the pin further. A later call may also add content, but only if
-        /// another reader has pinned that content.
+        /// Narrows the pin to the given content. The method can be called again to narrow the pin further. A repeated call may add content
+        /// only if another reader currently has that content pinned.
         /// </summary>
         public void KeepOnly(HeldContent content)
         {
@@ -164,7 +165,10 @@ public sealed class ReaderRegistry
 }
 
 /// <summary>The data that readers on the other servers of a shared store still need.</summary>
-/// <param name="AsOf">The sequence at which the server list was read. Servers that join later cannot read data deleted at or before this sequence.</param>
+/// <param name="AsOf">
+/// The store's sequence number at the time when the list of servers was read. Servers that join later cannot read data deleted at or before
+/// this sequence.
+/// </param>
 /// <param name="Servers">The other servers.</param>
 public sealed record ReadersElsewhere(long AsOf, ImmutableArray<ServerRecord> Servers)
 {

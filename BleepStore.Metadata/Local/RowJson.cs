@@ -5,7 +5,10 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Metadata.Local;
 
-/// <summary>Converts rows to and from readable JSON without loss. Binary rows and index rows are written as Base64.</summary>
+/// <summary>
+/// Converts metadata rows to and from readable JSON without loss. Rows that have no JSON form, such as index rows, are written as Base64
+/// strings.
+/// </summary>
 internal static class RowJson
 {
     public static void Write(Utf8JsonWriter json, RowKey key, ReadOnlyMemory<byte> value)
@@ -77,5 +80,5 @@ internal static class RowJson
 
     private static void Write<T>(Utf8JsonWriter json, T record, JsonTypeInfo<T> type) => JsonSerializer.Serialize(json, record, type);
 
-    private static T Read<T>(JsonElement json, JsonTypeInfo<T> type) => json.Deserialize(type) ?? throw new MetadataFormatException("A row is null.");
+    private static T Read<T>(JsonElement json, JsonTypeInfo<T> type) => json.Deserialize(type) ?? throw new MetadataFormatException("A metadata row is null. Expected a JSON object or a Base64 string.");
 }

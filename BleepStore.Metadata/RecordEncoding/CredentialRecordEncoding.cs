@@ -16,8 +16,9 @@ internal static class CredentialRecordEncoding
         writer.Flag(6, record.IsAccountRoot);
         writer.Flag(7, record.IsStoreRoot);
 
-        // Earlier releases ignore a key's policy and expiration and would give a restricted key unrestricted access. Such a key is therefore stored
-        // as disabled (field 8). Field 11 tells newer releases that the key is actually active.
+        // An access key with a policy or an expiration time is stored as disabled (field 8). Otherwise, earlier releases would give the key
+        // unrestricted access, because they ignore both restrictions. If such a key is actually active, field 11 is set and overrides field
+        // 8.
         var isRestricted = record.Policy is not null || record.ExpiresAt is not null;
         writer.Flag(8, !record.Active || isRestricted);
         writer.Number(9, (int)record.Origin);

@@ -3,8 +3,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.RecordEncoding;
 
 /// <summary>
-/// Binary encoding for <see cref="DeadLetter"/>. The sequence identifies the command that caused the event, and the ordinal distinguishes
-/// that command's events. Both are stored in the row key, so they are not encoded here.
+/// Binary encoding for <see cref="DeadLetter"/>, an event that could not be delivered. The event's <see cref="OutboxEvent.Sequence"/> and
+/// <see cref="OutboxEvent.Ordinal"/> are not encoded, because they are part of the row's database key.
 /// </summary>
 internal static class DeadLetterEncoding
 {

@@ -2,7 +2,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>Binary encoding for <see cref="GarbageEntry"/>. The sequence and ordinal are stored in the row key.</summary>
+/// <summary>
+/// Binary encoding for <see cref="GarbageEntry"/>. The entry's <see cref="GarbageEntry.Sequence"/> and <see cref="GarbageEntry.Ordinal"/>
+/// are not encoded, because they are part of the row's database key.
+/// </summary>
 internal static class GarbageEntryEncoding
 {
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, GarbageEntry entry)

@@ -3,7 +3,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>Binary encoding for <see cref="ManifestChunk"/>. Each part is two varints: the part number delta and the size.</summary>
+/// <summary>
+/// Binary encoding for <see cref="ManifestChunk"/>, a section of a multipart object's part list. Each part is stored as two varints: the
+/// difference from the previous part number, and the part's size.
+/// </summary>
 internal static class ManifestChunkEncoding
 {
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, ManifestChunk record)

@@ -6,7 +6,9 @@ namespace BleepStore.Metadata.RecordEncoding;
 /// <summary>Binary encoding for <see cref="ObjectRecord"/>.</summary>
 internal static class ObjectRecordEncoding
 {
-    /// <summary>Encodes a record. The object key can be omitted if the row key contains it.</summary>
+    /// <summary>
+    /// Encodes a record. Set <paramref name="withKey"/> to false if the row's database key already contains the object key.
+    /// </summary>
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, ObjectRecord record, bool withKey = true)
     {
         writer.Begin();

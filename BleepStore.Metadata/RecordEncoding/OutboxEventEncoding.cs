@@ -3,7 +3,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.RecordEncoding;
 
-/// <summary>Binary encoding for <see cref="OutboxEvent"/>. The sequence and ordinal are stored in the row key.</summary>
+/// <summary>
+/// Binary encoding for <see cref="OutboxEvent"/>. The event's <see cref="OutboxEvent.Sequence"/> and <see cref="OutboxEvent.Ordinal"/> are
+/// not encoded, because they are part of the row's database key.
+/// </summary>
 internal static class OutboxEventEncoding
 {
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, OutboxEvent record)

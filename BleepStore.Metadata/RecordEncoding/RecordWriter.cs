@@ -127,7 +127,9 @@ internal sealed class RecordWriter
 /// <summary>Constants and primitives of the binary record format.</summary>
 internal static class RecordFormat
 {
-    /// <summary>First byte of every record. A release reads every version up to its own.</summary>
+    /// <summary>
+    /// The format version, stored as the first byte of every record. Records with a lower version can also be read.
+    /// </summary>
     public const byte Version = 1;
 
     /// <summary>The wire type for zigzag-encoded integers.</summary>

@@ -4,8 +4,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.RecordEncoding;
 
 /// <summary>
-/// Binary encoding for <see cref="Segment"/>, a contiguous piece of object data. Segments are the only link from metadata to blobs, so fields may be
-/// added but never changed. Field 7 is reserved for a part number.
+/// Binary encoding for <see cref="Segment"/>, a contiguous piece of object data. Segments are the only record of where object data is
+/// stored, so existing fields must never change. New fields may be added. Field 7 is reserved for a part number.
 /// </summary>
 internal static class SegmentEncoding
 {

@@ -11,7 +11,9 @@ public sealed record AccountRecord(string Id, string DisplayName, string? Email)
 /// <summary>How a credential was created. The numeric values are persisted.</summary>
 public enum CredentialOrigin
 {
-    /// <summary>Defined by the root credentials or <c>auth.users</c> and synchronized with the configuration at startup.</summary>
+    /// <summary>
+    /// Defined in the configuration, as the root credentials or in <c>auth.users</c>. Updated from the configuration at startup.
+    /// </summary>
     Configuration = 1,
 
     /// <summary>Created through the admin API and kept until explicitly deleted.</summary>
@@ -35,7 +37,9 @@ public sealed record CredentialRecord
     /// <summary>Whether the access key has full permissions in its account.</summary>
     public bool IsAccountRoot { get; init; }
 
-    /// <summary>True for the one access key that may use the admin API without a policy.</summary>
+    /// <summary>
+    /// True for the access key of the store's root user. Only this key may use the admin API without a policy that allows it.
+    /// </summary>
     public bool IsStoreRoot { get; init; }
 
     public bool Active { get; init; } = true;
@@ -58,7 +62,9 @@ public sealed record CredentialRecord
     /// <summary>An optional description of the key's purpose.</summary>
     public string? Description { get; init; }
 
-    /// <summary>True if an import created the key and nothing else has changed it. A later import may update such a key.</summary>
+    /// <summary>
+    /// True if the key was imported from another system and has not been changed locally. A later import may update such a key.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsImported { get; init; }
 

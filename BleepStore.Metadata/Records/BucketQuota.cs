@@ -4,7 +4,10 @@ using System.Text.Json;
 
 namespace BleepStore.Metadata.Records;
 
-/// <summary>Limits on the <see cref="BucketUsage"/> of a bucket. Null means unlimited, and zero allows nothing. The default value is no quota.</summary>
+/// <summary>
+/// Limits on the <see cref="BucketUsage"/> of a bucket. A null limit means unlimited, and a limit of zero allows nothing. In
+/// <c>default(BucketQuota)</c>, both limits are null.
+/// </summary>
 internal readonly record struct BucketQuota(long? MaxBytes, long? MaxObjects)
 {
     /// <summary>The quota's name in <see cref="BucketRecord.Configurations"/>. No S3 operation writes this configuration.</summary>

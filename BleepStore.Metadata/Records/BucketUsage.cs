@@ -19,7 +19,10 @@ public readonly record struct BucketUsage(BucketCounters Counters)
     /// <summary>The logical size of the parts of open multipart uploads.</summary>
     public long UploadBytes => Details?.UploadBytes ?? 0;
 
-    /// <summary>False if some noncurrent versions or uploads may not have been counted yet, as after an upgrade, restore or import.</summary>
+    /// <summary>
+    /// True if all noncurrent versions and uploads have been counted. After an upgrade, restore or import, this can be false until counting
+    /// has finished.
+    /// </summary>
     public bool IsComplete => Details is { Cursor: null };
 
     /// <summary>The counters of versions and uploads, or null if counting has not started.</summary>

@@ -14,8 +14,8 @@ public enum EncryptionMode
 }
 
 /// <summary>
-/// The encryption parameters of an object, upload or part. Object data is encrypted with a data key, which is in turn encrypted (wrapped)
-/// with a second key. This record stores the wrapped data key but never the second key.
+/// The encryption parameters of an object, upload or part. Object data is encrypted with a data key. The data key is in turn encrypted
+/// (wrapped) with the SSE-S3, SSE-KMS or SSE-C key. This record stores the wrapped data key, but never the key that wraps it.
 /// </summary>
 /// <param name="WrappedKey">The wrapped data key. Opaque to the metadata layer.</param>
 public sealed record EncryptionRecord(EncryptionMode Mode, ReadOnlyMemory<byte> WrappedKey)

@@ -4,17 +4,17 @@ using System.Net;
 namespace BleepStore.Metadata.Records;
 
 /// <summary>
-/// Describes the event that a command should publish. The request handler builds it from the bucket's notification rules. The store adds
-/// one row to the event queue for each matching target. The S3 event's <c>sequencer</c> field comes from the unique, increasing timestamp
-/// that the store assigns to the change.
+/// Describes the event that a metadata command (a write) should publish. The request handler builds this record from the bucket's
+/// notification rules. The store adds one row to the event queue for each target (a destination such as a webhook) that should receive the
+/// event. The S3 event's <c>sequencer</c> field comes from the unique, increasing timestamp that the store assigns to the change.
 /// </summary>
-/// <param name="Id">Unique id of the event, the key for deduplication.</param>
+/// <param name="Id">The unique id of the event, used to detect duplicates.</param>
 /// <param name="Type">Event type, e.g. <c>object.created</c>.</param>
-/// <param name="RequestId">Request that caused it.</param>
+/// <param name="RequestId">The id of the request that caused the event.</param>
 /// <param name="Principal">Canonical id of the caller.</param>
 /// <param name="SourceAddress">Address the request came from.</param>
 /// <param name="Time">The command's timestamp.</param>
-/// <param name="Targets">The targets that receive the event regardless of the rules.</param>
+/// <param name="Targets">The targets that receive the event even if no rule matches.</param>
 public sealed record EventIntent(
     string Id,
     string Type,
@@ -40,12 +40,12 @@ public sealed record EventIntent(
     public string? TraceState { get; init; }
 
     /// <summary>
-    /// Additional values for event formats that need them, or null. When an object event is queued, the object's <c>content-type</c> and
-    /// <c>x-amz-meta-*</c> headers are added to this dictionary, unless the dictionary is null.
+    /// Additional values that some event formats need, or null. If the dictionary is not null, the store adds the object's
+    /// <c>content-type</c> and <c>x-amz-meta-*</c> headers to it when queuing an object event.
     /// </summary>
     public ImmutableDictionary<string, string>? Details { get; init; }
 
-    /// <summary>Rules that select additional targets. Always empty in stored outbox rows.</summary>
+    /// <summary>Rules that select additional targets. Empty once the event has been queued.</summary>
     public ImmutableArray<EventRule> Rules { get; init; } = [];
 }
 
@@ -58,8 +58,8 @@ public sealed record EventRule(string Target, ImmutableArray<string> Names, stri
 {
     /// <summary>Returns whether the rule matches an event name and object key.</summary>
     /// <remarks>
-    /// The prefix and suffix are each tried both as written and URL-decoded. AWS requires encoded filters, while other S3 implementations take values
-    /// such as <c>c++/</c> as they are.
+    /// The prefix and suffix are each tried both as written and URL-decoded. AWS expects them to be URL-encoded. Other S3 implementations
+    /// treat them literally, so that a prefix such as <c>c++/</c> needs no encoding.
     /// </remarks>
     public bool Matches(string name, string key)
         => (key.StartsWith(Prefix, StringComparison.Ordinal) || key.StartsWith(WebUtility.UrlDecode(Prefix), StringComparison.Ordinal))
@@ -72,8 +72,8 @@ public sealed record EventRule(string Target, ImmutableArray<string> Names, stri
 }
 
 /// <summary>An event that waits in the outbox (the queue of undelivered events) until its target has acknowledged it.</summary>
-/// <param name="Sequence">Sequence of the command that caused it.</param>
-/// <param name="Ordinal">Distinguishes events of one command.</param>
+/// <param name="Sequence">The sequence number of the command that caused the event.</param>
+/// <param name="Ordinal">The event's index among the events of that command.</param>
 /// <param name="Intent">The event details supplied by the request handler.</param>
 /// <param name="Bucket">Name of the bucket.</param>
 /// <param name="Key">Key of the object; empty for a bucket event.</param>

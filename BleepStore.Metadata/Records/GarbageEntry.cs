@@ -6,10 +6,12 @@ public enum GarbageKind
     /// <summary>One segment, a contiguous piece of object data.</summary>
     Segment = 1,
 
-    /// <summary>All parts and the manifest (part list) of an upload that was aborted or whose object was deleted.</summary>
+    /// <summary>
+    /// All parts of a multipart upload, and its part list. Used when the upload is aborted or the resulting object is deleted.
+    /// </summary>
     Upload = 2,
 
-    /// <summary>The parts of a completed upload that the CompleteMultipartUpload request did not list.</summary>
+    /// <summary>Parts that were uploaded but left out of the CompleteMultipartUpload request.</summary>
     UnlistedParts = 3,
 
     /// <summary>The open uploads of a deleted bucket.</summary>
@@ -17,15 +19,21 @@ public enum GarbageKind
 }
 
 /// <summary>Unreferenced data that can be deleted once no reader is using it.</summary>
-/// <param name="Sequence">The sequence number of the command that deleted the data. Collection waits for readers that registered before that command.</param>
-/// <param name="Ordinal">Distinguishes rows of one command.</param>
+/// <param name="Sequence">
+/// The sequence number of the command that deleted the data. Readers that started before that command may still need the data, so garbage
+/// collection waits for them.
+/// </param>
+/// <param name="Ordinal">The entry's index among the entries that the command queued.</param>
 /// <param name="Segment">The segment, for <see cref="GarbageKind.Segment"/>.</param>
 /// <param name="UploadId">The upload, for Upload and UnlistedParts entries.</param>
 /// <param name="BucketId">The bucket, for <see cref="GarbageKind.Bucket"/>.</param>
 public sealed record GarbageEntry(long Sequence, int Ordinal, GarbageKind Kind, Segment? Segment = null, string? UploadId = null,
     long BucketId = 0);
 
-/// <summary>Maps a blob to the single object version or part that owns it. Data stored in the metadata itself has no such mapping.</summary>
+/// <summary>
+/// Maps a blob to the single object version or part that owns it. Small objects whose data is stored inline, in the metadata store, have no
+/// such record.
+/// </summary>
 /// <param name="BlobId">The blob.</param>
 /// <param name="BucketId">Bucket of the object; 0 for a part.</param>
 /// <param name="Key">Key of the object; null for a part.</param>
@@ -41,5 +49,5 @@ public sealed record BlobOwner(UInt128 BlobId, long BucketId, string? Key, long 
 /// <summary>A record of one node startup.</summary>
 /// <param name="Node">The node number; 0 for an embedded store.</param>
 /// <param name="Boot">The number of this startup. Later startups have higher numbers.</param>
-/// <param name="Swept">Whether the unreferenced blobs left by this run of the node have been cleaned up.</param>
+/// <param name="Swept">True once cleanup has handled any blobs that the node wrote during this run but left unreferenced.</param>
 public readonly record struct BootRecord(uint Node, uint Boot, bool Swept);

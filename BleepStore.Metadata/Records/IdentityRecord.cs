@@ -16,7 +16,10 @@ public enum IdentityKind
     /// <summary>The account root. Its record holds only its list of access keys.</summary>
     AccountRoot = 5,
 
-    /// <summary>An OpenID Connect provider. Its name is its URL without the scheme, as in its ARN. It has no unique id.</summary>
+    /// <summary>
+    /// An OpenID Connect provider. The name is the provider's URL without the scheme, such as <c>login.example.com</c>. A provider has no
+    /// unique id.
+    /// </summary>
     OidcProvider = 6,
 }
 
@@ -31,7 +34,10 @@ public sealed record IdentityRecord
     /// <summary>The case-insensitive name, unique per account and kind. Empty for the account root.</summary>
     public required string Name { get; init; }
 
-    /// <summary>The unique id, such as <c>AIDA…</c> for a user or <c>AROA…</c> for a role. Never reused, even if the name is.</summary>
+    /// <summary>
+    /// The unique id, such as <c>AIDA…</c> for a user or <c>AROA…</c> for a role. An identity that is recreated with the same name gets a
+    /// new id.
+    /// </summary>
     public required string Id { get; init; }
 
     /// <summary>The IAM path, which begins and ends with a slash.</summary>
@@ -81,7 +87,10 @@ public sealed record IdentityRecord
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsDisabled { get; init; }
 
-    /// <summary>The text that a managed policy was translated from, if any. It is never evaluated.</summary>
+    /// <summary>
+    /// For a managed policy that was translated from MinIO's policy syntax, the original text; otherwise null. Authorization never uses
+    /// this text.
+    /// </summary>
     public string? SourceDocument { get; init; }
 
     /// <summary>Normalizes a name for case-insensitive lookup.</summary>

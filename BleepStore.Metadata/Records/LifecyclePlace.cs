@@ -4,8 +4,8 @@ using System.Text;
 namespace BleepStore.Metadata.Records;
 
 /// <summary>
-/// A checkpoint of the lifecycle scan, which visits buckets in name order. If the bucket is recreated or its rules change, the scan restarts that
-/// bucket from the beginning.
+/// A checkpoint of the background scan that applies lifecycle rules. The scan visits buckets in name order. If the current bucket is
+/// recreated or its rules change, the scan starts again at the beginning of that bucket.
 /// </summary>
 /// <param name="Bucket">The name of the bucket being scanned.</param>
 /// <param name="BucketId">The id of that bucket.</param>

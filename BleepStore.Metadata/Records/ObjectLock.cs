@@ -21,7 +21,9 @@ public enum LegalHold
     On = 2,
 }
 
-/// <summary>A version's Object Lock state and the rules that all commands use to enforce it.</summary>
+/// <summary>
+/// The Object Lock state of an object version. All metadata commands enforce Object Lock through the methods of this record.
+/// </summary>
 /// <param name="Mode">The retention mode.</param>
 /// <param name="RetainUntil">The end of the retention period. Ignored if there is no retention mode.</param>
 /// <param name="LegalHold">The legal hold status.</param>
@@ -58,7 +60,7 @@ public sealed record ObjectLock(RetentionMode Mode = RetentionMode.None, DateTim
 /// <param name="Years">The period in years, or 0 if given in days.</param>
 public sealed record DefaultRetention(RetentionMode Mode, int Days, int Years)
 {
-    /// <summary>Applies the default to a new version unless it specifies its own retention.</summary>
+    /// <summary>Applies the default retention to a new version, unless the version has its own retention.</summary>
     public ObjectLock ApplyTo(ObjectLock own, DateTimeOffset now)
         => own.Mode != RetentionMode.None ? own : own with { Mode = Mode, RetainUntil = now.AddDays(Days).AddYears(Years) };
 }

@@ -91,11 +91,13 @@ public sealed record ObjectRecord
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? ImportMark { get; init; }
 
-    /// <summary>True if <see cref="ETag"/> was assigned by another server and cannot be recomputed from the data.</summary>
+    /// <summary>
+    /// True if <see cref="ETag"/> was assigned by the server that the object was imported from, and cannot be recomputed from the data.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool HasForeignETag { get; init; }
 
-    /// <summary>The object's only segment if its data is stored inline, in the metadata itself; otherwise null.</summary>
+    /// <summary>If the object's data is stored inline (in the metadata store), its single segment; otherwise null.</summary>
     internal Segment? InlineSegment => Segments is [{ Kind: SegmentKind.Inline } only] ? only : null;
 
     /// <summary>The version id of objects written while versioning is off or suspended.</summary>

@@ -12,8 +12,8 @@ public sealed record PolicyVersion(int Number, string Document, DateTimeOffset C
 /// The versions of a managed policy. The default version's document is stored only in <see cref="IdentityRecord.Document"/>, so
 /// authorization does not depend on this record.
 /// </summary>
-/// <param name="DefaultNumber">The number of the version that is in effect.</param>
-/// <param name="DefaultCreatedAt">The time that version was created.</param>
+/// <param name="DefaultNumber">The number of the default version, which is the version in effect.</param>
+/// <param name="DefaultCreatedAt">The time at which the default version was created.</param>
 /// <param name="LastNumber">The highest number assigned so far. Numbers of deleted versions are not reused.</param>
 /// <param name="Others">The versions that are not in effect.</param>
 public sealed record PolicyHistory(int DefaultNumber, DateTimeOffset DefaultCreatedAt, int LastNumber, ImmutableArray<PolicyVersion> Others)

@@ -2,16 +2,18 @@ using System.Globalization;
 
 namespace BleepStore.Metadata.Records;
 
-/// <summary>A queued request to delete one shard from one disk.</summary>
+/// <summary>A queued request to delete one shard (an erasure-coded piece of a blob) from one disk.</summary>
 /// <param name="Name">Identifies the disk and the shard.</param>
 /// <param name="Length">The shard's length in bytes.</param>
 /// <param name="Time">The time at which the request was queued.</param>
 internal readonly record struct PoolRelease(string Name, long Length, DateTimeOffset Time);
 
 /// <summary>
-/// Defines the names and value formats of the store properties that hold the disk pool's state. These names and formats are persisted. A
-/// blob's locator (its address in the pool) starts with <c>epoch:revision:</c>, and the metadata layer does not interpret the rest. The
-/// epoch counts the pool changes that can require blobs to move. The revision counts the changes to the locator.
+/// The disk pool is the storage backend that spreads blobs over several disks. It keeps its state in the metadata store as name-value
+/// properties. This class defines their names and value formats, which are persisted. A blob's locator (its address in the pool) starts
+/// with <c>epoch:revision:</c>, and the metadata layer does not interpret the rest. The pool's epoch increases with every change to the
+/// pool that can require blobs to move. A locator records the epoch at which the blob was last known to be on the right disks. The revision
+/// counts how often the locator has changed.
 /// </summary>
 internal static class PoolRows
 {
@@ -24,8 +26,9 @@ internal static class PoolRows
     public const string ReleasePrefix = "pool/release/";
 
     /// <summary>
-    /// The prefix of the rows that record each disk's generation, a counter that reveals a disk restored from a snapshot. Each cluster node
-    /// writes its own row, so that updates from different nodes do not conflict.
+    /// The prefix of the rows that record each disk's generation, a counter that is also stored on the disk. If the disk's value is lower
+    /// than the recorded one, the disk has been rolled back, for example to a snapshot. Each cluster node writes its own row, so that
+    /// updates from different nodes do not conflict.
     /// </summary>
     public const string GenerationsPrefix = "pool/generations/";
 

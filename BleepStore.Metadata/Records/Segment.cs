@@ -20,8 +20,9 @@ public enum SegmentKind
 public sealed record Segment(SegmentKind Kind, UInt128 BlobId, string Backend, string Locator, long Length, long StoredLength)
 {
     /// <summary>
-    /// The key derivation salt, followed by a value that detects a wrong encryption key. If a bucket restore wrote the segment, the
-    /// original blob ID follows those two values. Empty if the segment is unencrypted.
+    /// The salt used to derive the segment's encryption key, followed by a check value that detects a wrong key. Empty if the segment is
+    /// unencrypted. When a bucket is restored from a backup, encrypted data is copied to a new blob. The original blob ID is then appended
+    /// to this value, because decryption needs that ID.
     /// </summary>
     public ReadOnlyMemory<byte> KeySalt { get; init; }
 }

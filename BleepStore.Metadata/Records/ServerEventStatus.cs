@@ -4,12 +4,12 @@ namespace BleepStore.Metadata.Records;
 
 /// <summary>The event delivery state that a server shares with the other servers in its heartbeat.</summary>
 /// <param name="LiveTarget">
-/// The name of a temporary event target that exists while a client streams events from this server, or null. All servers queue every event
-/// for that target.
+/// While a client streams events from this server, the name of a temporary event target for that stream; otherwise null. Every server
+/// queues all its events for that target.
 /// </param>
 /// <param name="Redrives">
-/// How many times this server has requeued dead letters (events that could not be delivered). The server that delivers events rescans the
-/// event queue when the number changes.
+/// How many times this server has requeued dead letters (events that could not be delivered). One server delivers events for the whole
+/// store. When this count changes, that server rescans the event queue.
 /// </param>
 /// <param name="Targets">The state of each target, if this server delivers the events.</param>
 public sealed record ServerEventStatus(string? LiveTarget, long Redrives, ImmutableArray<EventTargetStatus> Targets);

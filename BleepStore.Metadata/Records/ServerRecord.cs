@@ -25,8 +25,9 @@ public sealed record ServerRecord
     public bool IsLeader { get; init; }
 
     /// <summary>
-    /// A command sequence number that limits garbage collection. The server's readers may still need any data that a later command
-    /// deleted. Of the data deleted up to and including this command, they need only <see cref="HeldBlobs"/> and <see cref="HeldUploads"/>.
+    /// A metadata sequence number that limits garbage collection. Data that was deleted after this number must be kept, because this server
+    /// may still be reading it. Data that was deleted at or before this number can be collected, except for <see cref="HeldBlobs"/> and
+    /// <see cref="HeldUploads"/>.
     /// </summary>
     public long OldestSequence { get; init; }
 

@@ -43,7 +43,7 @@ public sealed record UploadRecord
     public EncryptionRecord? Encryption { get; init; }
 }
 
-/// <summary>An uploaded part. Its row remains under the upload id after the upload completes.</summary>
+/// <summary>An uploaded part. After the upload completes, this record remains and is still looked up by upload id.</summary>
 public sealed record PartRecord
 {
     public required string UploadId { get; init; }
@@ -62,7 +62,10 @@ public sealed record PartRecord
     /// <summary>The checksum reported to clients, if the client sent one or the upload specifies an algorithm.</summary>
     public ChecksumRecord? Checksum { get; init; }
 
-    /// <summary>The CRC64NVME used to compute the object's default checksum. Null if the upload specifies an algorithm.</summary>
+    /// <summary>
+    /// The part's CRC64NVME. The values of all parts are combined into the object's default checksum. Null if the upload specifies an
+    /// algorithm.
+    /// </summary>
     public ChecksumRecord? WholeChecksum { get; init; }
 
     public ImmutableArray<Segment> Segments { get; init; } = [];

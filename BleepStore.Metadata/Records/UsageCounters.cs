@@ -1,7 +1,10 @@
 namespace BleepStore.Metadata.Records;
 
-/// <summary>Counts a bucket's noncurrent versions and open uploads. <see cref="BucketCounters"/> does not include these counts.</summary>
-/// <param name="Cursor">The last row counted by a scan that is in progress, or null if the counters cover the whole bucket.</param>
+/// <summary>
+/// Counts a bucket's noncurrent versions and open uploads. <see cref="BucketCounters"/> does not include these counts. For an existing
+/// bucket, a scan computes the initial values.
+/// </summary>
+/// <param name="Cursor">The last row that the scan has counted, or null if the counters cover the whole bucket.</param>
 internal sealed record UsageCounters(long NoncurrentVersions = 0, long Uploads = 0, long UploadBytes = 0, UsageCursor? Cursor = null)
 {
     /// <summary>Returns the sum of both sets of counters, with the cursor of this instance.</summary>

@@ -4,15 +4,15 @@ using System.Globalization;
 namespace BleepStore.Metadata.Records;
 
 /// <summary>
-/// Generates unique version ids that sort newest first. They are opaque to clients but encode the version's order (its unique write timestamp), so a
-/// listing can resume from a deleted version.
+/// Generates unique version ids that sort newest first. An id is opaque to clients, but it encodes the version's order (its unique write
+/// timestamp). ListObjectVersions can therefore resume from a version id marker even if that version has been deleted.
 /// </summary>
 public static class VersionIds
 {
     private const int OrderDigits = 16;
     private const int Length = 32;
 
-    // The lowest plausible order. Orders are timestamps, and the accepted range is wide to tolerate incorrect clocks.
+    // The range of timestamps that a valid version id can encode. The range is wide, to tolerate incorrect clocks.
     private static readonly long Earliest = DateTime.UnixEpoch.Ticks;
     private static readonly long Latest = new DateTime(2200, 1, 1, 0, 0, 0, DateTimeKind.Utc).Ticks;
 

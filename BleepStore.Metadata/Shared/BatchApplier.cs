@@ -5,7 +5,8 @@ namespace BleepStore.Metadata.Shared;
 /// <summary>A command that has been applied in memory and is waiting for its batch to commit.</summary>
 /// <param name="Error">The exception that rolled the command back, or null.</param>
 /// <param name="NeedsCacheBarrier">
-/// True if the command wrote a row that servers keep in their <see cref="RowCaches"/>, or read a credential or identity.
+/// True if the command's acknowledgment may have to wait until other servers' caches expire (see <see cref="CacheBarrier"/>). This applies
+/// if the command read a credential or identity, or wrote a bucket, account, credential or identity.
 /// </param>
 internal readonly record struct AppliedCommand(PendingCommand Command, Exception? Error = null, bool NeedsCacheBarrier = false);
 
@@ -30,14 +31,15 @@ internal sealed class AppliedBatch
 }
 
 /// <summary>
-/// Applies a batch of commands in memory. A pass runs the commands and treats any row that is not loaded yet as absent. After the pass, the
-/// applier loads the rows that the commands looked up but did not find in memory. If any of those rows exists, the pass is undone and
-/// repeated. The number of database round trips therefore depends on the longest chain of dependent reads, not on the number of commands.
+/// Applies a batch of commands in memory. The applier works in passes. Each pass runs all the commands and assumes that any row not yet
+/// loaded from the database does not exist. After the pass, the applier queries the database for the rows that it assumed were absent. If
+/// any of those rows exists, the pass is undone and repeated. The number of database round trips therefore depends on the longest chain of
+/// dependent reads, not on the number of commands.
 /// </summary>
 internal sealed class BatchApplier(IRowStore store, LaneView view, RowBuffer rows, CommandScope scope, SharedTransaction transaction, GuardArbiter arbiter, BucketCloser closer)
 {
-    // Leaves space for the bookkeeping rows of a commit: the lane row (which records this process's commits), the control row (store-wide
-    // state) and a change log row for RowCopier.
+    // Each commit needs space for up to three bookkeeping rows. The lane row records this process's commits. The control row holds
+    // store-wide state. A change log row lists the changed keys while RowCopier is copying the store.
     private const int ReservedRows = 3;
     private const int BytesPerGuard = 64;
 
@@ -105,8 +107,9 @@ internal sealed class BatchApplier(IRowStore store, LaneView view, RowBuffer row
     {
         if (scope.IsBlocked)
         {
-            // Another process has blocked writes to a bucket that this command uses (see BucketCloser). Blocking a bucket requires a write
-            // to the control row. Reserve that row, so that the other process cannot block the bucket again before this command has run.
+            // Another process has blocked writes to a bucket that this command uses (see BucketCloser). To block a bucket, a process must
+            // write the control row. Ask for the next turn on that row, so that the other process does not block the bucket again before
+            // this command has run.
             batch.WantedGuards.Add(Guards.Control);
             return true;
         }

@@ -2,7 +2,9 @@ using System.Diagnostics;
 
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>Connects the database client's spans to the requests that share one database call.</summary>
+/// <summary>
+/// Traces a database call that serves several requests at once, so that the call's spans can be found from each request's trace.
+/// </summary>
 internal static class BatchTracing
 {
     // OpenTelemetry's default limit.
@@ -10,7 +12,9 @@ internal static class BatchTracing
 
     private static readonly ActivitySource Source = new("BleepStore");
 
-    /// <summary>Starts a span as a child of the first traced caller, with links to the others. Returns null if no caller is traced.</summary>
+    /// <summary>
+    /// Starts a span as a child of the first traced caller, with links to the other traced callers. Returns null if no caller is traced.
+    /// </summary>
     public static Activity? Start<T>(string name, List<T> batch, Func<T, Activity?> getCaller)
         => Source.HasListeners() ? Start(name, batch.Count, batch.Select(getCaller)) : null;
 

@@ -1,8 +1,8 @@
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Blocks on database calls so that the committer and listings can fetch rows on demand. Use it only on dedicated threads; blocking thread
-/// pool threads can starve the I/O completions.
+/// Lets synchronous code, such as the commit loop and object listings, wait for asynchronous database calls. Call <c>Wait</c> only on a
+/// dedicated thread. If thread pool threads block, the pool may have no thread left to complete the I/O that they are waiting for.
 /// </summary>
 internal static class Blocking
 {

@@ -1,16 +1,17 @@
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Closes buckets while this process changes their settings. Other processes cannot write to a closed bucket. Closing is necessary because
-/// object commands read bucket settings without a lock. The process first adds a mark (a <see cref="Closure"/>) to the
-/// <see cref="ControlRow"/>. It then runs a barrier, which waits until the other processes have no earlier commits in flight. Finally, it
-/// commits the change and removes the mark in one transaction. Not thread-safe.
+/// Keeps other processes from writing to a bucket while this process changes the bucket's settings. This is called closing the bucket. It
+/// is necessary because object writes read bucket settings without a lock, and could otherwise commit with outdated settings. A change has
+/// three steps. First, this process adds a mark (a <see cref="Closure"/>) to the <see cref="ControlRow"/>, which every writer reads.
+/// Second, it runs a barrier: it waits until every commit that other processes prepared before the mark has finished or been canceled.
+/// Third, it commits the new settings and removes the mark in one transaction. Not thread-safe.
 /// </summary>
 internal sealed class BucketCloser(LaneView view, TimeProvider timers)
 {
     // A barrier can cancel the commits that other processes have in flight, and those processes must then retry. Frequent bucket changes
-    // could therefore starve other writers. To prevent that, pause before closing a bucket again. The pause is this multiple of the last
-    // barrier's duration.
+    // could therefore starve other writers. To prevent that, pause before closing a bucket again. The pause is PauseFactor times the last
+    // barrier's duration, up to MaxPause.
     private const int PauseFactor = 4;
 
     private static readonly TimeSpan AbandonedAfter = TimeSpan.FromSeconds(5);
@@ -24,7 +25,8 @@ internal sealed class BucketCloser(LaneView view, TimeProvider timers)
     public bool NeedsBarrier => Own is { } own && own.Id != _fenced;
 
     /// <summary>
-    /// The buckets that this process has closed. No other process can write to them while the control row stays the same.
+    /// The buckets that this process has closed. No other process can write to them as long as this process's mark remains in the control
+    /// row.
     /// </summary>
     public IReadOnlyCollection<long> Closed => Own is { } own && own.Id == _fenced ? own.Buckets : [];
 
@@ -39,7 +41,10 @@ internal sealed class BucketCloser(LaneView view, TimeProvider timers)
         return state;
     }
 
-    /// <summary>Removes abandoned marks, and adds, keeps or removes this process's mark.</summary>
+    /// <summary>
+    /// Returns the control row with updated marks. Marks that other processes have abandoned are removed. This process's mark is added or
+    /// removed according to <paramref name="wanted"/>.
+    /// </summary>
     /// <param name="wanted">The buckets to which this process's waiting commands need exclusive access.</param>
     public ControlRow Update(ControlRow control, IReadOnlyCollection<long> wanted)
     {

@@ -7,9 +7,9 @@ namespace BleepStore.Metadata.Shared;
 /// therefore visible on every server. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// The delay is measured from the latest change to any cached row, whichever server made it. Creating a bucket usually needs no delay,
-/// because servers do not cache the absence of a row. The exception is a bucket that is created just after a deletion, because a server may
-/// still have the deleted bucket cached under the same name.
+/// The delay ends one cache TTL after the latest change that any server made to a cacheable row. Creating a bucket usually needs no delay,
+/// because servers do not cache the absence of a row. However, creating a bucket just after a deletion is delayed, because a server may
+/// still have a deleted bucket of the same name in its cache.
 /// </remarks>
 internal sealed class CacheBarrier(long writerId, TimeSpan cacheTtl, TimeProvider time)
 {
@@ -20,7 +20,10 @@ internal sealed class CacheBarrier(long writerId, TimeSpan cacheTtl, TimeProvide
     private long? _changedAt;
     private bool _hasPeers;
 
-    /// <summary>Notes whether other servers are running and whether a cached row has changed. Pass only a committed control row.</summary>
+    /// <summary>
+    /// Checks the control row (the store-wide state) to learn whether other servers are running and whether a cacheable row has changed.
+    /// Pass only a version of the control row that has been committed.
+    /// </summary>
     public void Observe(ControlRow control)
     {
         _hasPeers = control.Members.Any(member => member.Owner != writerId && member.Boot != 0);

@@ -3,13 +3,15 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Prevents a single wrong clock from causing data to be deleted early. It compares this server's clock with a reference clock (the
-/// database's or the cluster's). If the two disagree, it uses the time that keeps the data longer. Between readings, it estimates the
-/// reference time from the monotonic clock, so it detects a jump in this server's time without a database request.
+/// Prevents a single wrong clock from causing data to be deleted early. This class compares the server's clock with a reference clock (the
+/// database's or the cluster's). If the two disagree, it uses whichever time keeps the data longer. The reference clock is read only
+/// occasionally. In between, its time is estimated from the last reading and a monotonic timer. A jump in the server's clock is therefore
+/// detected without a database request.
 /// </summary>
 internal sealed class ClockGuard(IReferenceClock reference, TimeProvider time, TimeSpan retryTimeout)
 {
-    // HTTP Date headers can be two seconds behind.
+    // Clocks that differ by no more than this are considered to agree. The reference time may come from an HTTP Date header, which can be
+    // two seconds behind.
     private static readonly TimeSpan Tolerance = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan MaxAgeWhileSkewed = TimeSpan.FromSeconds(5);
@@ -56,7 +58,7 @@ internal sealed class ClockGuard(IReferenceClock reference, TimeProvider time, T
         else if (command is PutObject or EnqueueWrite or CreateUpload or PutPart or CompleteUpload or DeleteObjects)
         {
             // These writes can start a retention or expiration period but never end one, so they may proceed even if the reference clock is
-            // unreachable. As long as the last reading agrees with the local clock, they reuse that reading regardless of its age.
+            // unreachable. As long as the last reading agrees with the local clock, these writes use that reading regardless of its age.
             if (IsRefreshDue(command.Time, TimeSpan.MaxValue))
             {
                 await RefreshAsync().WaitAsync(cancellationToken);
