@@ -15,8 +15,9 @@ internal static class CosmosConnection
         var isEmulator = options.Service.IsEmulator || (options.Credential is null
             ? options.ConnectionString.Contains("AccountEndpoint=http://", StringComparison.OrdinalIgnoreCase)
             : new Uri(options.ConnectionString).IsLoopback);
-        // With endpoint discovery on, the SDK can resend a write, and only a custom HTTP client can prevent that. However, the SDK cannot
-        // disable certificate validation on a custom client. If validation is disabled, turn discovery off instead.
+        // The SDK must not resend writes, but it can do so when endpoint discovery is on. A custom HTTP client with SendOnceHandler
+        // prevents this. However, the SDK does not apply DisableServerCertificateValidation to a custom client. If the connection string
+        // has that setting, use the default client and turn discovery off.
         var discoversEndpoints = !isEmulator && !options.ConnectionString.Contains("DisableServerCertificateValidation=true", StringComparison.OrdinalIgnoreCase);
         var settings = new CosmosClientOptions
         {

@@ -11,10 +11,13 @@ internal static class CosmosContainerSetup
     private const string RootPath = "/*";
     private const string TimeToLiveRemedy = "Set its default time to live to -1 (on, with no default).";
 
-    // With a default TTL of -1, an item expires only if it has its own TTL. Tombstones (items that mark deleted rows) rely on such a TTL.
+    // With a default TTL of -1, an item expires only if it has its own TTL. Tombstones (items that mark deleted rows) have their own TTL,
+    // so Cosmos DB removes them automatically.
     private const int NoDefaultExpiration = -1;
 
-    /// <summary>Returns the container. An existing container is only read, so opening it needs no management permissions.</summary>
+    /// <summary>
+    /// Returns the container, and creates it if it is missing. Opening an existing container needs no management permissions.
+    /// </summary>
     /// <exception cref="MetadataUnavailableException">The account or container has unsuitable settings.</exception>
     public static async Task<Container> OpenAsync(CosmosClient client, CosmosOptions options, CancellationToken cancellationToken)
     {
@@ -53,7 +56,7 @@ internal static class CosmosContainerSetup
     private static async Task<ContainerProperties> CreateAsync(CosmosClient client, CosmosOptions options, CancellationToken cancellationToken)
     {
         var properties = new ContainerProperties(options.Container, PartitionKeyPath) { DefaultTimeToLive = NoDefaultExpiration };
-        // Index only the key. Queries use only the key and the id, and the id is always indexed.
+        // Index only the row key (/k). Queries filter by row key or by item id, and Cosmos DB always indexes the id.
         properties.IndexingPolicy.IncludedPaths.Add(new IncludedPath { Path = KeyIndexPath });
         properties.IndexingPolicy.ExcludedPaths.Add(new ExcludedPath { Path = RootPath });
         var throughput = options.Service.Throughput == 0 ? null
@@ -110,7 +113,7 @@ internal static class CosmosContainerSetup
         }
     }
 
-    // If several paths in the indexing policy match the key, the most specific path applies.
+    // If several paths in the indexing policy match the row key property (/k), the most specific path applies.
     private static bool IndexesKey(IndexingPolicy policy)
     {
         var included = policy.IncludedPaths.Select(path => Unquote(path.Path)).ToList();

@@ -5,7 +5,7 @@ using Microsoft.Azure.Cosmos;
 
 namespace BleepStore.Metadata.Cosmos;
 
-/// <summary>Translates Cosmos DB errors to row store faults.</summary>
+/// <summary>Converts Cosmos DB errors to the database-independent <see cref="RowStoreException"/>.</summary>
 internal static class CosmosFaults
 {
     // Substatus codes, which refine the HTTP status.
@@ -28,7 +28,8 @@ internal static class CosmosFaults
     };
 
     /// <summary>
-    /// Returns whether the item does not exist. A 404 with a substatus means that the container or a replica is the problem, not the item.
+    /// Returns true if the response means that the item does not exist. Only a 404 without a substatus means this. A 404 with a substatus
+    /// reports a problem with the container or a replica.
     /// </summary>
     public static bool IsItemMissing(HttpStatusCode status, Headers headers) => status == HttpStatusCode.NotFound && NumberOf(headers, SubStatusHeader) == 0;
 
@@ -48,8 +49,9 @@ internal static class CosmosFaults
     /// <summary>Translates a failed transactional batch.</summary>
     public static RowStoreException Of(TransactionalBatchResponse response)
     {
-        // The SDK hides the substatus of an individual operation in a batch. An authorization error would apply to the whole batch, so a
-        // 403 for only one operation must mean that the storage quota is exceeded.
+        // A 403 can mean either an authorization error or a full partition. The substatus would tell them apart, but the SDK hides it for
+        // the operations in a batch. An authorization error applies to the whole batch, so a 403 for a single operation means that the
+        // partition is full. The other operations then report FailedDependency.
         var isFull = response.StatusCode == HttpStatusCode.Forbidden && response.Any(result => result.StatusCode == HttpStatusCode.FailedDependency);
         var retryAfter = response.Select(result => result.RetryAfter).Append(response.RetryAfter ?? TimeSpan.Zero).Max();
         return Of(response.StatusCode, isFull ? PartitionIsFull : NumberOf(response.Headers, SubStatusHeader), response.ErrorMessage ?? "The batch failed", retryAfter, isCommit: true);

@@ -6,14 +6,17 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Metadata.Cosmos;
 
-/// <summary>The stored form of a row. The id is a hash of the row key; the key itself is stored in hex to preserve byte order.</summary>
+/// <summary>
+/// The Cosmos DB item that stores one metadata row. The item's id is a hash of the row key. The row key itself is stored in hex, so that
+/// sorting the strings gives the same order as sorting the bytes.
+/// </summary>
 internal sealed record CosmosItem
 {
     public const string HeadId = "head";
 
     /// <summary>
-    /// The logical partition of the head item, which holds the store's ID and format. <see cref="SinglePartitionLayout"/> also keeps all
-    /// rows there.
+    /// The logical partition that contains the head item. The head item holds the store's ID and format.
+    /// <see cref="SinglePartitionLayout"/> keeps all rows in this partition too.
     /// </summary>
     public const string SharedPartition = "rows";
 
@@ -30,15 +33,17 @@ internal sealed record CosmosItem
     [JsonPropertyName("v")]
     public ReadOnlyMemory<byte>? Value { get; init; }
 
-    /// <summary>The <see cref="Item.Lock"/> in hex.</summary>
+    /// <summary>The key, in hex, of the transaction that has locked this row, or null. See <see cref="Item.Lock"/>.</summary>
     [JsonPropertyName("t")]
     public string? Lock { get; init; }
 
-    /// <summary>The head version. Unused for other items.</summary>
+    /// <summary>The number of times that the head item has been written. Other items do not use this property.</summary>
     [JsonPropertyName("n")]
     public long Version { get; init; }
 
-    /// <summary>The store's layout, in the head only. Null selects <see cref="SinglePartitionLayout"/>.</summary>
+    /// <summary>
+    /// The name of the store's layout. Only the head item has this property. Null selects <see cref="SinglePartitionLayout"/>.
+    /// </summary>
     [JsonPropertyName("layout")]
     public string? Layout { get; init; }
 
@@ -52,8 +57,9 @@ internal sealed record CosmosItem
     public static string IdOf(RowKey key) => Base64Url.EncodeToString(SHA256.HashData(key.Bytes));
 
     /// <summary>
-    /// Returns an item that marks a deleted row and expires by itself. It is written instead of deleting the row, because a deletion fails
-    /// the batch if the row is missing. A deletion also requires permission to delete items.
+    /// Returns an item that marks a deleted row and expires by itself. BleepStore writes this item instead of sending a delete request, for
+    /// two reasons. A delete request for a missing item would fail the whole transactional batch. Delete requests also need an additional
+    /// permission.
     /// </summary>
     public static CosmosItem Tombstone(string id, string partition) => new() { Id = id, Partition = partition, SecondsToLive = 1 };
 

@@ -54,12 +54,12 @@ internal sealed class CosmosItemStore(Container container, TimeProvider time) : 
     private static Item ToItem(RowKey key, CosmosItem stored)
         => new(key, stored.Value, stored.Lock is null ? null : new RowKey(Convert.FromHexString(stored.Lock)), stored.ETag ?? throw MissingETag());
 
-    // A missing ETag must be an error. Without an ETag, the next write would try to create the item and get a conflict. If that write was
-    // meant to release a lock, the caller would wrongly conclude that another writer had already released it.
+    // Treat a missing ETag as an error. TryWriteAsync assumes that an item without an ETag is new, so it would try to create the item and
+    // get a conflict. A caller that was releasing a lock would take that conflict to mean that the lock was already released.
     private static RowStoreException MissingETag() => new(RowStoreFault.Unknown, "Cosmos DB returned an item without an ETag.");
 
-    // Retry each throttled request here. One operation needs many requests, and if the caller had to repeat them all, it might never finish
-    // on a container with low throughput.
+    // Retry a throttled request here instead of failing the whole read or commit. A read or commit sends many requests. On a container with
+    // low throughput, it might never finish if each throttled request made it start over.
     private async Task<T> RetryThrottledAsync<T>(Func<Task<T>> send, CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();

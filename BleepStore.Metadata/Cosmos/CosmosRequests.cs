@@ -5,7 +5,8 @@ using Microsoft.Azure.Cosmos;
 namespace BleepStore.Metadata.Cosmos;
 
 /// <summary>
-/// Sends the requests that every <see cref="ICosmosLayout"/> uses, with a timeout, and reports failures as <see cref="RowStoreException"/>.
+/// Sends Cosmos DB requests for the <see cref="ICosmosLayout"/> implementations. Each request has a timeout, and failures are thrown as
+/// <see cref="RowStoreException"/>.
 /// </summary>
 internal static class CosmosRequests
 {
@@ -41,7 +42,10 @@ internal static class CosmosRequests
         isCommit: false,
         cancellationToken);
 
-    /// <summary>Scans the key range [from, to). Without a partition, the SDK queries every physical partition and merges the results.</summary>
+    /// <summary>
+    /// Scans the key range [from, to). If <paramref name="partition"/> is null, the SDK queries every physical partition and merges the
+    /// results.
+    /// </summary>
     public static Task<(List<CosmosItem> Items, bool HasMore)> ScanAsync(
         Container container, PartitionKey? partition, RowRange range, CancellationToken cancellationToken) => SendAsync(
         async token =>

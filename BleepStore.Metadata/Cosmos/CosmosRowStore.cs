@@ -5,8 +5,8 @@ using Microsoft.Azure.Cosmos;
 namespace BleepStore.Metadata.Cosmos;
 
 /// <summary>
-/// Stores rows in a Cosmos DB container. A head item holds the store's ID and format, and names the layout of the rows. The layout is
-/// chosen when the store is created and never changes.
+/// Stores rows in a Cosmos DB container. One special item, the head, holds the store's ID and format. The head also records the layout,
+/// which determines how rows are assigned to logical partitions. The layout is chosen when the store is created and never changes.
 /// </summary>
 internal sealed class CosmosRowStore : IRowStore, IReferenceClock
 {
@@ -124,8 +124,8 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
     }
 
     /// <summary>
-    /// Returns the store's layout, or null if the store does not exist yet. This server cannot assume its own configured layout, because
-    /// another server may create the store first and choose a different layout.
+    /// Returns the store's layout, or null if the store does not exist yet. The layout is read from the head item, not from this server's
+    /// settings, because another server may create the store with a different layout.
     /// </summary>
     private async ValueTask<ICosmosLayout?> FindLayoutAsync(CancellationToken cancellationToken)
     {

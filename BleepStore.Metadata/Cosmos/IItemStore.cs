@@ -5,8 +5,10 @@ namespace BleepStore.Metadata.Cosmos;
 /// <summary>
 /// A row or <see cref="TransactionRecord"/> as it is stored. An item that has neither a value nor a lock counts as absent.
 /// </summary>
-/// <param name="Value">The value, or null if there is none. While the item is locked, this is the value from before the transaction.</param>
-/// <param name="Lock">The key of the transaction record that holds the lock, or null if the item is not locked.</param>
+/// <param name="Value">
+/// The value, or null if there is none. While the item is locked, this is the value from before the transaction.
+/// </param>
+/// <param name="Lock">The key of the transaction that has locked the item, or null if the item is not locked.</param>
 /// <param name="ETag">A string that changes with every write and never repeats, or null if nothing is stored.</param>
 internal sealed record Item(RowKey Key, ReadOnlyMemory<byte>? Value = null, RowKey? Lock = null, string? ETag = null);
 
@@ -16,16 +18,16 @@ internal sealed record Item(RowKey Key, ReadOnlyMemory<byte>? Value = null, RowK
 internal readonly record struct ItemPage(IReadOnlyList<Item> Items, bool HasMore);
 
 /// <summary>
-/// The database operations that <see cref="PartitionedLayout"/> needs. Each is linearizable per item, and none is atomic across items. Failures are
-/// reported as <see cref="RowStoreException"/>.
+/// The database operations that <see cref="PartitionedLayout"/> needs. The operations on any one item are linearizable. No operation is
+/// atomic across several items. Failures are reported as <see cref="RowStoreException"/>.
 /// </summary>
 internal interface IItemStore
 {
     Task<Item> ReadAsync(RowKey key, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Writes or deletes the item if its ETag is current, and returns the item with the new ETag. If the ETag is outdated, changes nothing
-    /// and returns null.
+    /// Writes the item if its ETag matches the stored ETag, and returns the item with its new ETag. If the ETags differ, changes nothing
+    /// and returns null. To delete an item, write it with neither a value nor a lock.
     /// </summary>
     Task<Item?> TryWriteAsync(Item item, CancellationToken cancellationToken);
 

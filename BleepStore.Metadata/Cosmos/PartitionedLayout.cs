@@ -3,17 +3,18 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.Cosmos;
 
 /// <summary>
-/// Stores each row in its own logical partition, and commits atomically with a client-driven two-phase commit in the style of Percolator (ADR 29).
-/// A commit creates a pending <see cref="TransactionRecord"/>, locks its rows, marks the record as committed, writes the rows and deletes the record.
+/// Stores each row in its own logical partition. Cosmos DB has no transactions across partitions, so this class runs its own two-phase
+/// commit, modeled on Google's Percolator (ADR 29). A commit creates a pending <see cref="TransactionRecord"/>, locks its rows, marks the
+/// record as committed, writes the rows and deletes the record.
 /// </summary>
 /// <remarks>
 /// Every write is conditional on an ETag, so a delayed write is harmless. Clocks are used only to decide which of two conflicting
 /// transactions waits. Three rules ensure atomicity:
 /// <list type="number">
-/// <item>A transaction creates its record before it locks any row, and commits only after all locks were acknowledged.</item>
-/// <item>A lock is released only after its record has left the pending state.</item>
-/// <item>A committed record is deleted only after all of its locks were released. A lock without a record therefore belongs to an aborted
-/// transaction.</item>
+/// <item>A transaction creates its record before it locks any row, and commits only after Cosmos DB has confirmed every lock.</item>
+/// <item>A lock is released only after its transaction has committed or aborted.</item>
+/// <item>The record of a committed transaction is deleted only after all of the transaction's locks are released. If a row is locked and
+/// the record is missing, the transaction must therefore have aborted.</item>
 /// </list>
 /// </remarks>
 internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : ICosmosLayout
@@ -21,7 +22,7 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
     private const int MaxConcurrentReads = 100;
     private const int MaxLockAttempts = 20;
 
-    // A writer waits for about two seconds before it aborts an older transaction.
+    // If an older transaction has locked a row, a writer waits about two seconds for it to finish, and then aborts it.
     private const int MaxPolls = 40;
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan AbandonedAfter = TimeSpan.FromMinutes(1);
@@ -72,7 +73,7 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
                 return false;
             }
 
-            // The commit point. It fails if another writer has aborted the transaction.
+            // This write is the commit point. It fails if another writer has aborted the transaction.
             mayBeCommitted = true;
             if (await items.TryWriteAsync(pending with { Value = record.Encode() }, cancellationToken) is not { } committed)
             {
@@ -115,8 +116,8 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
         }
         catch (Exception e) when (e is RowStoreException or OperationCanceledException)
         {
-            // The outcome does not depend on the cleanup. Readers resolve any remaining locks through the transaction record, and a later
-            // writer or SweepAsync removes them.
+            // The outcome does not depend on the cleanup. A reader that finds a leftover lock gets the row's value by checking the
+            // transaction record. A later writer or SweepAsync removes the lock.
         }
     }
 
@@ -135,9 +136,9 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
                 return item.Value;
             }
 
-            // If the transaction record no longer exists, the transaction either aborted or finished after the item was read. In that case,
-            // read the item again. If the item is unchanged, the transaction aborted, so the old value is correct. If the item has changed,
-            // its value is also correct, because writers only ever store committed values in a row.
+            // If the transaction record is missing, the transaction has ended, but its outcome is unknown. Read the item again. If the
+            // transaction committed, it wrote the new value before deleting its record. If it aborted, the old value is still in place.
+            // Either way the second read is correct, because an item only ever holds a committed value.
             return records[id] is { } record ? ValueOf(item, record) : (await items.ReadAsync(item.Key, cancellationToken)).Value;
         }));
     }
@@ -161,7 +162,9 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
         return locked.Length == found.Length ? (pending, locked) : null;
     }
 
-    /// <summary>Locks a row. Returns null if its condition does not hold or other writers keep changing it.</summary>
+    /// <summary>
+    /// Locks a row. Returns null if the commit's condition on the row is false, or if other writers keep changing the row.
+    /// </summary>
     private async Task<Item?> LockAsync(Item item, RowKey id, IReadOnlyList<RowCondition> conditions, CancellationToken cancellationToken)
     {
         for (var attempt = 0; attempt < MaxLockAttempts; attempt++)
@@ -213,12 +216,12 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
         }
     }
 
-    // The caller can ignore a conflict, because it means that another writer has already released the lock. Every write to a locked item
-    // releases the lock.
+    // Every write to a locked item releases the lock. A conflict therefore means that another writer has already released it, and the
+    // caller can ignore the conflict.
     private Task<Item?> ReleaseAsync(Item locked, TransactionRecord? record, CancellationToken cancellationToken)
         => items.TryWriteAsync(locked with { Value = ValueOf(locked, record), Lock = null }, cancellationToken);
 
-    /// <summary>Releases the locks of a transaction that is not pending, and then deletes its record.</summary>
+    /// <summary>Releases the locks of a committed or aborted transaction, and then deletes its record.</summary>
     private async Task FinishAsync(Item decided, IEnumerable<Item> locked, CancellationToken cancellationToken)
     {
         var record = TransactionRecord.Decode(decided);
@@ -237,7 +240,10 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
         await FinishAsync(decided, found.Where(item => id.Equals(item.Lock)), cancellationToken);
     }
 
-    /// <summary>Recovers the oldest abandoned transaction. If there is none, pauses the search for a minute.</summary>
+    /// <summary>
+    /// Completes or rolls back the oldest abandoned transaction. A transaction counts as abandoned if its record is more than a minute old.
+    /// If there is none, calls during the next minute do nothing.
+    /// </summary>
     private async Task SweepAsync(CancellationToken cancellationToken)
     {
         var now = time.GetUtcNow();

@@ -2,8 +2,8 @@ namespace BleepStore.Metadata.Cosmos;
 
 /// <summary>
 /// Prevents the SDK from resending a write whose connection broke. The SDK retries after every <see cref="HttpRequestException"/>. If the
-/// service had already applied the write, the resent request would fail its own condition. The write would then be wrongly reported as not
-/// applied.
+/// service had already applied the write, the write's precondition would be false on the second attempt, and a successful write would be
+/// reported as a conflict. This handler therefore throws an <see cref="IOException"/> instead, which the SDK does not retry.
 /// </summary>
 internal sealed class SendOnceHandler(HttpMessageHandler inner) : DelegatingHandler(inner)
 {

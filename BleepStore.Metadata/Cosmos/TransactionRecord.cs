@@ -12,7 +12,9 @@ internal enum TransactionState : byte
     Aborted = 3,
 }
 
-/// <summary>The item that decides whether a transaction of <see cref="PartitionedLayout"/> has committed.</summary>
+/// <summary>
+/// The stored state of one <see cref="PartitionedLayout"/> transaction. Writing this record as Committed commits the transaction.
+/// </summary>
 /// <param name="Rows">
 /// The rows that the transaction may have locked. The new row values are stored only if the state is Committed. In that state, a null
 /// value means that the row is deleted.
@@ -26,7 +28,7 @@ internal sealed record TransactionRecord(TransactionState State, IReadOnlyDictio
     /// <summary>The lower bound for transaction record keys. It sorts after all row keys.</summary>
     public static RowKey FirstKey { get; } = new([KeyPrefix]);
 
-    /// <summary>Returns a bound that sorts after the keys of all transactions that started before the given time.</summary>
+    /// <summary>Returns the upper bound for a scan of the transactions that started before the given time.</summary>
     public static RowKey KeyAt(DateTimeOffset time)
     {
         var bytes = new byte[1 + sizeof(long)];

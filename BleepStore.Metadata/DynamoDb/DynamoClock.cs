@@ -17,8 +17,8 @@ internal sealed class DynamoClock : IReferenceClock
     {
         (_client, _table) = (client, table);
 
-        // Never unsubscribe. The SDK checks for a handler and then calls it without a lock, so removing the last handler can make
-        // a concurrent request throw NullReferenceException.
+        // Never unsubscribe. The SDK checks the event for null and then raises it, without holding a lock. If the last handler is removed
+        // between those two steps, the request throws NullReferenceException.
         client.AfterResponseEvent += OnResponse;
     }
 

@@ -5,7 +5,7 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Metadata.DynamoDb;
 
-/// <summary>Translates DynamoDB errors to row store faults.</summary>
+/// <summary>Converts DynamoDB errors to the database-independent <see cref="RowStoreException"/>.</summary>
 internal static class DynamoFaults
 {
     private static readonly HashSet<string> ThrottlingCodes = new(StringComparer.Ordinal)

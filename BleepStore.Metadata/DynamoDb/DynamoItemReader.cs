@@ -6,7 +6,10 @@ using Item = System.Collections.Generic.Dictionary<string, Amazon.DynamoDBv2.Mod
 
 namespace BleepStore.Metadata.DynamoDb;
 
-/// <summary>Reads the items of a table with strong consistency. A read of several items can see part of a transaction.</summary>
+/// <summary>
+/// Reads the items of a table with strong consistency. A read of several items is not atomic, so it can see some of a transaction's writes
+/// and miss others.
+/// </summary>
 internal sealed class DynamoItemReader(IAmazonDynamoDB client, string table, TimeProvider time, TimeSpan timeout)
 {
     // The DynamoDB quota for BatchGetItem.
@@ -58,8 +61,10 @@ internal sealed class DynamoItemReader(IAmazonDynamoDB client, string table, Tim
         }
     }
 
-    /// <summary>Scans the rows of a nonempty range that have the given layout prefix.</summary>
-    /// <param name="onItem">Called for each item that the database returns, which can include items beyond the page.</param>
+    /// <summary>
+    /// Scans a nonempty key range in one partition. <paramref name="prefix"/> selects the partition (see <see cref="RowLayout"/>).
+    /// </summary>
+    /// <param name="onItem">Called for each item that DynamoDB returns, including items that are left out of the returned page.</param>
     public async Task<RowPage> QueryAsync(byte[] prefix, RowRange range, Action<RowKey, Item> onItem, CancellationToken cancellationToken)
     {
         var (from, to, limit) = range;
@@ -97,7 +102,8 @@ internal sealed class DynamoItemReader(IAmazonDynamoDB client, string table, Tim
         return rows.ToPage(request.ExclusiveStartKey is { Count: > 0 });
     }
 
-    // Include every item that shares the upper bound's truncated prefix.
+    // Long sort keys are stored as a truncated prefix plus a hash. If the upper bound is such a key, pad its prefix with 0xFF bytes, so
+    // that the query returns every item with that prefix, whatever its hash.
     private static byte[] UpperBoundSuffix(byte[] sort) => sort.Length > DynamoKeys.TruncatedLength ? [.. Enumerable.Repeat(byte.MaxValue, 24)] : [];
 
     private async Task<IEnumerable<Item?>> GetBatchAsync(RowLayout layout, RowKey[] keys, CancellationToken cancellationToken)
@@ -121,7 +127,7 @@ internal sealed class DynamoItemReader(IAmazonDynamoDB client, string table, Tim
             // These keys were throttled or exceeded the response size limit. Retry them here, because a retry by the caller would reread
             // all keys.
             remaining = unprocessed;
-            var throttled = new RowStoreException(RowStoreFault.Throttled, "DynamoDB repeatedly left a batch read unprocessed.");
+            var throttled = new RowStoreException(RowStoreFault.Throttled, "DynamoDB did not return all items of a batch read, even after retries. The table may be throttled.");
             await Task.Delay(attempt.ShouldRetry(throttled) ? attempt.NextDelay() : throw throttled, time, cancellationToken);
         }
     }

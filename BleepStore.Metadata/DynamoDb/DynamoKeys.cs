@@ -6,9 +6,10 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.DynamoDb;
 
 /// <summary>
-/// Maps row keys to DynamoDB partition and sort keys. The partition key consists of the row's kind, its bucket (if it has one) and its
-/// <see cref="RowLayout"/> prefix. A sort key longer than 1,024 bytes is truncated to <see cref="TruncatedLength"/> bytes plus a hash, and
-/// the full key is stored in an attribute. Readers must re-sort rows that share a truncated prefix.
+/// Maps row keys to DynamoDB partition and sort keys. The partition key consists of the row's kind, its bucket id (if it has one) and its
+/// <see cref="RowLayout"/> prefix, which spreads rows over partitions. The rest of the row key is the sort key. A sort key longer than
+/// 1,024 bytes is truncated to <see cref="TruncatedLength"/> bytes plus a hash, and the full key is stored in an attribute. DynamoDB
+/// returns keys with the same truncated bytes in hash order, so readers must sort them again.
 /// </summary>
 internal static class DynamoKeys
 {
@@ -18,7 +19,7 @@ internal static class DynamoKeys
     public const string RowValue = "v";
     public const string Version = "n";
 
-    /// <summary>The attribute of the store's head row that holds <see cref="RowLayout.Id"/>.</summary>
+    /// <summary>The attribute that holds <see cref="RowLayout.Id"/>. Only the <see cref="Head"/> row has it.</summary>
     public const string Layout = "l";
 
     /// <summary>The length to which oversized sort keys are truncated.</summary>
@@ -48,7 +49,7 @@ internal static class DynamoKeys
         };
     }
 
-    /// <summary>Returns the full-key attribute, or null if the sort key is stored unchanged.</summary>
+    /// <summary>Returns the value of the <see cref="FullSortKey"/> attribute, or null if the sort key is stored unchanged.</summary>
     public static AttributeValue? FullKeyOf(RowKey key) => SortOf(key) is { Length: 0 or > MaxSortKeyLength } sort ? Value([1, .. sort]) : null;
 
     /// <summary>Reconstructs the row key from an item.</summary>

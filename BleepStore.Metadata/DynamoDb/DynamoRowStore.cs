@@ -26,9 +26,9 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
     private readonly DynamoTransactionTracker _transactions;
     private readonly DynamoClock _clock;
 
-    // A row enters this cache only after the transaction that wrote it has finished. Before a commit can be conditional on an uncached row,
-    // the writer must read that row, and the read waits for the same transaction. A commit therefore never depends on a row from an
-    // unfinished transaction.
+    // A commit never depends on a row from an unfinished transaction. The commit looks up the version of each row in its conditions, either
+    // in this cache or by reading the row. A row is cached only after the transaction that wrote it has finished, and a read waits for that
+    // transaction to finish.
     private readonly RowVersionCache _versions;
     private volatile RowLayout? _layout;
 
@@ -44,8 +44,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
     /// <inheritdoc/>
     public string Name => "dynamodb";
 
-    // The data of small objects is not stored in the table. Each such object would cost as much as five requests, and the data would push
-    // listing pages past 1 MB.
+    // InlineBytes is 0, so the table holds no object data, even for small objects. Storing one object's data would cost as much as five
+    // requests. The data would also make a listing page larger than DynamoDB's 1 MB response limit.
 
     /// <inheritdoc/>
     public RowLimits Limits { get; } = new(RowsPerCommit: MaxActions, BytesPerCommit: 3_500_000, BytesPerRow: 390_000, InlineBytes: 0);
@@ -106,9 +106,10 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
 
     /// <inheritdoc/>
     /// <remarks>
-    /// To prove that its earlier reads were consistent, the caller checks that the guard rows (optimistic locks) are unchanged. However,
-    /// DynamoDB can expose a transaction's new data rows while the guard still has its old value, so the caller would miss the change. This
-    /// method therefore first checks that no transaction is still writing the guards.
+    /// A guard row is an optimistic lock: a transaction that changes an object also changes the object's guard row. The caller rereads the
+    /// guard rows to verify that nothing changed during its earlier reads. However, DynamoDB can show a transaction's other writes before
+    /// it shows the new guard row, and the caller would then miss the change. This method therefore first checks that no transaction is
+    /// still writing the guard rows.
     /// </remarks>
     public async ValueTask<IReadOnlyList<FoundRow>> ReadDurableAsync(IReadOnlyList<RowKey> keys, CancellationToken cancellationToken)
         => await _reader.AreIdleAsync(await GetLayoutAsync(cancellationToken), [.. keys.Where(key => (RowKind)key.Bytes[0] == RowKind.Guard)], cancellationToken)
@@ -126,8 +127,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
 
         void Collect(RowKey key, Item item)
         {
-            // One scan can send several queries, and a later query can return the same row again. It is enough to wait for the transaction
-            // of the newer item, because that transaction always finishes after the one that wrote the older item.
+            // One scan can send several queries, and a later query can return the same row again. Keep only the newer copy. Transactions on
+            // a row finish in order, so it is enough to wait for the transaction that wrote the newer copy.
             if (RowKeys.IsVersioned(key))
             {
                 versioned[key] = item;
@@ -147,7 +148,7 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
         var layout = current is null ? RowLayout.Spread : LayoutOf(current);
         if (current is not null && !await _reader.AreIdleAsync(layout, DynamoStamp.KeysOf(current), cancellationToken))
         {
-            throw new RowStoreException(RowStoreFault.Unavailable, "DynamoDB has not finished applying the last transaction of the previous release.");
+            throw new RowStoreException(RowStoreFault.Unavailable, "DynamoDB is still applying the last transaction that the previous BleepStore release sent.");
         }
 
         var put = new Put
@@ -174,9 +175,9 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
             return false;
         }
 
-        // One row of the transaction, the anchor, lists all the other rows (see DynamoStamp). To confirm that the transaction has finished,
-        // a reader must either check all the listed rows or find a newer version of the anchor. The second check is cheaper, so prefer an
-        // anchor that changes often: the lane row (see LaneRow), which this process rewrites in every commit.
+        // One row of the transaction, the anchor, lists all the other rows (see DynamoStamp). A reader has two ways to confirm that the
+        // transaction has finished: check every listed row, or see that a later transaction has overwritten the anchor. The second way is
+        // cheaper, so the anchor should be a row that changes often. Prefer this process's LaneRow, which every commit rewrites.
         var expected = commit.Conditions.ToDictionary(condition => condition.Key, condition => condition.Expected);
         var anchor = commit.Conditions.Select(condition => condition.Key).FirstOrDefault(key => (RowKind)key.Bytes[0] == RowKind.Lane, commit.Conditions[0].Key);
         var actions = new List<TransactWriteItem>(commit.Changes.Count);
@@ -221,7 +222,7 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
     private static VersionedValue VersionOf(Item item) => new(item[Value].B.ToArray(), DynamoKeys.NumberOf(item[DynamoKeys.Version]));
 
     // A TransactionConflict on the first action (the anchor row) usually means that DynamoDB is still applying this writer's own earlier
-    // request. Return false in that case, so that the request is retried instead of being reported as a conflict.
+    // request. That is not a conflict with another writer, so return false. The caller then gets a retryable error.
     private static bool IsConflict(TransactionCanceledException cancelled)
         => cancelled.CancellationReasons is [{ Code: not "TransactionConflict" }, ..] reasons
             && reasons.Exists(reason => reason.Code is "ConditionalCheckFailed" or "TransactionConflict");

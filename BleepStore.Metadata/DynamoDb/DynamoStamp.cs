@@ -4,8 +4,9 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.DynamoDb;
 
 /// <summary>
-/// The attributes that link a row to the transaction that wrote it. A transaction stamps only the rows that its conditions check.
-/// One stamped row, the anchor, lists all other rows of the transaction. The other stamps only refer to the anchor, so they stay small.
+/// The attributes that link a row to the transaction that wrote it. A transaction adds a stamp only to the rows on which it has a
+/// condition. One stamped row, the anchor, lists all other rows of the transaction. The other stamps only refer to the anchor, so they stay
+/// small.
 /// </summary>
 /// <param name="Version">The number of times that this row has been written.</param>
 /// <param name="Anchor">The key of the anchor.</param>
@@ -20,7 +21,10 @@ internal sealed record DynamoStamp(long Version, RowKey Anchor, long AnchorVersi
     public static DynamoStamp FromItem(Dictionary<string, AttributeValue> item) => new(
         DynamoKeys.NumberOf(item[DynamoKeys.Version]), new RowKey(item[AnchorAttribute].B.ToArray()), DynamoKeys.NumberOf(item[AnchorVersionAttribute]), KeysOf(item));
 
-    /// <summary>Returns the rows that an item lists. Earlier releases stored this list in the store's head row.</summary>
+    /// <summary>
+    /// Returns the row keys that an anchor item lists. In a store written by an earlier release, the head row (the store's ID and format)
+    /// can also have such a list.
+    /// </summary>
     public static RowKey[] KeysOf(Dictionary<string, AttributeValue> item)
         => item.TryGetValue(KeysAttribute, out var keys) ? [.. keys.BS.Select(key => new RowKey(key.ToArray()))] : [];
 

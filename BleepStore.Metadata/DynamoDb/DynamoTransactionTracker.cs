@@ -5,25 +5,26 @@ namespace BleepStore.Metadata.DynamoDb;
 
 /// <summary>
 /// Waits until the transaction that wrote a row is fully visible. DynamoDB applies a transaction item by item, and Query and BatchGetItem
-/// are only read-committed. They can therefore return the new value of one row of a transaction, and afterward still return old values of
-/// its other rows.
+/// are only read-committed. For example, if a transaction writes rows A and B, a reader can see the new A and then the old B.
 /// <para>
-/// A transaction has finished if TransactGetItems succeeds on its rows. It has also finished if its anchor (the row that lists its other
-/// rows; see <see cref="DynamoStamp"/>) has since been overwritten. That is because a writer never overwrites a row until the previous
-/// transaction on that row has finished. Neither check can make a writer fail.
+/// Each transaction has an anchor, a row that lists the transaction's other rows (see <see cref="DynamoStamp"/>). The transaction has
+/// finished if TransactGetItems succeeds on the listed rows. It has also finished if the anchor has been overwritten, because a writer
+/// waits for a row's previous transaction before it overwrites the row. Neither check causes a concurrent write to fail.
 /// </para>
 /// </summary>
 internal sealed class DynamoTransactionTracker(DynamoItemReader reader, TimeProvider time, TimeSpan timeout)
 {
     private readonly RowStoreRetryPolicy _retries = new(time, timeout);
 
-    // For each anchor, the version up to which all transactions have finished.
+    // Maps each anchor to a version. The transactions that wrote this version and all earlier versions of the anchor have finished.
     private readonly ConcurrentDictionary<RowKey, long> _finished = new();
 
     public void MarkFinished(RowKey anchor, long version)
         => _finished.AddOrUpdate(anchor, static (_, version) => version, static (_, known, version) => Math.Max(known, version), version);
 
-    /// <summary>Waits for the transactions of rows that were just read. Transactions that are known to have finished need no request.</summary>
+    /// <summary>
+    /// Waits for the transactions that wrote the given rows. Sends no request for a transaction that is known to have finished.
+    /// </summary>
     /// <exception cref="RowStoreException">A transaction is still in progress after the timeout, or a request failed.</exception>
     public Task ConfirmAsync(RowLayout layout, IReadOnlyDictionary<RowKey, DynamoStamp> rows, CancellationToken cancellationToken)
         => Task.WhenAll(rows.Values.GroupBy(stamp => stamp.Anchor).Select(
@@ -44,8 +45,8 @@ internal sealed class DynamoTransactionTracker(DynamoItemReader reader, TimeProv
             }
             else if (current < version && wasApplied)
             {
-                // No transaction is writing the anchor, so it will never reach this version. This can happen after a restore, because a
-                // DynamoDB backup can contain part of a transaction.
+                // The anchor is older than the expected version and no transaction is writing it, so waiting would not help. This can
+                // happen after a restore, because a DynamoDB backup can contain part of a transaction.
                 break;
             }
             else if (await reader.AreIdleAsync(layout, current == version ? stamp!.Keys : [anchor], cancellationToken))

@@ -3,9 +3,9 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.DynamoDb;
 
 /// <summary>
-/// Builds a page of rows in key order from DynamoDB items. DynamoDB limits the length of a sort key, so a long key is shortened to its first
-/// <see cref="DynamoKeys.TruncatedLength"/> bytes plus a hash. DynamoDB therefore returns long keys with the same prefix in hash order.
-/// This class buffers those items until the prefix changes, then sorts them by their full keys.
+/// Builds a page of rows in key order from DynamoDB items. DynamoDB limits the length of a sort key, so a long key is shortened to its
+/// first <see cref="DynamoKeys.TruncatedLength"/> bytes plus a hash. DynamoDB therefore returns long keys with the same prefix in hash
+/// order. This class buffers those items until the prefix changes, then sorts them by their full keys.
 /// </summary>
 internal sealed class SortedPageBuilder(RowKey from, RowKey to, int limit)
 {
@@ -30,7 +30,7 @@ internal sealed class SortedPageBuilder(RowKey from, RowKey to, int limit)
     }
 
     /// <summary>Returns the sorted rows as a page.</summary>
-    /// <param name="hasMore">True when the range holds further items.</param>
+    /// <param name="hasMore">True if DynamoDB has more items in the range.</param>
     public RowPage ToPage(bool hasMore)
     {
         if (!hasMore)
