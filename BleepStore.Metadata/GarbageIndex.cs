@@ -3,8 +3,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata;
 
 /// <summary>
-/// Checks whether a blob is queued for garbage collection. Such a blob is unused, but must not be reported as unreferenced. The queue is
-/// cached, and new entries are loaded on a cache miss. A queued blob is never used again, so a positive result stays valid.
+/// Checks whether a blob is queued for garbage collection. No object uses such a blob, but consistency checks must not report it as an
+/// orphan. This class caches the queue and loads new entries on a cache miss. A queued blob is never used again, so cached entries never
+/// need to be invalidated.
 /// </summary>
 internal sealed class GarbageIndex(IMetadataStore metadata)
 {
@@ -53,7 +54,8 @@ internal sealed class GarbageIndex(IMetadataStore metadata)
         => await ContainsAsync(owner.BlobId, owner.UploadId, cancellationToken) && await ContainsLoadedAsync(owner, cancellationToken);
 
     /// <summary>
-    /// Like <see cref="ContainsAsync(BlobOwner, CancellationToken)"/>, but reads the queue only on first use. It can therefore miss a recent deletion.
+    /// Like <see cref="ContainsAsync(BlobOwner, CancellationToken)"/>, but does not reload the queue on a cache miss. It can therefore
+    /// return false for a blob that was queued recently.
     /// </summary>
     public async ValueTask<bool> ContainsLoadedAsync(BlobOwner owner, CancellationToken cancellationToken)
     {
@@ -66,7 +68,7 @@ internal sealed class GarbageIndex(IMetadataStore metadata)
             && (_blobs.Contains(owner.BlobId) || _uploads.Contains(owner.UploadId!) || !(await FindListedPartsAsync(metadata, owner.UploadId!, cancellationToken)).Contains(owner.PartNumber));
     }
 
-    /// <summary>Returns the part numbers in a completed upload's manifest.</summary>
+    /// <summary>Returns the numbers of the parts that make up a completed upload's object.</summary>
     public static async ValueTask<IReadOnlySet<int>> FindListedPartsAsync(IMetadataStore metadata, string uploadId, CancellationToken cancellationToken)
     {
         var listed = new HashSet<int>();
@@ -82,12 +84,13 @@ internal sealed class GarbageIndex(IMetadataStore metadata)
 
     private async ValueTask RefreshAsync(CancellationToken cancellationToken)
     {
-        // In a shared store, the queue is complete only up to PublishedSequence. Above that number, other servers can still insert rows
-        // between the existing ones. Keep the saved cursor at or below that number, so that the next refresh finds those rows.
+        // The queue is ordered by sequence number. If several servers share the store, they can still insert entries anywhere above
+        // PublishedSequence. Keep the saved cursor at or below PublishedSequence, so that the next refresh finds those entries.
         var (position, final) = (_cursor, _isShared ? metadata.PublishedSequence : long.MaxValue);
         for (var count = PageSize; count == PageSize;)
         {
-            // Read to the end of the queue instead of stopping at PublishedSequence, because the caller may already have seen a later commit.
+            // Read to the end of the queue instead of stopping at PublishedSequence, because the caller may already have seen a later
+            // commit.
             var page = await metadata.ReadGarbageAsync(position, long.MaxValue, PageSize, cancellationToken);
             foreach (var entry in page)
             {

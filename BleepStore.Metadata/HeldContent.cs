@@ -12,7 +12,7 @@ public sealed record HeldContent
     /// <summary>Pins nothing.</summary>
     public static readonly HeldContent None = new();
 
-    /// <summary>The pinned blobs. Pinning a part's blob also pins its part row.</summary>
+    /// <summary>The pinned blobs. Pinning the blob of a multipart upload part also keeps that part's metadata row.</summary>
     public ImmutableArray<UInt128> Blobs { get; init; } = [];
 
     /// <summary>The completed uploads whose parts are pinned.</summary>
@@ -40,7 +40,7 @@ public sealed record HeldContent
         => segments is [var only] ? new HeldContent { Blobs = [only.BlobId] } : new HeldContent { Blobs = [.. segments.Select(segment => segment.BlobId)] };
 }
 
-/// <summary>A snapshot of the content pinned by all readers. See <see cref="ReaderRegistry.Held"/>.</summary>
+/// <summary>A snapshot of the data that all readers have pinned. See <see cref="ReaderRegistry.Held"/>.</summary>
 public sealed class HeldContents
 {
     internal static readonly HeldContents None = new();
@@ -56,7 +56,7 @@ public sealed class HeldContents
     public bool Names(GarbageEntry entry) => entry.Kind switch
     {
         GarbageKind.Segment => _blobs.Contains(entry.Segment!.BlobId),
-        // UnlistedParts entries are never pinned, because the completed object does not use those parts.
+        // An UnlistedParts entry covers the parts that CompleteMultipartUpload left out of the object. No reader pins those parts.
         GarbageKind.Upload => _uploads.Contains(entry.UploadId!),
         _ => false,
     };

@@ -7,37 +7,45 @@ namespace BleepStore.Metadata;
 
 /// <summary>
 /// Stores all metadata. Reads use the query methods, and every change is a command. All members are thread-safe. A query never sees a
-/// partially applied command. Commands have sequence numbers, and a query sees every command numbered up to <see cref="PublishedSequence"/>
-/// (as of the query's start).
+/// partially applied command. Each command has a sequence number. If <see cref="PublishedSequence"/> is N when a query starts, the query
+/// sees every command up to N.
 /// </summary>
 public interface IMetadataStore : IAsyncDisposable
 {
     /// <summary>The engine name, such as <c>sqlite</c> or <c>memory</c>.</summary>
     string Engine { get; }
 
-    /// <summary>Whether acknowledged commands survive a restart. If false, the server does not scan the storage for unreferenced blobs.</summary>
+    /// <summary>
+    /// Whether acknowledged commands survive a restart. If false, the server does not scan the storage for unreferenced blobs.
+    /// </summary>
     bool IsDurable { get; }
 
-    /// <summary>Whether several servers can use the store concurrently. Each then sends <see cref="Commands.ReportServer"/> heartbeats.</summary>
+    /// <summary>
+    /// Whether several servers can use the store concurrently. If so, each server sends <see cref="Commands.ReportServer"/> heartbeats.
+    /// </summary>
     bool IsShared => false;
 
-    /// <summary>A random id assigned at creation, used to reject storage that belongs to another store.</summary>
+    /// <summary>
+    /// A random id that the store receives when it is created. The server uses it to reject a storage backend that belongs to another
+    /// store.
+    /// </summary>
     string StoreId { get; }
 
     /// <summary>
-    /// The sequence number up to which all commands are visible to queries. Every command that commits later has a higher number. If several servers
-    /// share the store, queries can also see commands with higher numbers.
+    /// The sequence number up to which all commands are visible to queries. Every command that commits later has a higher number. If
+    /// several servers share the store, queries can also see commands with higher numbers.
     /// </summary>
     long PublishedSequence { get; }
 
     /// <summary>
-    /// The space available for metadata in bytes, or null if unlimited or unknown. The value is negative once a full disk has forced the
-    /// engine to use the space that it reserves for deletes.
+    /// The space available for metadata in bytes, or null if unlimited or unknown. The engine reserves some space so that deletes still
+    /// work on a full disk. The value is negative while that reserve is in use.
     /// </summary>
     long? FreeBytes { get; }
 
     /// <summary>
-    /// The maximum size of <see cref="PutObject.InlineBody"/>, or 0 if unsupported. An inline body is object data stored in the metadata itself.
+    /// The maximum size of <see cref="PutObject.InlineBody"/>, or 0 if unsupported. An inline body is object data stored in the metadata
+    /// itself.
     /// </summary>
     int MaxInlineBytes { get; }
 
@@ -78,14 +86,17 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask<ObjectWithBody?> FindVersionWithBodyAsync(long bucketId, string key, string versionId, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Finds any version or delete marker by its <see cref="ObjectRecord.Order"/>, which is how a <see cref="BlobOwner"/> refers to a version.
+    /// Finds any version or delete marker by its <see cref="ObjectRecord.Order"/>, the unique timestamp of its write. A
+    /// <see cref="BlobOwner"/> identifies a version by this value.
     /// </summary>
     ValueTask<ObjectRecord?> FindVersionAsync(long bucketId, string key, long order, CancellationToken cancellationToken);
 
     /// <summary>The newest version of a key, which may be a delete marker; null when it has none.</summary>
     ValueTask<ObjectRecord?> FindLatestVersionAsync(long bucketId, string key, CancellationToken cancellationToken);
 
-    /// <summary>Lists one page of versions, delete markers and common prefixes. The cost depends on the page size, not its position.</summary>
+    /// <summary>
+    /// Lists one page of versions, delete markers and common prefixes. The cost depends on the page size, not its position.
+    /// </summary>
     ValueTask<VersionPage> ListVersionsAsync(long bucketId, VersionListQuery query, CancellationToken cancellationToken);
 
     /// <summary>Lists one page of current objects and common prefixes. The cost depends on the page size, not its position.</summary>
@@ -94,7 +105,9 @@ public interface IMetadataStore : IAsyncDisposable
     /// <summary>Finds an in-progress upload. Returns null if it is missing, completed or aborted.</summary>
     ValueTask<UploadRecord?> FindUploadAsync(long bucketId, string key, string uploadId, CancellationToken cancellationToken);
 
-    /// <summary>Finds the retained result of a completed upload.</summary>
+    /// <summary>
+    /// Finds the result of a completed upload, which is kept so that a retried CompleteMultipartUpload gets the same response.
+    /// </summary>
     ValueTask<CompletedUploadRecord?> FindCompletedUploadAsync(string uploadId, CancellationToken cancellationToken);
 
     /// <summary>One page of open uploads, by key and then upload id.</summary>
@@ -107,8 +120,8 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask<ImmutableArray<PartRecord>> ListPartsAsync(string uploadId, int after, int limit, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Finds the chunk of a completed upload's manifest (part list) that covers the object's byte at <paramref name="offset"/>. Returns
-    /// null if the offset is past the end of the object.
+    /// Finds the manifest chunk that covers byte <paramref name="offset"/> of a multipart object. A manifest is the object's part list,
+    /// stored in chunks. Returns null if the offset is past the end of the object.
     /// </summary>
     ValueTask<ManifestChunk?> FindManifestChunkAsync(string uploadId, long offset, CancellationToken cancellationToken);
 
@@ -135,18 +148,22 @@ public interface IMetadataStore : IAsyncDisposable
         string accountId, IdentityKind kind, string? after, int limit, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Lists the store keys in id order. Store keys encrypt the data keys of objects and are themselves encrypted with the root key (the master
-    /// encryption key). Rotating the root key therefore requires a <see cref="RewrapStoreKey"/> command for each store key.
+    /// Lists the store keys in id order. Encryption has three levels: a data key encrypts an object, a store key encrypts data keys, and
+    /// the root key encrypts the store keys. Rotating the root key therefore requires a <see cref="RewrapStoreKey"/> command for each store
+    /// key.
     /// </summary>
     ValueTask<ImmutableArray<StoreKeyRecord>> ListStoreKeysAsync(CancellationToken cancellationToken);
 
     /// <summary>
     /// Returns a store property, or null if it is not set. Properties are small values that describe this database, such as the token that
-    /// ties it to its storage. Backups and exports do not include them. Use <see cref="UpdateProperty"/> to change one.
+    /// pairs the database with its storage backend. Backups and exports do not include properties. Use <see cref="UpdateProperty"/> to
+    /// change one.
     /// </summary>
     ValueTask<string?> FindPropertyAsync(string name, CancellationToken cancellationToken) => ValueTask.FromResult<string?>(null);
 
-    /// <summary>Lists the store properties whose names start with a prefix, in name order. The returned names do not include the prefix.</summary>
+    /// <summary>
+    /// Lists the store properties whose names start with a prefix, in name order. The returned names do not include the prefix.
+    /// </summary>
     /// <param name="after">The name to start after, without the prefix, or null for the first page.</param>
     ValueTask<ImmutableArray<KeyValuePair<string, string>>> ListPropertiesAsync(string prefix, string? after, int limit, CancellationToken cancellationToken)
         => ValueTask.FromResult(ImmutableArray<KeyValuePair<string, string>>.Empty);
@@ -167,7 +184,7 @@ public interface IMetadataStore : IAsyncDisposable
     /// </summary>
     ValueTask<ImmutableArray<OutboxEvent>> ReadOutboxAsync(long afterSequence, int limit, CancellationToken cancellationToken);
 
-    /// <summary>Counts pending events and dead letters in constant time.</summary>
+    /// <summary>Counts pending events and dead letters (events that could not be delivered) in constant time.</summary>
     ValueTask<OutboxCounters> CountEventsAsync(CancellationToken cancellationToken) => ValueTask.FromResult(default(OutboxCounters));
 
     /// <summary>Lists dead letters in event order.</summary>
@@ -175,7 +192,7 @@ public interface IMetadataStore : IAsyncDisposable
         => ValueTask.FromResult(ImmutableArray<DeadLetter>.Empty);
 
     /// <summary>
-    /// Finds a blob's owner row, which names the object version or part that uses the blob. The row exists until the blob is garbage collected.
+    /// Finds the row that records which object version or part uses a blob. The row exists until the blob is garbage collected.
     /// </summary>
     ValueTask<BlobOwner?> FindBlobOwnerAsync(UInt128 blobId, CancellationToken cancellationToken);
 
@@ -192,9 +209,8 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask<ImmutableArray<BootRecord>> ListBootsAsync(uint node, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Lists the registered servers with their latest heartbeats. Also returns a sequence number, <c>AsOf</c>. All commands up to
-    /// <c>AsOf</c> were committed before the list was read. A server that joins later is not in the list, but it is guaranteed to see
-    /// those commands.
+    /// Lists the registered servers with their latest heartbeats. Also returns a sequence number, <c>AsOf</c>. Any server that registers
+    /// too late to be in the list is guaranteed to see all commands up to <c>AsOf</c>, because they committed before the list was read.
     /// </summary>
     ValueTask<(long AsOf, ImmutableArray<ServerRecord> Servers)> ListServersAsync(CancellationToken cancellationToken)
         => ValueTask.FromResult((PublishedSequence, ImmutableArray<ServerRecord>.Empty));
@@ -206,8 +222,9 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask<ImmutableArray<string>> ListBackendsAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Applies a command in one transaction. On return, the change is as durable as the engine allows and is visible to queries.
-    /// <see cref="OperationCanceledException"/> guarantees that the command will not be applied; the token is ignored once the commit starts.
+    /// Applies a command in one transaction. On return, the change is visible to queries, and it is durable if <see cref="IsDurable"/> is
+    /// true. If this method throws <see cref="OperationCanceledException"/>, the command is never applied. After the commit has started,
+    /// cancellation is ignored.
     /// </summary>
     /// <exception cref="MetadataFullException">The store is out of space. The command was not applied.</exception>
     /// <exception cref="MetadataBusyException">The write queue is full. The command was not applied.</exception>
@@ -224,10 +241,14 @@ public interface IMetadataStore : IAsyncDisposable
     /// Compares this server's time with the database's clock, or with the clocks of a majority of the cluster's nodes. Call it before
     /// deleting anything because of its age. An engine without a clock of its own accepts this server's time as correct.
     /// </summary>
-    /// <exception cref="MetadataUnavailableException">The reference clock has not been reachable since the store was opened.</exception>
+    /// <exception cref="MetadataUnavailableException">
+    /// No attempt to read the database's or cluster's time has succeeded since the store was opened.
+    /// </exception>
     ValueTask<TimeBounds> CheckTimeAsync(DateTimeOffset now, CancellationToken cancellationToken) => ValueTask.FromResult(new TimeBounds(now, now));
 
-    /// <summary>Reads the whole database file and verifies its checksums. Does nothing if the engine verifies its data in another way.</summary>
+    /// <summary>
+    /// Reads the whole database file and verifies its checksums. Does nothing if the engine verifies its data in another way.
+    /// </summary>
     /// <exception cref="MetadataUnavailableException">The database is corrupt.</exception>
     ValueTask VerifyAsync(CancellationToken cancellationToken) => ValueTask.CompletedTask;
 

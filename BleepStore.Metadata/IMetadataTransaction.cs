@@ -5,8 +5,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata;
 
 /// <summary>
-/// The row operations that an engine provides to commands. A transaction is used by one thread and reads its own writes. A rejected command must not
-/// write anything.
+/// The row operations that an engine provides to commands. Only one thread uses a transaction, and the transaction sees its own writes. A
+/// command that rejects a request must not write anything.
 /// </summary>
 public interface IMetadataTransaction
 {
@@ -20,8 +20,8 @@ public interface IMetadataTransaction
     internal long PublishedSequence => Sequence - 1;
 
     /// <summary>
-    /// Allocates an order: a strictly increasing timestamp that sorts writes. The result is the greater of <paramref name="time"/> in ticks and the
-    /// previous order plus one.
+    /// Returns the next order value. An order is a unique, increasing timestamp that is used to sort writes. The result is
+    /// <paramref name="time"/> in ticks or the previous order plus one, whichever is greater.
     /// </summary>
     long NextOrder(DateTimeOffset time);
 
@@ -47,20 +47,22 @@ public interface IMetadataTransaction
     /// <summary>Finds a bucket's counters of noncurrent versions and uploads. Returns null if counting has not started.</summary>
     internal UsageCounters? FindUsageCounters(long bucketId) => null;
 
-    /// <summary>Replaces an existing bucket's counters of noncurrent versions and uploads, or deletes them if null.</summary>
+    /// <summary>Replaces an existing bucket's counters of noncurrent versions and uploads. A null value deletes the counters.</summary>
     internal void PutUsageCounters(long bucketId, UsageCounters? counters)
     {
     }
 
     /// <summary>
-    /// Adjusts a bucket's counters of noncurrent versions and uploads. A scan of the bucket computes their initial values. If that scan has
-    /// not reached the changed row yet, this method does nothing, because the scan will count the row.
+    /// Adjusts a bucket's counters of noncurrent versions and uploads. The counters are initialized by a scan of the bucket, and
+    /// <paramref name="isCovered"/> returns whether the scan has passed the changed row. If it has not, this method does nothing, because
+    /// the scan will count the row later.
     /// </summary>
     internal void AddToUsageCounters(long bucketId, UsageCounters change, Func<UsageCounters, bool> isCovered)
     {
         if (FindUsageCounters(bucketId) is { } counters && isCovered(counters))
         {
-            // A negative sum means that a server of an earlier release added rows without counting them. Delete the counters so that the bucket is recounted.
+            // A negative sum means that a server running an earlier release added rows without counting them. Delete the counters so that
+            // the bucket is recounted.
             PutUsageCounters(bucketId, counters.Plus(change) is { NoncurrentVersions: >= 0, Uploads: >= 0, UploadBytes: >= 0 } sum ? sum : null);
         }
     }
@@ -140,8 +142,8 @@ public interface IMetadataTransaction
     void ForgetOperations(long before, int limit);
 
     /// <summary>
-    /// Deletes up to <paramref name="limit"/> expired idempotency records and up to the same number of completed upload results. Returns
-    /// the larger of the two counts. Needed only if the engine does not delete expired records during writes.
+    /// Deletes expired idempotency records and expired results of completed uploads, up to <paramref name="limit"/> of each kind. Returns
+    /// the number deleted of whichever kind had more. Needed only if the engine does not delete expired records during writes.
     /// </summary>
     internal int ForgetResults(long operationsBefore, DateTimeOffset uploadsBefore, int limit) => 0;
 
@@ -163,7 +165,10 @@ public interface IMetadataTransaction
     /// <summary>Deletes an inline body if it exists.</summary>
     void DeleteInlineBody(UInt128 blobId);
 
-    /// <summary>Queues data for garbage collection. The row is keyed by this command's sequence number and an ordinal, its index within the command.</summary>
+    /// <summary>
+    /// Queues data for garbage collection. The new row's key is this command's sequence number and an ordinal. The ordinal distinguishes
+    /// the rows that one command adds.
+    /// </summary>
     void AddGarbage(GarbageKind kind, Segment? segment = null, string? uploadId = null, long bucketId = 0);
 
     void DeleteGarbage(long sequence, int ordinal);
@@ -190,7 +195,7 @@ public interface IMetadataTransaction
     /// <summary>Reinserts an event at its original outbox position.</summary>
     void PutEvent(OutboxEvent row) => throw new NotSupportedException(NoDeadLetters);
 
-    /// <summary>Finds a dead letter by its original outbox position.</summary>
+    /// <summary>Finds a dead letter (an event that could not be delivered) by its original outbox position.</summary>
     DeadLetter? FindDeadLetter(long sequence, int ordinal) => throw new NotSupportedException(NoDeadLetters);
 
     void PutDeadLetter(DeadLetter letter) => throw new NotSupportedException(NoDeadLetters);
@@ -220,13 +225,13 @@ public interface IMetadataTransaction
 
     void DeleteIdentity(string accountId, IdentityKind kind, string name);
 
-    /// <summary>Finds a store key, which encrypts the data keys of objects. The result is itself encrypted.</summary>
+    /// <summary>Finds a store key, which encrypts the data keys of objects. The returned key is encrypted with the root key.</summary>
     ReadOnlyMemory<byte>? FindStoreKey(int id);
 
     /// <summary>Inserts a store key, or replaces the one with the same id.</summary>
     void PutStoreKey(int id, ReadOnlyMemory<byte> wrappedKey);
 
-    /// <summary>Returns a store property, or null if it is not set.</summary>
+    /// <summary>Returns a store property (a small named value that describes this database), or null if it is not set.</summary>
     string? FindProperty(string name) => null;
 
     /// <summary>Sets a store property. A null value deletes it.</summary>
@@ -239,12 +244,13 @@ public interface IMetadataTransaction
     internal void DiscardProperty(string name) => PutProperty(name, value: null);
 
     /// <summary>
-    /// Returns the disk pool's epoch, or 0 if none is stored. The epoch counts the pool changes that can require blobs to move.
+    /// Returns the disk pool's epoch, or 0 if none is stored. The epoch is a counter that increases with each pool change that can require
+    /// moving blobs to other disks.
     /// </summary>
     internal long GetPoolEpoch() => PoolRows.DecodeEpoch(FindProperty(PoolRows.Epoch));
 
     /// <summary>
-    /// Changes the epoch of the disk pool's map. Once this change has committed, a command that read the old epoch can no longer commit.
+    /// Sets the disk pool's epoch. After this change commits, a command that read the old epoch can no longer commit.
     /// </summary>
     internal void SetPoolEpoch(long epoch) => PutProperty(PoolRows.Epoch, epoch.ToString(CultureInfo.InvariantCulture));
 
@@ -274,8 +280,8 @@ public interface IMetadataTransaction
 /// <summary>An idempotency record that lets a retried conditional write return its original result.</summary>
 /// <param name="Id">A hash of the access key, operation, bucket id, object key and SDK invocation id.</param>
 /// <param name="Fingerprint">
-/// A hash of the payload digest and conditions; a different hash means a new request. For a queued write, this field holds the serialized
-/// command instead.
+/// A hash of the request's payload digest and conditions. A request with the same id but a different hash is not a retry. For a write that
+/// is queued but has not run yet, this field holds the serialized command instead.
 /// </param>
 /// <param name="Order">The unique timestamp that the store assigned to the write.</param>
 /// <param name="Outcome">The original result.</param>

@@ -10,8 +10,8 @@ internal static class UsageSteps
         => BucketQuota.Of(bucket) is { IsUnlimited: false } quota ? RemainingQuota.Of(quota, transaction.GetUsage(bucket.BucketId)) : RemainingQuota.Unlimited;
 
     /// <summary>
-    /// Returns the quota available to a new current object: the bucket's remaining quota, plus the quota freed if the object replaces a
-    /// null version.
+    /// Returns the quota available for writing an object to the given key. This is the bucket's remaining quota. If the write would replace
+    /// the key's null version, the result also includes the quota that the null version uses.
     /// </summary>
     public static RemainingQuota GetRemainingQuota(this IMetadataTransaction transaction, BucketRecord bucket, string key, ObjectRecord? current)
     {

@@ -3,14 +3,14 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>
-/// Maintains a key's version history. The current object is always the newest version; older versions and delete markers are stored separately. If a
-/// key has no current object, its newest version is a delete marker.
+/// Maintains a key's version history. The current object is always the newest version; older versions and delete markers are stored
+/// separately. If a key has no current object, its newest version is a delete marker.
 /// </summary>
 internal static class VersionSteps
 {
     /// <summary>
-    /// Stores a new current object and updates the bucket's counters. Links the new blobs to the object and queues replaced data for garbage
-    /// collection. Keeps the previous object as a noncurrent version if the bucket's versioning state requires it.
+    /// Stores a new current object and updates the bucket's counters. Links the new blobs to the object and queues replaced data for
+    /// garbage collection. Keeps the previous object as a noncurrent version if the bucket's versioning state requires it.
     /// </summary>
     /// <param name="record">The object. This method assigns its <see cref="ObjectRecord.Order"/>, version id and modification time.</param>
     /// <param name="inlineBody">The object's data if it is stored in the metadata; otherwise empty.</param>
@@ -77,8 +77,8 @@ internal static class VersionSteps
     }
 
     /// <summary>
-    /// Permanently deletes a version or delete marker. If it was the newest, the next older version takes its place. Returns false without changes if
-    /// Object Lock prevents the deletion. All version deletions must go through this method.
+    /// Permanently deletes a version or delete marker. If it was the key's newest version, the next older version takes its place. If
+    /// Object Lock prevents the deletion, returns false and changes nothing. All version deletions must go through this method.
     /// </summary>
     public static bool TryRemove(
         this IMetadataTransaction transaction, long bucketId, ObjectRecord version, ObjectRecord? current, DateTimeOffset time, bool bypassesGovernance)
@@ -93,7 +93,10 @@ internal static class VersionSteps
         return true;
     }
 
-    /// <summary>Deletes a version's row and promotes the next version if needed. The caller must check Object Lock and release the version's data.</summary>
+    /// <summary>
+    /// Deletes a version's row. If that version was the newest, the next older version becomes the current object, unless it is a delete
+    /// marker. The caller must check Object Lock and release the version's data.
+    /// </summary>
     public static void RemoveFromHistory(this IMetadataTransaction transaction, long bucketId, ObjectRecord version, ObjectRecord? current)
     {
         var objects = 0;
@@ -118,8 +121,8 @@ internal static class VersionSteps
     }
 
     /// <summary>
-    /// Makes the current object noncurrent or discards it, and returns the number of bytes discarded. No Object Lock check is needed: a bucket with
-    /// Object Lock always has versioning enabled, so this method never discards its objects.
+    /// Makes the current object noncurrent or discards it, and returns the number of bytes discarded. No Object Lock check is needed: this
+    /// method discards nothing while versioning is enabled, and a bucket with Object Lock always has versioning enabled.
     /// </summary>
     private static long SupersedeCurrent(this IMetadataTransaction transaction, BucketRecord bucket, string key, ObjectRecord? before)
     {
@@ -134,7 +137,8 @@ internal static class VersionSteps
             transaction.AddNoncurrent(bucket.BucketId, before);
         }
 
-        // A key has at most one null version, so remove the previous one even if it is noncurrent.
+        // A key has at most one null version, and the caller is about to write a new one. Remove the old null version even if it is
+        // noncurrent.
         if (bucket.Versioning == VersioningState.Suspended
             && transaction.FindVersion(bucket.BucketId, key, ObjectRecord.NullVersion) is { } replaced)
         {

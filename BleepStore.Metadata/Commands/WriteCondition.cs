@@ -10,16 +10,24 @@ public sealed record WriteCondition(string? IfMatch, bool IfNoneMatch)
     /// <summary>No condition.</summary>
     public static readonly WriteCondition None = new(null, IfNoneMatch: false);
 
-    /// <summary>The required size if the object exists, or null for no condition.</summary>
+    /// <summary>The size that the object must have, or null for no condition. Ignored if the object does not exist.</summary>
     public long? IfSize { get; init; }
 
-    /// <summary>The required modification time if the object exists, at second or millisecond precision, or null for no condition.</summary>
+    /// <summary>
+    /// The modification time that the object must have, or null for no condition. Ignored if the object does not exist. A value in whole
+    /// seconds is compared to the second, and any other value to the millisecond.
+    /// </summary>
     public DateTimeOffset? IfLastModified { get; init; }
 
-    /// <summary>The required owner if the object exists. Set for callers that may overwrite or delete only their own objects.</summary>
+    /// <summary>
+    /// The account that must own the object, or null for no condition. Ignored if the object does not exist. Set this when the caller may
+    /// overwrite or delete only its own objects.
+    /// </summary>
     public string? OnlyOf { get; init; }
 
-    /// <summary>Evaluates the condition against the current object (null if none). Returns <see cref="WriteStatus.Done"/> if it is met.</summary>
+    /// <summary>
+    /// Evaluates the condition against the current object (null if none). Returns <see cref="WriteStatus.Done"/> if it is met.
+    /// </summary>
     public WriteStatus Decide(ObjectRecord? current)
     {
         if (current is null)

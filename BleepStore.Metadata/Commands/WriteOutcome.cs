@@ -19,7 +19,7 @@ public enum WriteStatus
     /// <summary>The upload does not exist or was already completed or aborted.</summary>
     UploadMissing = 4,
 
-    /// <summary>A listed part was replaced or deleted after the request validated it.</summary>
+    /// <summary>A part named in CompleteMultipartUpload was replaced or deleted after the request was validated.</summary>
     PartChanged = 5,
 
     /// <summary>The bucket holds objects.</summary>
@@ -50,8 +50,8 @@ public enum WriteStatus
     ObjectChanged = 26,
 
     /// <summary>
-    /// The object was overwritten after the multipart upload started. The upload's If-Match condition holds, but possibly for data that the
-    /// client has not seen.
+    /// The object was overwritten after the multipart upload started. The write is rejected even though its If-Match condition holds,
+    /// because the client may not have seen the object's new data.
     /// </summary>
     ChangedDuringUpload = 27,
 

@@ -3,8 +3,9 @@ using BleepStore.Metadata.Commands;
 namespace BleepStore.Metadata.Engines;
 
 /// <summary>
-/// A bounded queue of commands for the committer, the thread that writes metadata. Small and large commands have separate FIFO queues that are served
-/// alternately, so a batch of small commands waits for at most one large command. Canceled commands are removed from the queue.
+/// A bounded queue of commands for the committer, the thread that writes metadata. Large commands (those that change many rows) and small
+/// commands wait in separate FIFO queues. The committer alternates between the two queues, so the next batch of small commands waits for at
+/// most one large command. Canceled commands are removed from the queue.
 /// </summary>
 /// <param name="limit">The maximum number of queued commands.</param>
 /// <param name="bytesLimit">The maximum estimated size of all queued commands.</param>
@@ -51,10 +52,10 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
     }
 
     /// <summary>
-    /// Blocks until commands are available, then takes one large command or a bounded, nonempty batch of small ones. Returns false when the queue is
-    /// closed and empty.
+    /// Blocks until commands are available, then moves either one large command or a batch of small commands into <paramref name="batch"/>.
+    /// Returns false if the queue is closed and empty.
     /// </summary>
-    /// <param name="wait">False to return at once if the queue is empty.</param>
+    /// <param name="wait">If false, the method returns false immediately when the queue is empty.</param>
     public bool Take(List<PendingCommand> batch, int maxCount, long maxBytes, bool wait = true)
     {
         lock (_gate)

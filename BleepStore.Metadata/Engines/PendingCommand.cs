@@ -3,13 +3,13 @@ using BleepStore.Metadata.Commands;
 
 namespace BleepStore.Metadata.Engines;
 
-/// <summary>A queued command and its completion.</summary>
+/// <summary>A queued command whose caller is waiting for the result.</summary>
 internal abstract class PendingCommand
 {
     /// <summary>The queue node, or null after the command is dequeued or canceled.</summary>
     public LinkedListNode<PendingCommand>? Node { get; set; }
 
-    /// <summary>The span of the request that queued the command, if any.</summary>
+    /// <summary>The trace span of the request that queued the command, if any.</summary>
     public Activity? Caller { get; } = Activity.Current;
 
     public abstract int SizeBytes { get; }
@@ -21,7 +21,7 @@ internal abstract class PendingCommand
     /// <summary>Declares the rows that the command will read.</summary>
     public abstract void AddPrefetchHints(IPrefetchHints rows);
 
-    /// <summary>Applies the command and keeps its outcome.</summary>
+    /// <summary>Applies the command and saves the result for <see cref="Complete"/>.</summary>
     public abstract void Apply(IMetadataTransaction transaction);
 
     /// <summary>Returns the result to the caller. Call this only after the commit is durable.</summary>
@@ -75,7 +75,7 @@ internal sealed class PendingCommand<TResult>(MetadataCommand<TResult> command) 
             state: null);
         if (_completion.Task.IsCompleted)
         {
-            // The command completed before the registration was stored.
+            // The command completed before _cancellation was assigned, so Complete or Fail could not unregister the callback.
             _cancellation.Unregister();
         }
     }

@@ -4,8 +4,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace BleepStore.Metadata.Engines;
 
 /// <summary>
-/// Caches frequently read rows. With a single writer the cache is never stale, because changed rows are invalidated before their commit is
-/// acknowledged. With multiple writers, entries expire after a TTL. Missing rows are not cached.
+/// Caches frequently read rows. If only this process writes to the store, the cache is never stale, because changed rows are invalidated
+/// before their commit is acknowledged. If several servers write to the store, entries expire after a TTL. Missing rows are not cached.
 /// </summary>
 /// <typeparam name="TRow">The record type.</typeparam>
 /// <param name="limit">The capacity. The cache is cleared when it is full.</param>
@@ -19,8 +19,8 @@ internal sealed class RowCache<TRow>(int limit, TimeSpan? maxAge = null, TimePro
     private long _epoch;
 
     /// <summary>
-    /// The invalidation counter and the current time. Read this value before loading a row, and pass it to <see cref="Add"/>. The TTL is measured
-    /// from before the load, so a slow load does not extend the time that a stale row stays cached.
+    /// The invalidation counter and the current time. Read this value before loading a row, and pass it to <see cref="Add"/>. The TTL
+    /// starts when this value is read, so a slow load cannot keep a stale row in the cache for longer.
     /// </summary>
     public (long Invalidations, long Timestamp) Epoch => (Volatile.Read(ref _epoch), time?.GetTimestamp() ?? 0);
 
@@ -30,7 +30,10 @@ internal sealed class RowCache<TRow>(int limit, TimeSpan? maxAge = null, TimePro
         return row is not null;
     }
 
-    /// <summary>Caches a row unless an invalidation has occurred since <paramref name="epoch"/>, in which case the row may be stale.</summary>
+    /// <summary>
+    /// Caches a row. Does nothing if any row has been invalidated since the caller read <see cref="Epoch"/>, because the given row may then
+    /// be stale.
+    /// </summary>
     public void Add(string key, TRow row, (long Invalidations, long Timestamp) epoch)
     {
         lock (_gate)
@@ -53,7 +56,8 @@ internal sealed class RowCache<TRow>(int limit, TimeSpan? maxAge = null, TimePro
     public void MarkChanged(string key) => _changed.Add(key);
 
     /// <summary>
-    /// Invalidates the marked rows, including any from rolled-back transactions. Call this on the writer thread after the commit and before acknowledging it.
+    /// Invalidates the marked rows, including any from rolled-back transactions. Call this on the writer thread after the commit and before
+    /// acknowledging it.
     /// </summary>
     public void InvalidateChanged()
     {

@@ -3,14 +3,17 @@ using Grpc.Core;
 
 namespace BleepStore.Metadata.Etcd;
 
-/// <summary>Supplies the require-leader and authentication headers for etcd requests, and obtains a new token when needed.</summary>
+/// <summary>
+/// Builds the headers for etcd requests: the authentication token, and the header that requires the etcd member to have a leader. Obtains a
+/// new token when needed.
+/// </summary>
 /// <param name="user">The credentials, or null if etcd authentication is disabled.</param>
 internal sealed class EtcdAuthenticator(EtcdUser? user)
 {
     private const string NeedsLeader = "hasleader";
     private const string Token = "token";
 
-    // Makes an etcd member without a leader fail immediately instead of waiting for an election.
+    // With this header, an etcd member that has no leader rejects the request immediately instead of waiting for an election.
     private static readonly Grpc.Core.Metadata WithLeader = new() { { NeedsLeader, "true" } };
 
     private readonly Lock _gate = new();
@@ -42,7 +45,7 @@ internal sealed class EtcdAuthenticator(EtcdUser? user)
         return headers;
     }
 
-    /// <summary>Discards a rejected token. Returns true if the token caused the failure, so the request is safe to retry.</summary>
+    /// <summary>If etcd rejected the request's token, discards the token and returns true. The request is then safe to retry.</summary>
     /// <param name="error">The error from etcd.</param>
     /// <param name="headers">The headers of the failed request.</param>
     public bool TryInvalidateToken(RpcException error, Grpc.Core.Metadata? headers)
@@ -64,7 +67,7 @@ internal sealed class EtcdAuthenticator(EtcdUser? user)
         return true;
     }
 
-    // Any change to any user or role invalidates every JWT. The status code and the text depend on the etcd release.
+    // etcd rejects all existing JWTs after a change to any user or role. The error's status code and text depend on the etcd release.
     private static bool IsTokenRejected(Status status)
         => status is { StatusCode: StatusCode.Unauthenticated } or { Detail: "etcdserver: revision of auth store is old" or "auth: revision in header is old" };
 

@@ -9,12 +9,13 @@ using Grpc.Net.Client;
 namespace BleepStore.Metadata.Etcd;
 
 /// <summary>
-/// An etcd client with failover. It prefers the first endpoint and moves to the next on failure. It periodically probes the first endpoint and
-/// switches back once that member has a leader. Requests that may have taken effect are never retried.
+/// An etcd client with failover. It prefers the first endpoint and moves to the next on failure. It periodically probes the first endpoint
+/// and switches back once that member has a leader. Requests that may have taken effect are never retried.
 /// </summary>
 internal sealed class EtcdFailoverClient : IDisposable
 {
-    // A request that is forwarded to a failed leader never gets a response. Wait only about as long as it takes to elect a new leader.
+    // If a member forwards a request to a leader that has failed, no response ever arrives. The timeout is therefore short, about the
+    // duration of a leader election.
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan FailbackInterval = TimeSpan.FromSeconds(10);
@@ -72,8 +73,8 @@ internal sealed class EtcdFailoverClient : IDisposable
         => SendAsync((invoker, options) => new KV.KVClient(invoker).RangeAsync(request, options), isCommit: false, cancellationToken);
 
     /// <summary>
-    /// Runs a transaction that is conditional on the revision of the key <paramref name="head"/> and also writes that key. Returns the new
-    /// revision, or null on a conflict.
+    /// Runs a transaction and returns the new revision, or null on a conflict. The transaction must write the key <paramref name="head"/>,
+    /// and must be conditional on that key's revision.
     /// </summary>
     /// <exception cref="RowStoreException">The request failed.</exception>
     public async Task<long?> TryCommitAsync(TxnRequest request, ByteString head, long expectedRevision, CancellationToken cancellationToken)
@@ -85,8 +86,8 @@ internal sealed class EtcdFailoverClient : IDisposable
         }
         catch (RowStoreException full) when (full.Fault == RowStoreFault.Full)
         {
-            // When a transaction exceeds the storage quota, etcd can apply it and still report an error. Only an unchanged revision of the
-            // head key proves that the transaction was not applied.
+            // When a transaction exceeds the storage quota, etcd can apply it and still report an error. To find out whether it did, read
+            // the head key. If its revision is unchanged, the transaction was not applied. Otherwise, the outcome is unknown.
             RangeResponse current;
             try
             {
@@ -142,7 +143,10 @@ internal sealed class EtcdFailoverClient : IDisposable
         }
     }
 
-    /// <summary>Reads the current member's clock from an HTTP response. Returns null if the endpoint serves only gRPC, which has no clock.</summary>
+    /// <summary>
+    /// Reads the current member's time from the Date header of an HTTP response. Returns null if the endpoint serves only gRPC, because
+    /// etcd's gRPC API does not report the time.
+    /// </summary>
     public async Task<DateTimeOffset?> FindTimeAsync(CancellationToken cancellationToken)
     {
         using var handler = Connect(_options);

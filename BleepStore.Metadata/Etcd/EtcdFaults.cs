@@ -3,7 +3,7 @@ using Grpc.Core;
 
 namespace BleepStore.Metadata.Etcd;
 
-/// <summary>Translates etcd errors to row store faults.</summary>
+/// <summary>Converts etcd errors to the database-independent <see cref="RowStoreException"/>.</summary>
 internal static class EtcdFaults
 {
     public static RowStoreException Translate(RpcException error, bool isCommit)

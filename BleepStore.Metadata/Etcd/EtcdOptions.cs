@@ -10,7 +10,9 @@ namespace BleepStore.Metadata.Etcd;
 /// <param name="User">The credentials, or null if authentication is disabled.</param>
 internal sealed record EtcdOptions(ImmutableArray<Uri> Endpoints, string Prefix = "bleepstore/", SslClientAuthenticationOptions? Tls = null, EtcdUser? User = null)
 {
-    /// <summary>Returns the expected cluster ID, or 0 to accept any. An endpoint that belongs to another cluster counts as unavailable.</summary>
+    /// <summary>
+    /// Returns the expected cluster ID, or 0 to accept any. An endpoint that belongs to another cluster counts as unavailable.
+    /// </summary>
     public Func<ulong>? GetClusterId { get; init; }
 }
 

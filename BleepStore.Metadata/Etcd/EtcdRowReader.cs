@@ -5,7 +5,7 @@ using Grpc.Core;
 namespace BleepStore.Metadata.Etcd;
 
 /// <summary>Reads rows from etcd.</summary>
-/// <param name="revision">A fixed revision, which is readable until etcd compacts it, or 0 for the latest revision.</param>
+/// <param name="revision">The revision to read, or 0 for the latest. An older revision is readable until etcd compacts it.</param>
 internal sealed class EtcdRowReader(EtcdFailoverClient client, EtcdKeys names, EtcdScanner scanner, long revision) : IRowReader
 {
     public async ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken)
@@ -35,8 +35,8 @@ internal sealed class EtcdRowReader(EtcdFailoverClient client, EtcdKeys names, E
     private async Task<IEnumerable<RangeResponse>> SendAsync(IEnumerable<RangeRequest> requests, CancellationToken cancellationToken)
         => (await Task.WhenAll(requests.Chunk(EtcdRowStore.DefaultOperations).Select(batch => SendBatchAsync(batch, cancellationToken)))).SelectMany(responses => responses);
 
-    // The requests may not fit in one transaction. Pin the remaining ones to the revision of the first response, so that all results are
-    // consistent.
+    // The requests may not fit in one transaction. Send the first batch, then send the remaining requests at the revision that the first
+    // batch read, so that all results are consistent.
     private async Task<IEnumerable<RangeResponse>> SendAtOneRevisionAsync(RangeRequest[] requests, CancellationToken cancellationToken)
     {
         var transaction = await TrySendTransactionAsync(requests.Take(EtcdRowStore.DefaultOperations), cancellationToken);
@@ -72,7 +72,7 @@ internal sealed class EtcdRowReader(EtcdFailoverClient client, EtcdKeys names, E
         }
         catch (RowStoreException e) when (e.Fault == RowStoreFault.Full)
         {
-            // Above its quota, etcd 3.4 rejects even read-only transactions, but it still serves plain reads.
+            // When its storage quota is exceeded, etcd 3.4 rejects even read-only transactions, but it still serves plain reads.
             return null;
         }
     }

@@ -8,17 +8,18 @@ namespace BleepStore.Metadata.Etcd;
 /// <summary>Stores rows as etcd keys. A commit is one etcd transaction, which returns once a quorum has persisted it.</summary>
 internal sealed class EtcdRowStore : IRowStore, IReferenceClock
 {
-    // The transaction limits depend on etcd's --max-txn-ops and --max-request-bytes settings. Each limit has one value for the default
-    // setting and one for a raised setting.
+    // The transaction limits depend on etcd's --max-txn-ops and --max-request-bytes settings. The Default constants apply to etcd's default
+    // settings. The Raised constants apply if DetectLimitsAsync finds that etcd accepts larger transactions.
     public const int DefaultOperations = 128;
     private const int RaisedOperations = 4096;
 
-    // Large commands are split at this many rows so that they do not delay other writes. etcd takes about 50 µs to apply each row.
+    // A large command is split into commits of about this many rows, so that it does not delay other writes. etcd takes about 50 µs to
+    // apply each row.
     private const int RowsPerPart = 768;
     private const int DefaultBytes = 1_400_000;
     private const int RaisedBytes = 8 << 20;
 
-    // The bytes reserved for the conditions, the key prefixes and the message framing.
+    // The request space that is needed in addition to the rows: for conditions, key prefixes and message framing.
     private const int OverheadBytes = 1 << 20;
 
     private readonly EtcdFailoverClient _client;
@@ -73,7 +74,7 @@ internal sealed class EtcdRowStore : IRowStore, IReferenceClock
     /// <inheritdoc/>
     public async ValueTask<DateTimeOffset?> ReadTimeAsync(CancellationToken cancellationToken)
     {
-        // Read the head row first to verify that the client is using a working etcd member. The read throws if etcd is unavailable.
+        // First send an ordinary read to verify that the client is using a working etcd member. The read throws if etcd is unavailable.
         await ReadHeadAsync(cancellationToken);
         return await _client.FindTimeAsync(cancellationToken);
     }
@@ -137,9 +138,9 @@ internal sealed class EtcdRowStore : IRowStore, IReferenceClock
         }
         catch (RowStoreException full) when (full.Fault == RowStoreFault.Full)
         {
-            // When a transaction exceeds the storage quota, etcd can apply it and still report an error. A transaction writes every key
-            // that it compares, so applying it makes its own conditions false. If the first condition still holds, the transaction was not
-            // applied.
+            // When a transaction exceeds the storage quota, etcd can apply it and still report an error. To find out whether it did, check
+            // the first condition again. A transaction changes every key that it compares, so if the condition still holds, the transaction
+            // was not applied. Otherwise, the outcome is unknown.
             if (await IsKnownToHoldAsync(request.Compare[0], cancellationToken))
             {
                 throw;
@@ -183,8 +184,8 @@ internal sealed class EtcdRowStore : IRowStore, IReferenceClock
                 await client.SendAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(probe, options), isCommit: false, cancellationToken);
                 return true;
             }
-            // On a slow network, the large probe can fail for reasons other than the limit. Fall back to the default limits, which are
-            // always safe.
+            // On a slow network, the probe with the large value can fail even if etcd would accept its size. Whatever the error, fall back
+            // to the default limits, which are always safe.
             catch (RowStoreException e) when (valueBytes > 0 || e is { Fault: RowStoreFault.Full } or { InnerException: RpcException { Status.Detail: "etcdserver: too many operations in txn request" } })
             {
                 return false;

@@ -15,8 +15,8 @@ internal sealed class EtcdScanner(EtcdKeys keys, Func<RangeRequest, Cancellation
     private const int LargeRange = 5000;
     private const int MaxHints = 1024;
 
-    // Maps the end key of each large range to a hint: the length of the prefix that all keys of the last page shared.
-    // A wrong hint makes a scan slower but does not change its result.
+    // Maps the end key of each large range to a hint: the prefix length to try first. It is the length of the prefix that all keys of the
+    // previous page shared. A wrong hint makes a scan slower but does not change its result.
     private readonly ConcurrentDictionary<RowKey, int> _hints = new();
 
     /// <summary>Reads one page at one revision. Revision 0 is the latest.</summary>
@@ -40,9 +40,9 @@ internal sealed class EtcdScanner(EtcdKeys keys, Func<RangeRequest, Cancellation
             {
                 if (isLarge || page.Count > LargeRange)
                 {
-                    // The hint is the length of the prefix that the start key shares with the last row, so it also covers any gap before
-                    // the first row. If the start key is itself a prefix of the first row (as at the start of a bucket), compare the first
-                    // and last rows instead.
+                    // The hint is the length of the prefix that the start key and the last row's key have in common. Measuring from the
+                    // start key accounts for any empty range before the first row. However, the start key may be just a prefix of the first
+                    // row's key, for example at the start of a bucket. In that case, measure from the first row's key.
                     var first = rows[0].Key.Bytes.AsSpan().StartsWith(from.Bytes) ? rows[0].Key : from;
                     Remember(to, first.Bytes.AsSpan().CommonPrefixLength(rows[^1].Key.Bytes));
                 }
@@ -53,14 +53,15 @@ internal sealed class EtcdScanner(EtcdKeys keys, Func<RangeRequest, Cancellation
             (start, revision) = (end, revision == 0 ? page.Header.Revision : revision);
         }
 
-        // The scan has reached the end of the range, so drop the hint. Without a hint, polling an empty queue takes only one request.
+        // The scan has reached the end of the range, so drop the hint. Some ranges are queues that are polled repeatedly. Without a hint,
+        // each poll of an empty range takes only one request.
         _hints.TryRemove(to, out _);
         return new RowPage(rows, HasMore: false);
     }
 
-    // Returns how many bytes to remove from the prefix to widen the next request. Near either end of the key, removing one byte tends to
-    // multiply the number of matching keys, so the steps are small. In the middle of the key, the steps are larger, so that a long key does
-    // not need too many requests.
+    // Returns how many bytes to remove from the prefix to widen the next request. Near the start or end of a key, removing a single byte
+    // often matches many more keys, so the first and last steps are small. The steps in between are larger, to limit the number of requests
+    // for a long key.
     private static int Step(int requests, int remainingBytes) => Math.Max(1, Math.Min(requests - 3, remainingBytes / 5));
 
     /// <summary>

@@ -65,7 +65,8 @@ internal static partial class FileCalls
 
         var error = Sync(descriptor) == 0 ? 0 : Marshal.GetLastPInvokeError();
         _ = Close(descriptor);
-        // Some file systems do not support directory fsync. Ignore those errors, because failing and restarting would not help.
+        // Some file systems do not support fsync on a directory. Ignore the errors that report this, because they would recur after a
+        // restart.
         return error is 0 or InvalidArgument or NotImplemented or NotSupported
             ? true
             : throw new IOException($"Failed to sync {path} (error {error}).");

@@ -2,12 +2,12 @@
 namespace BleepStore.Metadata.Files;
 
 /// <summary>
-/// Makes a file from a previous process safe to read and append to. After a failed sync or writeback, the page cache may hold data that never reached
-/// the disk. Those pages are marked clean, so a later sync does not write them.
+/// Prepares a file that an earlier process wrote, so that this process can safely read it and append to it. After a failed sync or
+/// writeback, the page cache may hold data that never reached the disk. Those pages are marked clean, so a later sync does not write them.
 /// </summary>
 /// <remarks>
-/// Rewriting the data in place is not enough. On ext4, a block whose first write failed stays marked as unwritten. Data that is later
-/// written to that block through the cached pages reads as zeros after a power loss.
+/// Rewriting the data in place is not enough. On ext4, a block whose first write failed stays marked as unwritten. If the block is written
+/// again while its pages are still cached, it contains only zeros after a power loss.
 /// </remarks>
 internal static class InheritedFile
 {
@@ -39,7 +39,7 @@ internal static class InheritedFile
     }
 
     /// <summary>
-    /// Evicts a file from the page cache so that later I/O reflects the on-disk state. Use this for a file that is too large to copy.
+    /// Evicts a file from the page cache, so that later reads return what is really on disk. Use this for a file that is too large to copy.
     /// Eviction discards any writes that never reached the disk, so those writes must be recoverable from a write-ahead log.
     /// </summary>
     /// <exception cref="IOException">The file could not be synced.</exception>
@@ -53,7 +53,8 @@ internal static class InheritedFile
         }
         catch (IOException)
         {
-            // A writeback error is reported only once. Evict the affected pages and retry; a second failure aborts startup.
+            // The error may be left over from the earlier process, and the kernel reports it only once. Evict the affected pages and retry.
+            // A second failure aborts startup.
             FileCalls.DropCached(file.SafeFileHandle);
             file.Flush(flushToDisk: true);
         }

@@ -15,9 +15,9 @@ namespace BleepStore.Metadata.Firestore;
 
 /// <summary>
 /// Stores rows as documents in one Firestore collection. Document ids are hashes of the row keys, which avoids hotspots in the id index.
-/// The row's key and value are document fields. Firestore indexes both fields automatically, so both start with the <see cref="RowLayout"/>
-/// prefix, which spreads writes across those indexes. Firestore cannot compare values in a commit. A condition therefore checks the
-/// document's update time instead, which must not have changed since the expected value was written.
+/// The row's key and value are document fields. Firestore indexes both fields automatically. To avoid hotspots in those indexes too, each
+/// field starts with a hash-based prefix (see <see cref="RowLayout"/>). Firestore cannot make a commit conditional on a field's value. The
+/// store therefore remembers the document's update time along with the value, and makes the commit conditional on that time.
 /// </summary>
 internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
 {
@@ -25,7 +25,7 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
     private const string Value = "v";
     private const string Layout = "l";
 
-    // Cannot collide with a hashed document id.
+    // The id of the head document, which holds the store's ID and format. No row can have this id, because row ids are longer hashes.
     private const string HeadName = "head";
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);

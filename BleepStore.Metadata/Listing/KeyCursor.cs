@@ -3,9 +3,12 @@ namespace BleepStore.Metadata.Listing;
 /// <summary>A seek position for a key cursor.</summary>
 /// <param name="Kind">How to interpret <paramref name="Key"/>.</param>
 /// <param name="Key">A key or a prefix.</param>
-/// <param name="UploadId">With <see cref="KeyBoundKind.At"/>, skips the key's uploads up to and including this id. Empty skips none.</param>
+/// <param name="UploadId">
+/// Skips the key's uploads up to and including this id. An empty string skips none. Applies only to <see cref="KeyBoundKind.At"/>.
+/// </param>
 /// <param name="BelowOrder">
-/// With <see cref="KeyBoundKind.At"/>, skips the key's versions whose order (unique write timestamp) is this value or higher. The default skips none.
+/// Skips the key's versions that have this order or a higher one. A version's order is the unique timestamp of its write. The default skips
+/// none. Applies only to <see cref="KeyBoundKind.At"/>.
 /// </param>
 internal readonly record struct KeyBound(KeyBoundKind Kind, string Key, string UploadId = "", long BelowOrder = long.MaxValue)
 {
@@ -15,7 +18,7 @@ internal readonly record struct KeyBound(KeyBoundKind Kind, string Key, string U
     /// <summary>Starts at a key, inclusive.</summary>
     public static KeyBound At(string key) => new(KeyBoundKind.At, key);
 
-    /// <summary>Starts at the key's newest version that is older than the given order (unique write timestamp).</summary>
+    /// <summary>Starts within a key's versions, at the first one that was written before the timestamp <paramref name="order"/>.</summary>
     public static KeyBound Below(string key, long order) => new(KeyBoundKind.At, key, BelowOrder: order);
 
     /// <summary>Starts after all rows of a key.</summary>
@@ -34,7 +37,8 @@ internal enum KeyBoundKind
 }
 
 /// <summary>
-/// A seekable cursor over a consistent view of one bucket's rows in UTF-8 byte order. Each engine provides one to <see cref="PrefixListing"/>.
+/// A seekable cursor over a consistent view of one bucket's rows in UTF-8 byte order. Each engine provides one to
+/// <see cref="PrefixListing"/>.
 /// </summary>
 /// <typeparam name="TRecord">The record type.</typeparam>
 internal interface IKeyCursor<out TRecord>

@@ -4,8 +4,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Listing;
 
 /// <summary>
-/// Implements S3 listing semantics for all engines. It groups keys by delimiter and seeks past each common prefix, so the cost depends only on the
-/// page size. See the ListObjectsV2 API reference.
+/// Implements S3 listing semantics for all engines. It groups keys by delimiter and seeks past each common prefix, so the cost depends only
+/// on the page size. See the ListObjectsV2 API reference.
 /// </summary>
 internal static class PrefixListing
 {
@@ -59,7 +59,8 @@ internal static class PrefixListing
             return KeyBound.At(prefix);
         }
 
-        // S3 omits any common prefix that is less than or equal to the marker, including the prefix that the marker starts with.
+        // S3 omits any common prefix that sorts at or before the marker. For example, with the marker "a/b" and the delimiter "/", the page
+        // starts after all keys under "a/".
         if (CommonPrefix(after, prefix, delimiter) is { } passed)
         {
             return KeyBound.PastPrefix(passed);

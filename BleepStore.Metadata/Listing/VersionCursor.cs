@@ -3,8 +3,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Listing;
 
 /// <summary>
-/// Merges a bucket's current objects with its noncurrent versions and delete markers, ordered by key and then newest first. The current object is
-/// always the newest version of its key.
+/// Merges a bucket's current objects with its noncurrent versions and delete markers, ordered by key and then newest first. The current
+/// object is always the newest version of its key.
 /// </summary>
 internal sealed class VersionCursor(IKeyCursor<ObjectRecord> objects, IKeyCursor<ObjectRecord> versions) : IKeyCursor<ListedVersion>
 {

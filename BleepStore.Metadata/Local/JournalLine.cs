@@ -12,9 +12,10 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.Local;
 
 /// <summary>
-/// Encodes one line of the <see cref="LocalRowStore"/> journal. A line is a JSON object with four fields: a checksum, the head row's
-/// version, the head row (the store's ID and format) and the changed rows. The checksum covers the rest of the line. Version 0 leaves the
-/// head unchanged. A null value deletes a row. Each key is the row kind, a colon and the percent-encoded key bytes.
+/// Encodes one line of the <see cref="LocalRowStore"/> journal. A line is a JSON object with four fields. <c>crc</c> is a checksum of the
+/// rest of the line. <c>version</c> and <c>head</c> describe the head row, which holds the store's ID and format. A version of 0 means that
+/// the line does not change the head row. <c>rows</c> maps the key of each changed row to its new value, or to null if the row was deleted.
+/// A key is written as the row kind, a colon and the remaining key bytes, percent-encoded.
 /// </summary>
 internal static class JournalLine
 {
@@ -60,7 +61,7 @@ internal static class JournalLine
         return line;
     }
 
-    /// <summary>Parses a line without its terminator. Returns null if it is torn or corrupt.</summary>
+    /// <summary>Parses a line without its terminator. Returns null if the line is incomplete or corrupt.</summary>
     public static (HeadRow Head, List<KeyValuePair<RowKey, ReadOnlyMemory<byte>?>> Rows)? Read(RecordWriter writer, ReadOnlyMemory<byte> line)
     {
         if (line.Length <= BodyStart

@@ -10,7 +10,9 @@ internal sealed class JournalReader(Stream file) : IDisposable
     /// <summary>The one-based number of the last line read.</summary>
     public int Number { get; private set; }
 
-    /// <summary>Returns the next line without its terminator, or null at the end of the file. Valid until the next call.</summary>
+    /// <summary>
+    /// Returns the next line without its terminator, or null at the end of the file. The returned memory is valid until the next call.
+    /// </summary>
     public ReadOnlyMemory<byte>? Next()
     {
         for (var searched = _start; ;)

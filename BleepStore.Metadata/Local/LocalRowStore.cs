@@ -6,8 +6,8 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.Local;
 
 /// <summary>
-/// Keeps rows in memory and persists them in a human-readable journal. Each commit is one line, synced before it is acknowledged. The journal is
-/// rewritten at startup, so the store never relies on data that a previous process may have failed to sync.
+/// Keeps rows in memory and persists them in a human-readable journal. Each commit is one line, synced before it is acknowledged. The
+/// journal is rewritten at startup, so the store never relies on data that a previous process may have failed to sync.
 /// </summary>
 internal sealed class LocalRowStore : IRowStore
 {
