@@ -9,7 +9,7 @@ namespace BleepStore.Storage;
 /// <param name="IsPart">True for a part of a multipart upload.</param>
 public readonly record struct BlobAddress(string Bucket, string Key, BlobId Id, bool IsPart = false)
 {
-    /// <summary>Whether the store has encrypted the data, making it unreadable to other programs.</summary>
+    /// <summary>Whether BleepStore has encrypted the data, making it unreadable to other programs.</summary>
     public bool IsEncrypted { get; init; }
 }
 
@@ -33,10 +33,13 @@ public interface IObjectStorage : IAsyncDisposable
     bool IsDurable { get; }
 
     /// <summary>
-    /// Reads <paramref name="content"/> to the end and durably stores it as one blob. The source reports a length or digest mismatch by throwing from
-    /// its last read. In that case, or on cancellation, nothing is stored.
+    /// Reads <paramref name="content"/> to the end and durably stores it as one blob. If the data has the wrong length or digest, the
+    /// <paramref name="content"/> stream throws from its last read. In that case, or on cancellation, nothing is stored.
     /// </summary>
-    /// <param name="length">The declared length in bytes, or null if unknown. Used for preallocation; the source enforces it.</param>
+    /// <param name="length">
+    /// The declared length in bytes, or null if unknown. It is used for preallocation. The <paramref name="content"/> stream is responsible
+    /// for checking the actual length.
+    /// </param>
     /// <exception cref="StorageFullException">There is not enough free space. Nothing is stored.</exception>
     ValueTask<StoredBlob> WriteAsync(BlobAddress address, Stream content, long? length, CancellationToken cancellationToken);
 
@@ -47,7 +50,7 @@ public interface IObjectStorage : IAsyncDisposable
     /// <exception cref="BlobCorruptException">The stored data is corrupt. Reads from the stream can also throw this.</exception>
     ValueTask<Stream?> OpenAsync(StoredBlob blob, long offset, long length, CancellationToken cancellationToken);
 
-    /// <summary>Durably copies a verified range of an existing blob into a new blob.</summary>
+    /// <summary>Durably copies a range of an existing blob into a new blob. The copied data remains protected by checksums.</summary>
     /// <exception cref="FileNotFoundException">The source blob does not exist.</exception>
     ValueTask<StoredBlob> CopyAsync(StoredBlob source, long offset, long length, BlobAddress address, CancellationToken cancellationToken);
 
@@ -61,8 +64,9 @@ public interface IObjectStorage : IAsyncDisposable
     IAsyncEnumerable<StoredBlob> ListAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Cleans up incomplete writes from earlier boots (earlier runs of the server). Listings do not show these writes, which include
-    /// pending multipart uploads at a provider. Backends that clean up when they open do not need to implement this.
+    /// Cleans up incomplete writes from earlier boots (earlier runs of the server), such as pending multipart uploads at a cloud provider.
+    /// <see cref="ListAsync"/> does not return such writes. A backend does not need to implement this method if it already cleans up at
+    /// startup.
     /// </summary>
     ValueTask RemoveUnfinishedAsync(uint node, uint boot, CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
@@ -85,7 +89,9 @@ public sealed class StorageUnavailableException(string message, bool isThrottled
     /// <summary>True if retrying cannot help, for example because the credentials are wrong or the bucket does not exist.</summary>
     internal bool IsPermanent { get; init; }
 
-    /// <summary>True if a listing returned the blobs of all reachable cluster nodes, but other nodes were unavailable.</summary>
+    /// <summary>
+    /// True if <see cref="IObjectStorage.ListAsync"/> returned the blobs on all online disks, but had to skip offline disks.
+    /// </summary>
     internal bool IsPartialListing { get; init; }
 }
 

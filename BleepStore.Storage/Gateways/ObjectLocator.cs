@@ -1,12 +1,14 @@
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>
-/// Maps a blob to its provider object. The text form is stored in the metadata and has three variants:
+/// Records which object at the storage provider holds a blob, and how to verify its data. Usually, checksums are embedded in the data and
+/// seeded with a blob id. The locator is stored in the metadata as text, in one of three variants:
 /// <list type="bullet">
-/// <item>Empty: the blob id is both the object name and the seed of the checksums embedded in the data.</item>
-/// <item>32 hex digits: the blob id is the object name, and these digits are the seed.</item>
-/// <item><c>v1|version|form|name</c>: <c>version</c> is the provider's version id. <c>form</c> is the seed or, for data without embedded
-/// checksums, <c>=</c> followed by the checksums in Base64. <c>name</c> is the object name if it differs from the blob id.</item>
+/// <item>Empty: the blob's id is both the object name and the checksum seed.</item>
+/// <item>32 hex digits: the checksum seed, which a copied blob inherits from its source. The blob's id is the object name.</item>
+/// <item><c>v1|version|form|name</c>: <c>version</c> is the provider's version id. <c>form</c> is the checksum seed. If the data has no
+/// embedded checksums, <c>form</c> is <c>=</c> followed by the checksums in Base64. <c>name</c> is the object name. An empty <c>form</c> or
+/// <c>name</c> stands for the blob's id.</item>
 /// </list>
 /// </summary>
 /// <param name="Object">The object's name and version.</param>

@@ -8,14 +8,17 @@ public enum ObjectNaming
     /// <summary>Objects are named by blob id.</summary>
     Id,
 
-    /// <summary>Objects are named by bucket and key where possible, so that other programs can read them. Requires provider versioning.</summary>
+    /// <summary>
+    /// Objects are named by bucket and key where possible, so that other programs can read them. Versioning must be enabled at the
+    /// provider.
+    /// </summary>
     Key,
 }
 
 /// <summary>Converts S3 keys to object names that are valid at every provider.</summary>
 internal static class KeyNames
 {
-    // The limit is 1,024 bytes on S3 and GCS and 1,024 characters on Azure. Leave space for the prefix.
+    // Names are limited to 1,024 bytes on S3 and GCS and to 1,024 characters on Azure. Leave space for the configured name prefix.
     private const int MaximumBytes = 900;
 
     // Azure limits the number of path segments.

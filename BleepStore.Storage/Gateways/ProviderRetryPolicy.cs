@@ -26,7 +26,7 @@ internal sealed record ProviderTimeouts
     /// <summary>The timeout for a server-side copy, which sends no data until it completes.</summary>
     public TimeSpan Copy { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>How long requests from a killed process may remain in flight.</summary>
+    /// <summary>How long to wait after a restart for the previous server process's last requests to reach the provider.</summary>
     public TimeSpan InFlightGrace { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The total time after which a transient failure is no longer retried.</summary>
@@ -110,7 +110,7 @@ internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeou
         return Task.Delay(TimeSpan.FromSeconds(seconds * RandomNumberGenerator.GetInt32(50, 101) / 100), time, cancellationToken);
     }
 
-    /// <summary>Waits for in-flight requests from an earlier process to reach the provider.</summary>
+    /// <summary>Waits long enough for the last requests of an earlier server process to reach the provider.</summary>
     public Task WaitForInFlightRequestsAsync(CancellationToken cancellationToken) => Task.Delay(timeouts.InFlightGrace, time, cancellationToken);
 
     /// <summary>Reads up to <paramref name="maximumBytes"/> of an object. Returns null if it does not exist.</summary>

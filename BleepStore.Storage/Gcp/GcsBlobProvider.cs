@@ -10,8 +10,9 @@ using Google.Apis.Storage.v1;
 namespace BleepStore.Storage.Gcp;
 
 /// <summary>
-/// Stores blobs in a Google Cloud Storage bucket, optionally under a name prefix. Data is streamed directly through the SDK's HttpClient,
-/// because the SDK's download API writes to a stream instead of returning one, and its upload API reads ahead.
+/// Stores blobs in a Google Cloud Storage bucket, optionally under a name prefix. Data is streamed directly through the SDK's HttpClient.
+/// The SDK's higher-level APIs are unsuitable: the download API writes to a stream instead of returning one, and the upload API reads ahead
+/// in its source stream.
 /// </summary>
 /// <param name="service">A client with retries disabled, because <see cref="ProviderRetryPolicy"/> handles retries. This instance takes
 /// ownership of the client.</param>
@@ -22,7 +23,7 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
 
     private const int NamesPerPage = 1000;
 
-    // Generation 0 matches only if the object does not exist.
+    // A generation is the GCS version number of an object. Requiring generation 0 makes the write fail if the object already exists.
     private const string IfNotExists = "&ifGenerationMatch=0";
 
     public string Name => BackendName;
@@ -42,7 +43,7 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
     {
         if (target.Blob is not null)
         {
-            // A simple media upload cannot carry metadata, so use a resumable upload.
+            // The blob id must be stored in the object's metadata. A simple media upload cannot carry metadata, so use a resumable upload.
             var upload = await BeginUploadAsync(target, cancellationToken);
             await upload.AddAsync(1, content, isLast: true, cancellationToken);
             return await upload.CompleteAsync(cancellationToken);
@@ -194,7 +195,7 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
         _ => FaultKind.Rejected,
     };
 
-    /// <summary>Reads the object generation from a response body.</summary>
+    /// <summary>Reads the object's generation (its GCS version number) from a response body.</summary>
     public static async Task<string> ReadVersionAsync(HttpResponseMessage response, CancellationToken cancellationToken)
     {
         await using var body = await response.Content.ReadAsStreamAsync(cancellationToken);

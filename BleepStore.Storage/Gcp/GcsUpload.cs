@@ -5,8 +5,8 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Storage.Gcp;
 
 /// <summary>
-/// A GCS resumable upload. Parts are sent sequentially to the session URI, and the part that specifies the total length publishes the object. If the
-/// service persists only the start of a part, the remainder is resent.
+/// A GCS resumable upload. Parts are sent sequentially to the session URI. The last part specifies the total length, which makes GCS create
+/// the object. If the service persists only the start of a part, the remainder is resent.
 /// </summary>
 internal sealed class GcsUpload(GcsBlobProvider provider, Uri session) : IProviderUpload
 {
@@ -44,7 +44,7 @@ internal sealed class GcsUpload(GcsBlobProvider provider, Uri session) : IProvid
         }
     }
 
-    /// <summary>Returns the version id. The final part has already published the object.</summary>
+    /// <summary>Returns the version id. No request is needed, because GCS created the object when it received the last part.</summary>
     public Task<string> CompleteAsync(CancellationToken cancellationToken) => Task.FromResult(_version);
 
     public async Task AbortAsync(CancellationToken cancellationToken)

@@ -4,10 +4,13 @@ using Google.Apis.Auth.OAuth2;
 
 namespace BleepStore.Storage.Gcp;
 
-/// <summary>Reads a service account key, user credentials, or an impersonation or workload identity federation configuration.</summary>
+/// <summary>
+/// Reads a Google credentials file. The supported types are service account keys, user credentials, service account impersonation and
+/// workload identity federation.
+/// </summary>
 internal static class GoogleCredentialsFile
 {
-    /// <summary>Returns the SDK's provider for the file's credential type.</summary>
+    /// <summary>Creates a credential from the file, limited to the given OAuth scope.</summary>
     /// <exception cref="InvalidDataException">The file is invalid or has an unsupported type.</exception>
     public static GoogleCredential Read(string file, string scope)
     {

@@ -20,9 +20,9 @@ namespace BleepStore.Storage.Local;
 ///            44  zero          16 bytes
 ///            60  checksum      of the preceding 60 bytes
 /// </code>
-/// A frame checksum covers only the frame's data, so a full copy can reuse it. A page checksum covers the blob id (16 bytes), the page
-/// number (u64) and the entries, which detects a misplaced page or one from another blob. The header comes last because the length is not
-/// always known in advance.
+/// A frame checksum covers only the frame's data, so it stays valid when the whole blob is copied. A page checksum covers the blob id (16
+/// bytes), the page number (u64) and the page's entries (its frame checksums). It therefore detects a page that is misplaced or belongs to
+/// another blob. The header comes last because the length is not always known in advance.
 /// </remarks>
 internal static class BlobLayout
 {
@@ -57,7 +57,9 @@ internal static class BlobLayout
 
     public static long StoredLength(long length) => HeaderOffset(length) + HeaderSize;
 
-    /// <summary>Converts a file size to the data length. Invalid sizes round down, to a minimum of 0.</summary>
+    /// <summary>
+    /// Converts a file size to the data length. If no blob has exactly that file size, returns the largest data length that fits, or 0.
+    /// </summary>
     public static long LengthOf(long storedLength)
     {
         long low = 0;
@@ -107,7 +109,7 @@ internal static class BlobLayout
         WriteHeader(trailer[^HeaderSize..], id, data.Length);
     }
 
-    /// <summary>Verifies an in-memory blob against its trailer.</summary>
+    /// <summary>Verifies an in-memory blob against its trailer (the checksum pages and the header).</summary>
     public static bool IsValid(ReadOnlySpan<byte> stored, BlobId id, int length)
     {
         Span<byte> expected = new byte[stored.Length - length];

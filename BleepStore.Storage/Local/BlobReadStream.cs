@@ -11,7 +11,7 @@ namespace BleepStore.Storage.Local;
 /// </summary>
 /// <remarks>
 /// Whole frames are read directly into the caller's buffer, so a buffer of at least 64 KiB avoids a copy. If verification fails, the read throws and
-/// the buffer may contain corrupt data. A small blob takes one open, one read and one close.
+/// the buffer may contain corrupt data. Reading a small blob takes only three file operations: open, read and close.
 /// </remarks>
 internal sealed class BlobReadStream : ReadOnlyStream
 {
@@ -129,8 +129,9 @@ internal sealed class BlobReadStream : ReadOnlyStream
     }
 
     /// <summary>
-    /// Reads the header, which is at the end of the file. If the requested range starts in data covered by the last page of checksums, the same read
-    /// also fetches that page. A small file is read whole. One extra byte is requested to detect a file that is too long.
+    /// Reads the header, which follows the data and the pages of frame checksums at the end of the file. If the first requested frame has
+    /// its checksum in the last page, the same read also fetches that page. A small file is read whole. One extra byte is requested to
+    /// detect a file that is too long.
     /// </summary>
     private void ReadTrailer()
     {
@@ -188,7 +189,9 @@ internal sealed class BlobReadStream : ReadOnlyStream
         return count;
     }
 
-    /// <summary>Reads whole frames directly into the buffer. Returns 0 if the position is unaligned or no frame fits.</summary>
+    /// <summary>
+    /// Reads whole frames directly into the buffer. Returns 0 if the position is not at the start of a frame, or if no whole frame fits.
+    /// </summary>
     private int ReadWholeFrames(long frame, Span<byte> destination)
     {
         long start = frame * BlobLayout.FrameSize;

@@ -17,7 +17,8 @@ internal sealed class BlobWriter : IDisposable
     /// </summary>
     public const int BufferSize = 4 * BlobLayout.FrameSize;
 
-    // Starting writeback early overlaps disk I/O with hashing and shortens the final sync.
+    // Each time this many bytes have been written, the OS is asked to start flushing them to disk. The disk then works while the next data
+    // is hashed, and the final sync is shorter.
     private const long WritebackStride = 1024 * 1024;
 
     // During a large upload, the file's pages are dropped from the page cache once they reach the disk. The upload then reuses that
@@ -77,7 +78,7 @@ internal sealed class BlobWriter : IDisposable
         return Length > _declaredLength ? throw WrongLength(Length, "at least ") : _filled == _capacity;
     }
 
-    /// <summary>Writes the full buffer to the file.</summary>
+    /// <summary>Writes the buffer to the file. Call this only when the buffer is full.</summary>
     public void WriteBuffer()
     {
         DigestFrames();

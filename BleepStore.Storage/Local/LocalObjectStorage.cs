@@ -13,8 +13,8 @@ namespace BleepStore.Storage.Local;
 /// </summary>
 /// <remarks>
 /// A delete must be durable when it returns, because the caller then drops its record of the blob. If the blob reappeared after a
-/// crash, nothing would refer to it. The scan for unreferenced blobs checks the blobs of each server run only once. If that check had
-/// already happened, the blob would never be deleted.
+/// crash, nothing would refer to it. Such a blob might never be deleted, because the scan for unreferenced blobs does not revisit blobs
+/// from server runs that it has already checked.
 /// </remarks>
 public sealed class LocalObjectStorage : IObjectStorage
 {

@@ -31,8 +31,8 @@ internal sealed class LocalOwnerFile(StorageRoot root) : IOwnerFile
 
     public void Write(byte[] content)
     {
-        // Write through the temporary directory. If the disk was unmounted, that directory is missing, so the write fails instead of
-        // creating a file in the empty mount point.
+        // Create the file in the temporary directory, and then move it into place. If the disk was unmounted, the temporary directory is
+        // missing, so the write fails instead of creating a file in the empty mount point.
         var temporary = Path.Join(root.Temporary, IOwnerFile.Name);
         try
         {

@@ -37,7 +37,7 @@ public sealed class StorageRoot : IDisposable
     /// <summary>Returns whether the path is an initialized storage root.</summary>
     public static bool IsThere(string path) => File.Exists(System.IO.Path.Join(path, IdentityFile));
 
-    /// <summary>The store this root belongs to, 32 hex digits; null for a new one.</summary>
+    /// <summary>The id (32 hex digits) of the store that owns this root, or null if the root has never been claimed.</summary>
     public string? StoreId => _identity?.StoreId;
 
     /// <summary>
@@ -55,8 +55,8 @@ public sealed class StorageRoot : IDisposable
     internal IFileSystem FileSystem { get; }
 
     /// <summary>
-    /// The counter that numbers the packs created in this boot (server run). If the root is reopened in the same boot, the new instance
-    /// must get the same counter, so that pack numbers are not reused.
+    /// The counter that numbers the packs created in this boot (server run). A pack is a file that holds many small blobs. If the root is
+    /// reopened in the same boot, the new instance must get the same counter, so that pack numbers are not reused.
     /// </summary>
     internal StrongBox<uint> PackSequence { get; set; } = new();
 
@@ -67,8 +67,8 @@ public sealed class StorageRoot : IDisposable
     internal string Packs { get; }
 
     /// <summary>
-    /// Whether the root has a directory for packs (files that hold many small blobs). It is missing only if the root is open read-only
-    /// and was last written by a release that did not support packs.
+    /// Whether the root has a directory for packs. That directory is missing only if the root is open read-only and was last written by a
+    /// release that did not support packs.
     /// </summary>
     internal bool HasPacks => Directories().Contains(PackDirectory);
 
@@ -118,7 +118,7 @@ public sealed class StorageRoot : IDisposable
     }
 
     /// <summary>
-    /// Durably records in <c>store.json</c> that this store owns the root, along with the boot number of this server run. Call this
+    /// Durably writes the store id and this server run's boot number to <c>store.json</c>. The root then belongs to that store. Call this
     /// before writing blobs.
     /// </summary>
     /// <param name="storeId">The permanent store id: 16 random bytes as 32 lowercase hex digits.</param>
@@ -163,7 +163,8 @@ public sealed class StorageRoot : IDisposable
     /// <summary>Allows writes to a root that this process has claimed and then reopened.</summary>
     internal void Resume() => Boot = HighestBoot;
 
-    // Reserves space for the next identity file so that the server can restart on a full disk. The content is never read.
+    // Creates store.json.next in advance, so that the next server start can update store.json even on a full disk. The content written here
+    // only reserves the space and is never read.
     private void ReserveNextIdentityFile(string path, byte[] bytes)
     {
         try
@@ -190,7 +191,7 @@ public sealed class StorageRoot : IDisposable
             if (isStoreDirectory && entry.Kind == FileKind.Other)
             {
                 string link = System.IO.Path.Join(Path, entry.Name);
-                throw new InvalidDataException($"{link} is a symbolic link; only the root itself may be one.");
+                throw new InvalidDataException($"{link} is a symbolic link. Only the storage root itself may be a link.");
             }
 
             if (entry.Kind == FileKind.Directory)
@@ -231,7 +232,10 @@ public sealed class StorageRoot : IDisposable
         return StoreIdentity.Parse(bytes.AsMemory(0, file.Read(bytes, 0)), path);
     }
 
-    /// <summary>Deletes unacknowledged temporary files. Repeats until none remain, because deleting during enumeration can skip entries.</summary>
+    /// <summary>
+    /// Deletes the temporary files that unfinished writes left behind. Repeats until none remain, because deleting during enumeration can
+    /// skip entries.
+    /// </summary>
     private void DeleteFilesIn(string directory)
     {
         bool found;

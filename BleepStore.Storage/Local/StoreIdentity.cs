@@ -4,8 +4,8 @@ namespace BleepStore.Storage.Local;
 
 /// <summary>
 /// The content of <c>store.json</c>: the ID of the store that owns the storage, and the highest boot number recorded so far. Each
-/// server start gets a higher boot number. Before a server writes any blobs, it ensures that the recorded number is at least as high as
-/// its own boot number.
+/// server start gets a higher boot number. Before a server writes any blobs, it records its own boot number, unless a higher one is already
+/// recorded.
 /// </summary>
 internal sealed record StoreIdentity(string StoreId, uint HighestBoot)
 {

@@ -3,8 +3,8 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// A pack: one file that holds many small blobs, each in its own entry. Opens the file on demand, locates blobs in it and serializes
-/// changes.
+/// A pack: one file that holds many small blobs, each in its own entry. This class opens the file on demand, locates blobs in it and
+/// ensures that only one change runs at a time.
 /// </summary>
 internal sealed class Pack
 {
@@ -39,8 +39,9 @@ internal sealed class Pack
     public string TablePath => _directory.TablePathOf(Number);
 
     /// <summary>
-    /// Serializes deletes, <see cref="Seal"/> and the switch to a compacted file, including their syncs. Readers do not take this lock. Acquire it
-    /// before any other lock.
+    /// Held while blobs are deleted, while <see cref="Seal"/> runs, and while a compacted file replaces the pack file. Each of these
+    /// operations keeps the lock until its syncs finish. Readers take the lock only to load the pack's table (index). Acquire it before any
+    /// other lock.
     /// </summary>
     public Lock ChangeLock { get; } = new();
 
@@ -50,7 +51,9 @@ internal sealed class Pack
     /// <summary>The pack's space usage, or null until its table (the index of its entries) is first read.</summary>
     public PackUsage? Usage { get; set; }
 
-    /// <summary>Excludes the pack from compaction until restart, after corruption or an unexpected error.</summary>
+    /// <summary>
+    /// Set when compaction finds corruption or fails unexpectedly. Compaction then skips the pack until the server restarts.
+    /// </summary>
     public bool SkipCompaction { get; set; }
 
     /// <summary>The time of the last read, as <see cref="Environment.TickCount64"/>.</summary>

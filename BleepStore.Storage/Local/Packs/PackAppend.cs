@@ -3,8 +3,8 @@ using System.Globalization;
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// A buffered, verified blob that is waiting to be appended to a pack (a file that holds many small blobs). The task completes when the
-/// blob is durable.
+/// A blob that has been read into memory and is waiting to be appended to a pack (a file that holds many small blobs). The inherited
+/// <c>Task</c> completes when the blob is durable.
 /// </summary>
 internal sealed class PackAppend : TaskCompletionSource<PackLocator>, IDisposable
 {
@@ -31,7 +31,10 @@ internal sealed class PackAppend : TaskCompletionSource<PackLocator>, IDisposabl
     /// <summary>True if the pack may already have an entry with this ID, because the blob is being repaired.</summary>
     public bool MayExist { get; set; }
 
-    /// <summary>The buffer for the whole entry. The appender fills in the header once the offset is known.</summary>
+    /// <summary>
+    /// The buffer for the whole entry. <see cref="PackAppender"/> fills in the entry's header after choosing the entry's offset in the
+    /// pack.
+    /// </summary>
     public Span<byte> Entry => _buffer.AsSpan(0, PackLayout.HeaderSize + (int)BlobLayout.StoredLength(Length));
 
     /// <summary>Buffers <paramref name="content"/> and computes its checksums. Dispose the result after its task completes.</summary>
@@ -73,8 +76,8 @@ internal sealed class PackAppend : TaskCompletionSource<PackLocator>, IDisposabl
     }
 
     /// <summary>
-    /// Reserves the entry for the appender to write. Returns false if the append was canceled, in which case its buffer may have been
-    /// released.
+    /// Called by <see cref="PackAppender"/> just before it writes the entry, to prevent a later cancellation. Returns false if the append
+    /// was canceled, in which case its buffer may have been released.
     /// </summary>
     public bool TryTake() => Interlocked.CompareExchange(ref _state, Taken, Waiting) == Waiting;
 

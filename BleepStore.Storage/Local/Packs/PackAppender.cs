@@ -42,7 +42,7 @@ internal sealed class PackAppender : IAsyncDisposable
         return await append.Task;
     }
 
-    /// <summary>Closes a pack, and stops appending to it if it is the active one.</summary>
+    /// <summary>Closes a pack. If new blobs were being appended to it, later blobs go to a new pack.</summary>
     public Task CloseAsync(Pack pack) => _thread.RunAsync(Close, pack);
 
     public async ValueTask DisposeAsync()

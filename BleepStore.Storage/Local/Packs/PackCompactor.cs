@@ -41,7 +41,7 @@ internal sealed class PackCompactor : IAsyncDisposable
             }
             catch (Exception exception) when (exception is not OperationCanceledException)
             {
-                // An unexpected error would recur and block the remaining packs, so skip this pack from now on.
+                // Skip this pack from now on. Otherwise, the same error would end every pass before it reached the remaining packs.
                 pack.SkipCompaction = true;
                 throw;
             }
@@ -128,7 +128,7 @@ internal sealed class PackCompactor : IAsyncDisposable
         void Begin(Pack pack)
         {
             source = pack.Lease();
-            // The pack and its compacted copy both exist until the rename, and the copy needs up to LiveBytes of space.
+            // The compacted copy needs up to LiveBytes of extra space until it replaces the original pack file.
             if (source?.Header is not null && _directory.FreeBytes - pack.Usage!.LiveBytes >= _options.UpkeepFreeBytes)
             {
                 copy = new PackCopy(_directory, pack, source, [.. pack.TableOf(source).ToArray().Where(static entry => !entry.IsDead)]);

@@ -5,8 +5,8 @@ namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
 /// Compacts a pack (a file that holds many small blobs) by copying its live entries to a new file and renaming that over the original.
-/// Deletes continue on the original during the copy and are applied to the new file just before the rename. All calls block. Not
-/// thread-safe.
+/// Blobs can still be deleted from the original during the copy. Those deletions are applied to the new file just before the rename. All
+/// methods block the calling thread. Not thread-safe.
 /// </summary>
 internal sealed class PackCopy : IDisposable
 {
@@ -86,7 +86,7 @@ internal sealed class PackCopy : IDisposable
         }
     }
 
-    /// <summary>Deletes the copy unless it was published.</summary>
+    /// <summary>Deletes the copy unless <see cref="Publish"/> has replaced the pack with it.</summary>
     public void Dispose()
     {
         if (!_isPublished)
@@ -109,8 +109,8 @@ internal sealed class PackCopy : IDisposable
                 return;
             }
 
-            // Verification also fails for an entry that was deleted during the copy. Reread the header, and report corruption only if the entry is
-            // not marked as deleted.
+            // Verification also fails for an entry that was deleted during the copy. Reread the entry's header. If it is marked as deleted,
+            // skip the entry. Otherwise, report corruption.
             IsCorrupt = !TryRead(bytes[..PackLayout.HeaderSize], entry.Offset) || StateOf(bytes, entry) != PackEntryState.Dead;
         }
         finally

@@ -79,7 +79,7 @@ internal sealed class PackDeleter(Pack pack, PackDirectory directory)
         pack.RemoveIfEmpty();
     }
 
-    /// <summary>Marks an entry as deleted. Returns true if this also repaired a corrupt header or state.</summary>
+    /// <summary>Marks an entry as deleted. Returns true if writing the mark also repaired a corrupt entry header or state field.</summary>
     private bool Mark(IStorageFile writable, PackHeader pack, PackTable table, PackDeletion deletion, long at, List<(int, bool)> marked)
     {
         Span<byte> bytes = stackalloc byte[PackLayout.HeaderSize];
@@ -107,8 +107,9 @@ internal sealed class PackDeleter(Pack pack, PackDirectory directory)
     }
 
     /// <summary>
-    /// Replaces a deleted blob's corrupt header with a valid header that marks the entry as deleted, so that the corruption no longer
-    /// blocks compaction. The length comes from the metadata and is checked against the pack's index. The pages are not freed.
+    /// Deletes a blob whose entry header is corrupt, by writing a valid header that marks the entry as deleted. A corrupt header would keep
+    /// the pack from being compacted. The blob's length comes from the metadata database and is checked against the pack's index. The
+    /// entry's disk pages are not freed.
     /// </summary>
     private static bool RepairHeader(IStorageFile writable, PackHeader pack, PackTable table, PackDeletion deletion, long at, List<(int, bool)> marked)
     {

@@ -99,7 +99,9 @@ internal sealed class PackDirectory : IDisposable
         oldest?.Close();
     }
 
-    /// <summary>Punches a hole for a deleted entry. Returns false if the space was not released.</summary>
+    /// <summary>
+    /// Releases the disk space of a deleted entry by punching a hole in the pack file. Returns false if the space was not released.
+    /// </summary>
     public bool Free(IStorageFile file, long offset, long length)
     {
         var (start, count) = PackLayout.Freeable(offset, length);

@@ -64,7 +64,9 @@ internal readonly record struct PackEntryHeader(BlobId Id, long Length, long Ori
         return true;
     }
 
-    /// <summary>Writes the header with a checksum bound to the pack and offset.</summary>
+    /// <summary>
+    /// Writes the header. Its checksum also covers the pack id and the offset, so the header is valid only at that position.
+    /// </summary>
     public void Write(Span<byte> bytes, UInt128 packId, long offset)
     {
         bytes[..PackLayout.HeaderSize].Clear();

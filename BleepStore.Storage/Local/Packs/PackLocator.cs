@@ -3,8 +3,8 @@ using System.Globalization;
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// Locates a blob in a pack (a file that holds many small blobs) by pack number and the offset at which the blob was first written. The
-/// locator remains valid when compaction moves the blob.
+/// Locates a blob in a pack (a file that holds many small blobs). A locator consists of the pack number and the offset at which the blob
+/// was first written. The locator remains valid when compaction moves the blob.
 /// </summary>
 internal readonly record struct PackLocator(ulong Pack, long OriginalOffset)
 {

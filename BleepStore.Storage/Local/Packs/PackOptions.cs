@@ -3,22 +3,28 @@ namespace BleepStore.Storage.Local.Packs;
 /// <summary>Settings for storing small blobs together in shared files called packs, and for compacting those files.</summary>
 public sealed record PackOptions
 {
-    /// <summary>The default threshold. At this size, a separate file costs about as much as a pack entry.</summary>
+    /// <summary>The default <see cref="Threshold"/>. For a blob of this size, a separate file is about as efficient as a pack.</summary>
     public const int DefaultThreshold = 256 * 1024;
 
-    /// <summary>The upper limit for the threshold, needed because writers buffer whole blobs in memory.</summary>
+    /// <summary>
+    /// The upper limit for <see cref="Threshold"/>. A limit is needed because each packed blob is first buffered whole in memory.
+    /// </summary>
     public const int MaximumThreshold = 1024 * 1024;
 
     /// <summary>Disables packing and compaction. Blobs in existing packs can still be read and deleted.</summary>
     public static PackOptions Off { get; } = new() { Threshold = 0, UpkeepInterval = null };
 
-    /// <summary>The largest declared length, in bytes, that is stored in a pack. 0 disables packing.</summary>
+    /// <summary>
+    /// The size in bytes up to which a blob is stored in a pack, if its size is known in advance. A value of 0 disables packing.
+    /// </summary>
     public int Threshold { get; init; } = DefaultThreshold;
 
     /// <summary>The size at which a pack stops accepting new blobs.</summary>
     public long PackSizeBytes { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>The total buffer limit for all writers. When it is reached, blobs are written as separate files.</summary>
+    /// <summary>
+    /// The memory limit for all blobs that are waiting to be written to a pack. At the limit, further blobs are written as separate files.
+    /// </summary>
     public long MaximumBufferedBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>The maximum number of packs kept open for reading.</summary>

@@ -66,7 +66,8 @@ internal sealed class PackScanner(IStorageFile file, PackHeader header)
                     return _entries[^1].End;
                 }
 
-                // A sector that contains only zeros is not corruption. It is an unsynced write that was lost in a power failure.
+                // A sector that contains only zeros is not corruption. A power failure leaves such sectors where a write had not been
+                // synced yet.
                 _isCorrupt |= sector.ContainsAnyExcept((byte)0);
             }
         }

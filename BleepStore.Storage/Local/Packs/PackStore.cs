@@ -4,7 +4,10 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Local.Packs;
 
-/// <summary>Stores many small blobs in each pack file, which avoids a file and a sync per blob. <see cref="PackLayout"/> defines the format.</summary>
+/// <summary>
+/// Stores many small blobs in each pack file, which avoids creating and syncing a separate file for each blob. <see cref="PackLayout"/>
+/// defines the format.
+/// </summary>
 internal sealed class PackStore : IAsyncDisposable
 {
     private readonly PackOptions _options;

@@ -2,8 +2,8 @@ namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
 /// The thread-safe in-memory index of a pack (a file that holds many small blobs). Entries are sorted by original offset (their offset
-/// before any compaction), which matches their order in the file. The index is built during appends, loaded from the table file, or rebuilt
-/// by scanning the pack.
+/// before any compaction), which matches their order in the file. The index is built during appends, loaded by <see cref="PackTableFile"/>,
+/// or rebuilt by scanning the pack.
 /// </summary>
 /// <param name="isCorrupt">Whether the pack contains unrecognized data or entries with a corrupt state.</param>
 internal sealed class PackTable(bool isCorrupt = false)
@@ -43,7 +43,7 @@ internal sealed class PackTable(bool isCorrupt = false)
         }
     }
 
-    /// <summary>Finds an entry and its index by original offset.</summary>
+    /// <summary>Finds the entry with the given original offset. Also returns the entry's position in the sorted list.</summary>
     public (int Index, PackEntry Entry)? Find(long originalOffset)
     {
         lock (_lock)

@@ -5,9 +5,9 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Storage.Local.Packs;
 
 /// <summary>
-/// Saves a pack's table (the index of its entries) once the pack stops accepting blobs. A pack is a file that holds many small blobs. With the table
-/// file, one small read is enough to list the blobs, measure space usage or find an entry that compaction moved. The table file is not synced on
-/// creation because it can be rebuilt from the pack.
+/// Reads and writes the table file of a pack. A pack is a file that holds many small blobs, and its table is the index of those blobs. The
+/// table is saved when the pack stops accepting blobs. With the table file, one small read is enough to list the blobs, measure space usage
+/// or find an entry that compaction moved. The table file is not synced on creation because it can be rebuilt from the pack.
 /// </summary>
 /// <remarks>
 /// <code>
@@ -23,10 +23,10 @@ namespace BleepStore.Storage.Local.Packs;
 /// entries   32 bytes each: blob id (16), original and current offset (u32 each, in sectors), length (u32), zero (u32)
 /// states    1 byte each, not in the checksum: 2 for a live blob, 1 for a dead one
 /// </code>
-/// Zero is not a valid state, because an unwritten sector reads as zeros after a power loss and must not make deleted blobs look live.
-/// Version 1, which is still read, used 0 for a live blob.
-/// A deletion is synced first to the pack and then to this file. It is acknowledged only after both syncs. A power loss between the two
-/// syncs leaves the blob listed as live in this file. The unacknowledged deletion is later retried, and the retry corrects this file.
+/// Zero is not a valid state. After a power loss, an unwritten sector reads as zeros. If zero meant live, deleted blobs would then appear
+/// to be live. Version 1 files do use zero for a live blob, and they can still be read. A deletion is synced first to the pack and then to
+/// this file. It is acknowledged only after both syncs. A power loss between the two syncs leaves the blob listed as live in this file. The
+/// unacknowledged deletion is later retried, and the retry corrects this file.
 /// </remarks>
 internal static class PackTableFile
 {
