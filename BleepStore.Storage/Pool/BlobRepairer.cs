@@ -16,12 +16,14 @@ internal sealed class BlobRepairer(PoolContext pool)
     public long ShardsWritten => Interlocked.Read(ref _shardsWritten);
 
     /// <summary>
-    /// Returns the options that let a background task process several blobs at once, so that their syncs and commits are batched.
+    /// Returns the options that let a background task process several blobs at once, so that their disk syncs and metadata commits are
+    /// batched.
     /// </summary>
     public static ParallelOptions Concurrency(CancellationToken cancellationToken) => new() { MaxDegreeOfParallelism = MaxConcurrentBlobs, CancellationToken = cancellationToken };
 
     /// <summary>
-    /// Returns true if a repair can make progress now, or false if it must wait for a disk to return or gain free space. Performs no I/O.
+    /// Returns true if a repair can make progress now, or false if it must wait for a disk to come back online or gain free space. Performs
+    /// no I/O.
     /// </summary>
     public static bool CanImprove(PoolLayout layout, Placement placement, long length)
     {
@@ -34,7 +36,7 @@ internal sealed class BlobRepairer(PoolContext pool)
         return plan.HasWrites ? layout.MarginOf(placement) >= 0 : plan.IsComplete && (layout.Accepts(plan.Code, length) || plan.Code != placement.Code);
     }
 
-    /// <summary>Returns true if the blob's locator changed or the blob no longer exists.</summary>
+    /// <summary>Repairs a blob. Returns true if its locator changed or the blob no longer exists.</summary>
     public async ValueTask<bool> RepairAsync(BlobId id, CancellationToken cancellationToken)
     {
         if ((await pool.Catalog.FindAsync(id, cancellationToken)).Blob is not { } blob)
@@ -107,8 +109,8 @@ internal sealed class BlobRepairer(PoolContext pool)
     }
 
     /// <summary>
-    /// Writes the planned shards. Returns the resulting placement as <c>After</c>. If a conversion to another code is incomplete,
-    /// <c>Unused</c> lists the shards that were written for it.
+    /// Writes the planned shards. Returns the resulting placement as <c>After</c>. If a conversion to another erasure code could not write
+    /// all its shards, the blob keeps its old shards and <c>Unused</c> lists the new ones.
     /// </summary>
     private async ValueTask<(Placement After, Placement? Unused)> RebuildAsync(
         PoolLayout layout, StoredBlob blob, Placement source, RepairPlan plan, bool areKeepersIntact, CancellationToken cancellationToken)
@@ -152,8 +154,8 @@ internal sealed class BlobRepairer(PoolContext pool)
         var locator = (after with { Revision = before.Revision + 1 }).ToString();
         var isCommitted = hasChanged && await pool.ReleaseClock.CommitAsync(now => pool.Catalog.RelocateAsync(blob, locator, ToReleases(oldShards.Except(newShards), now), cancellationToken));
 
-        // Queue the deletion of the shards that this repair wrote but did not commit. Another repair may have committed the same shards, so ShardReleaser
-        // checks the current locator before it deletes them.
+        // Queue the deletion of the shards that this repair wrote but did not record in the blob's locator. Another repair may have
+        // recorded the same shards, so ShardReleaser checks the current locator before it deletes them.
         var surplus = ToReleases((unused?.ListShards(blob.Id, blob.Length) ?? []).Concat(isCommitted ? [] : newShards.Except(oldShards)), pool.Time.GetUtcNow());
         if (!surplus.IsEmpty)
         {

@@ -24,7 +24,7 @@ internal static class BlobScans
         while (cursor is not null);
     }
 
-    /// <summary>Lists the repair queue.</summary>
+    /// <summary>Lists the blobs that are queued for repair.</summary>
     public static async IAsyncEnumerable<StoredBlob> ListRepairsAsync(this PoolContext pool, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         for (BlobId? after = null; await pool.Catalog.ListRepairsAsync(after, PageSize, cancellationToken) is { IsEmpty: false } page; after = page[^1].Id)

@@ -4,17 +4,17 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Records corrupt and absent shards by marking them as suspect (possibly damaged) in their blob's locator (its stored
-/// <see cref="Placement"/>). Committing that locator queues the blob for repair.
+/// Records corrupt and missing shards in the metadata. Each such shard is marked as suspect in the blob's <see cref="Placement"/>, which
+/// lists the locations of the blob's shards. Saving the marked placement also queues the blob for repair.
 /// </summary>
 internal sealed partial class DamageReports(PoolContext pool)
 {
-    // Reports beyond this limit are dropped. Later reads and the scrub find that damage again.
+    // Reports beyond this limit are dropped. A later read or scrub (a background check of all stored data) finds the damage again.
     private const int MaxPending = 10_000;
 
     private readonly ConcurrentDictionary<(DiskId Disk, Shard Shard), bool> _pending = new();
 
-    /// <summary>Notes damage that a read found, without delaying the read.</summary>
+    /// <summary>Queues a damage report in memory, so that the read that found the damage is not delayed.</summary>
     public void Add(DiskId disk, Shard shard)
     {
         if (_pending.Count < MaxPending)
@@ -23,7 +23,7 @@ internal sealed partial class DamageReports(PoolContext pool)
         }
     }
 
-    /// <summary>Records the damage noted by <see cref="Add"/>.</summary>
+    /// <summary>Writes the reports queued by <see cref="Add"/> to the metadata.</summary>
     public Task FlushAsync(CancellationToken cancellationToken)
         => Parallel.ForEachAsync(_pending.Keys, BlobRepairer.Concurrency(cancellationToken), async (report, token) =>
         {
@@ -31,7 +31,10 @@ internal sealed partial class DamageReports(PoolContext pool)
             _pending.TryRemove(report, out _);
         });
 
-    /// <summary>Records damage. Returns false if the shard is no longer needed, for example because its blob was moved or deleted.</summary>
+    /// <summary>
+    /// Marks a shard as suspect in the metadata. Returns false if the shard is no longer needed, for example because its blob was moved or
+    /// deleted.
+    /// </summary>
     public async ValueTask<bool> RecordAsync(DiskId disk, Shard shard, CancellationToken cancellationToken)
     {
         while ((await pool.Catalog.FindAsync(shard.Blob, cancellationToken)).Blob is { } blob)

@@ -3,7 +3,10 @@ using BleepStore.Storage.Local;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Describes the content of a directory that is expected to be a disk. Reading the directory does not modify it.</summary>
+/// <summary>
+/// Describes the content of a directory that is expected to be a disk. In a storage pool, a disk is a directory that stores shards and is
+/// identified by its <c>disk.json</c> file. <see cref="Read"/> does not modify the directory.
+/// </summary>
 /// <param name="RealPath">The directory's path without symbolic links.</param>
 internal sealed record DirectoryContent(string RealPath)
 {
@@ -66,7 +69,7 @@ internal sealed record DirectoryContent(string RealPath)
                 ? $"The directory is a data directory. Pass it with --data, and list {Path.Join(path, "objects")} as the disk."
             : $"The directory contains other files, such as '{names[0].ReplaceLineEndings(" ")}'. A new disk must be empty; use an empty subdirectory instead.";
 
-        // A new file system has lost+found. The other entries remain after an interrupted first start.
+        // A new file system has lost+found. The other names below can be left over from an interrupted first start of the server.
         bool IsIgnorable(FileEntry entry)
             => entry.Name is "lost+found" or StorageRoot.LockFileName or StorageRoot.NextIdentityFile or DiskIdentity.FileName + DiskFiles.TemporarySuffix
                 || (entry is { Name: "packs" or ".tmp" or ".multipart", Kind: FileKind.Directory } && !fileSystem.List(Path.Join(path, entry.Name)).Any());

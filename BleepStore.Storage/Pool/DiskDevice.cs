@@ -24,7 +24,10 @@ internal static class DiskDevice
             : device;
     }
 
-    /// <summary>Returns the device number of the innermost mount that contains a path. A later mount hides an earlier one at the same place.</summary>
+    /// <summary>
+    /// Returns the device number of the innermost mount that contains a path. If several mounts share a mount point, the last one is used
+    /// because it hides the others.
+    /// </summary>
     public static string? Find(IEnumerable<string> mountTable, string path)
         => mountTable.Select(line => line.Split(' ')).Where(fields => fields.Length > 4)
             .Select(fields => (Device: fields[2], Mount: fields[4].Replace(@"\040", " ", StringComparison.Ordinal)))

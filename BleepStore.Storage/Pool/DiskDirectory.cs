@@ -3,7 +3,8 @@ using BleepStore.Storage.FileSystem;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// A directory in which a node expects a disk. It has its own thread, so that a hung directory does not delay the other directories.
+/// A directory where a node expects to find a disk of the storage pool, typically a mount point. Each directory has its own thread, so that
+/// a hung file system does not delay the other directories.
 /// </summary>
 internal sealed class DiskDirectory(string path, bool isConfigured, LocalDiskSettings settings) : IDisposable
 {
@@ -62,8 +63,8 @@ internal sealed class DiskDirectory(string path, bool isConfigured, LocalDiskSet
     public void Dispose() => _thread.Dispose();
 
     /// <summary>
-    /// Tracks the delay before a failed disk is reopened, measured in probes (periodic health checks). The delay grows with each failure,
-    /// and is reset after the disk has worked for a long time.
+    /// Tracks the delay before a failed disk is reopened. The delay is measured as a number of probes (periodic health checks). The delay
+    /// grows with each failure, and is reset after the disk has worked for a long time.
     /// </summary>
     internal sealed class ReopenBackoff
     {

@@ -13,7 +13,8 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
 {
     /// <summary>Returns the disks that the node has used for this store.</summary>
     /// <exception cref="ForeignStoreException">
-    /// The saved disk list belongs to another store, and at least one of its disks still exists. That store's metadata is probably missing.
+    /// The saved disk list belongs to another store, and at least one of its disks still exists. The likely cause is that the original
+    /// metadata database is missing, so the server created a new one with a new store ID.
     /// </exception>
     public static ImmutableArray<KnownDisk> ReadList(LocalDiskSettings settings)
     {
@@ -37,7 +38,8 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
         var configured = settings.Directories.Select(Normalize).ToList();
         var known = remembered.RemoveAll(disk => !configured.Contains(disk.Path) && (settings.Drained.Contains(disk.Id) || (settings.IsFirstStart && configured.Count > 0)));
 
-        // While a node rejoins its cluster, the other nodes can give up its disks and mark them as drained. The node still needs a disk to start.
+        // The filter above drops drained disks (disks that no blob needs). It can drop them all, because the other nodes can mark a node's
+        // disks as drained while that node is rejoining the cluster. A node needs a disk to start, so keep the whole list in that case.
         known = configured.Count == 0 && known.IsEmpty ? remembered : known;
         configured.ForEach(path => mounts.Add(new DiskDirectory(path, isConfigured: true, settings)));
         foreach (var path in known.Select(disk => disk.Path).Except(configured, StringComparer.Ordinal))
@@ -116,8 +118,9 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
 
     private async Task InitializeAsync(ImmutableArray<KnownDisk> known, CancellationToken cancellationToken)
     {
-        // A missing parent directory suggests a mistyped path. Missing parents are therefore created only if the node has a single
-        // directory, such as the default directory of a cluster node. A server without a pool creates them too.
+        // A missing disk directory is created. If the node has several disk directories, their parents must already exist, because a
+        // missing parent suggests a mistyped path. If the node has only one, such as the default directory of a cluster node, missing
+        // parents are created too. A server without a pool does the same for its storage directory.
         var unusable = mounts.Directories
             .Where(directory => directory.Content.Problem is not null)
             .Where(directory => !directory.Content.IsMissing || (mounts.Directories.Length > 1 && !Directory.Exists(Path.GetDirectoryName(directory.Path))))
@@ -134,7 +137,7 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
         }
     }
 
-    /// <summary>Initializes a directory as a disk. The directory must have been examined. Blocks the calling thread.</summary>
+    /// <summary>Initializes a directory as a disk. Call <see cref="DiskDirectory.Examine"/> first. Blocks the calling thread.</summary>
     public static void Initialize(DiskDirectory directory, DiskId replaces)
     {
         directory.FileSystem.CreateDirectory(directory.Path);
@@ -153,7 +156,7 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
 
     private async Task OpenAsync(ImmutableArray<KnownDisk> known, CancellationToken cancellationToken)
     {
-        // If several directories have the same disk ID, the most recently used directory counts as the original.
+        // If several directories have the same disk ID, the most recently used one counts as the original and the others as copies.
         var groups = mounts.Directories
             .OrderByDescending(directory => directory.Content.Store?.HighestBoot)
             .ThenByDescending(directory => known.Any(disk => disk.Path == directory.Path && disk.Id == directory.Content.Identity?.Id))
@@ -179,7 +182,7 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
         foreach (var disk in mounts.Disks.Cast<LocalDisk>().Where(disk => disk.Session is null))
         {
             var directory = mounts.Directories.FirstOrDefault(directory => directory.Path == disk.Known.Path);
-            disk.Explain(directory is { IsOnline: false } ? directory.Problem : "The disk is in none of the node's directories.");
+            disk.Explain(directory is { IsOnline: false } ? directory.Problem : "The disk was not found in any of the node's disk directories.");
         }
 
         void Open(DiskDirectory directory, bool isCopy)

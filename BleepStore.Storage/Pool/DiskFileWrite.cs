@@ -5,7 +5,8 @@ using BleepStore.Storage.Local;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Writes one shard to a separate file. The source is read outside the disk's threads, so a slow source does not occupy them.
+/// Writes one shard to its own file. File system calls run on the disk's dedicated I/O threads. The source stream is read on other threads,
+/// so a slow source does not hold up the disk.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "WriteAsync releases the file and the buffer.")]
 internal sealed class DiskFileWrite(DiskSession session, BlobId id, long? length, ICrashPoints crashPoints)
@@ -69,7 +70,7 @@ internal sealed class DiskFileWrite(DiskSession session, BlobId id, long? length
         _file = session.Files.CreateFile(_temporary, LocalObjectStorage.GetPreallocationSize(length));
         _writer = new BlobWriter(_file, id, length);
 
-        // The length is zero if the file system cannot preallocate.
+        // The file's length is zero if the file system cannot preallocate.
         Settle(_file.Length);
     }
 

@@ -99,7 +99,7 @@ internal static class DiskFiles
 [JsonSerializable(typeof(KnownDisks))]
 internal sealed partial class DiskJson : JsonSerializerContext;
 
-/// <summary>Stores a disk ID as it is shown to operators.</summary>
+/// <summary>Converts a disk ID to and from eight hex digits, the form that operators see.</summary>
 internal sealed class DiskIdConverter : JsonConverter<DiskId>
 {
     public override DiskId Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)

@@ -15,8 +15,9 @@ internal sealed class DiskGeneration
 
     private const int FileLength = 17;
 
-    // The counter keeps increasing for a few probes (periodic health checks) after a write. It has therefore usually moved past the value
-    // in any recent disk snapshot by the time the next shard arrives, so a restore of that snapshot is detected.
+    // After a write, the counter increases once per probe (periodic health check) for this many probes. Suppose that a disk snapshot is
+    // taken just after a write. By the time the next shard arrives, the counter is usually higher than it is in the snapshot. If the
+    // snapshot is later restored, its lower counter reveals the restore.
     private const int ProbesAfterWrite = 5;
 
     private readonly StorageRoot _root;
@@ -34,7 +35,7 @@ internal sealed class DiskGeneration
         _value = file?.Read(text, 0) == text.Length && long.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value) ? Math.Max(0, value) : 0;
     }
 
-    /// <summary>The durable value.</summary>
+    /// <summary>The counter value that was last synced to the disk.</summary>
     public long Value => Volatile.Read(ref _value);
 
     /// <inheritdoc cref="ILocalDisk.IsChecked"/>
@@ -42,7 +43,8 @@ internal sealed class DiskGeneration
 
     /// <summary>
     /// Lets the counter increase, starting above <paramref name="recorded"/>. Call this after the disk has been checked for lost shards.
-    /// Until then, the counter does not change, so the next start still detects a restored disk if the process crashes during the check.
+    /// Until then, the counter does not change. If the process crashes during the check, the next server start therefore still sees the low
+    /// counter and repeats the check.
     /// </summary>
     public void MarkChecked(long recorded)
     {

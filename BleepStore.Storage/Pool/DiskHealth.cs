@@ -3,7 +3,10 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Tracks the file calls of an open disk and decides when the disk has failed. A failure is final: the disk must be reopened. Thread-safe.</summary>
+/// <summary>
+/// Tracks the file system calls on an open disk and decides when the disk has failed. A failed disk stays failed until it is reopened with
+/// a new instance of this class. Thread-safe.
+/// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The token source has no timer or wait handle.")]
 internal sealed class DiskHealth
 {
@@ -27,7 +30,7 @@ internal sealed class DiskHealth
     /// <summary>The reason for the failure, or null while the disk works.</summary>
     public string? Problem => _problem;
 
-    /// <summary>True if the disk failed because it returned errors, and not because it was unmounted or hung.</summary>
+    /// <summary>True if the disk failed because it returned errors. False if it was unmounted or stopped responding.</summary>
     public bool HasIoErrors { get; private set; }
 
     /// <summary>True if a write has failed since the last successful sync.</summary>
@@ -41,11 +44,13 @@ internal sealed class DiskHealth
     /// <summary>Returns true for an error that says nothing about the disk, such as running out of file descriptors.</summary>
     public static bool IsProcessError(Exception exception) => exception is IOException { HResult: OutOfMemory or TooManyFilesInSystem or TooManyFiles };
 
-    /// <summary>Registers a file call until the result is disposed.</summary>
+    /// <summary>Starts tracking a file system call. Dispose the result when the call returns.</summary>
     /// <exception cref="StorageUnavailableException">The disk has failed.</exception>
     public Call Enter() => TryEnter() ?? throw new StorageUnavailableException(_problem!);
 
-    /// <summary>Registers a file call until the result is disposed. Returns null if the disk has failed.</summary>
+    /// <summary>
+    /// Starts tracking a file system call. Dispose the result when the call returns. Returns null if the disk has failed.
+    /// </summary>
     public Call? TryEnter()
     {
         lock (_lock)
@@ -99,8 +104,8 @@ internal sealed class DiskHealth
             }
         }
 
-        // The waiting operations must not continue on this thread, because this thread may hold the lock of a pack (a file that holds many
-        // small blobs).
+        // Cancel asynchronously. The waiting operations must not resume on this thread, because this thread may hold the lock of a pack (a
+        // file that holds many small blobs).
         _ = _failed.CancelAsync();
     }
 
@@ -116,7 +121,7 @@ internal sealed class DiskHealth
         }
     }
 
-    /// <summary>A running file call.</summary>
+    /// <summary>A running file system call.</summary>
     internal readonly struct Call(DiskHealth health, LinkedListNode<long> node) : IDisposable
     {
         public void Dispose() => health.Exit(node);

@@ -23,7 +23,7 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
 
     public ImmutableArray<IDisk> Disks { get; private set; } = [];
 
-    /// <summary>The number of this server start, or 0 until it is known.</summary>
+    /// <summary>The boot number, which increases with each server start. It is 0 until the number for this start is known.</summary>
     public uint Boot { get => _boot; set => _boot = value; }
 
     public void Add(DiskDirectory directory) => Change(() => Directories = Directories.Add(directory));
@@ -74,7 +74,9 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
         }
     }
 
-    /// <summary>Opens the disk in a directory that has been examined, or records why that is not possible.</summary>
+    /// <summary>
+    /// Opens the disk in a directory, or records why that is not possible. Call <see cref="DiskDirectory.Examine"/> first.
+    /// </summary>
     /// <returns>The exception that was thrown while the disk was opened, if any.</returns>
     public Exception? TryOpen(DiskDirectory directory)
     {
@@ -146,8 +148,8 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
 
     /// <summary>Durably records the disks and their directories, if they have changed.</summary>
     /// <param name="added">
-    /// A new disk that is not open yet. It must be recorded before it is opened, because it may then receive shards at once. It replaces
-    /// any recorded disk with the same path.
+    /// A new disk that is not open yet. It must be recorded first, because a disk can receive shards as soon as it is open. It replaces any
+    /// recorded disk with the same path.
     /// </param>
     public void Save(KnownDisk? added = null)
     {

@@ -4,8 +4,8 @@ using BleepStore.Storage.Local;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Reads a range of a shard on its disk's threads. The data passes through a private buffer, because a blocked read can still complete
-/// after the caller has stopped waiting and reused its own buffer.
+/// Reads a range of a shard, using the disk's dedicated I/O threads. The data passes through a private buffer. Otherwise, a hung read could
+/// complete after the caller had stopped waiting, and overwrite a buffer that the caller had already reused.
 /// </summary>
 internal sealed class DiskReadStream : ReadOnlyStream
 {
@@ -32,7 +32,10 @@ internal sealed class DiskReadStream : ReadOnlyStream
         _buffer = ArrayPool<byte>.Shared.Rent((int)Math.Min(length, BufferSize));
     }
 
-    /// <summary>Opens the range and reads its first frames. Returns null if the disk is mounted and does not hold the shard.</summary>
+    /// <summary>
+    /// Opens the range and reads its first frames (64 KiB blocks with their own checksums). Returns null if the disk is mounted and does
+    /// not hold the shard.
+    /// </summary>
     public static async ValueTask<DiskReadStream?> OpenAsync(DiskSession session, StoredBlob shard, long offset, long length, CancellationToken cancellationToken)
     {
 #pragma warning disable CA2000 // The caller disposes the stream, or this method does if it cannot be opened.
@@ -104,7 +107,7 @@ internal sealed class DiskReadStream : ReadOnlyStream
             (_work, _isFilling) = (_session.StartAsync(Fill), true);
         }
 
-        // After a cancellation, the next read waits for the same work.
+        // If this wait is canceled, the disk read keeps running, and the next call waits for it again.
         if (_isFilling)
         {
             await _session.WaitAsync(_work, cancellationToken);
@@ -129,7 +132,7 @@ internal sealed class DiskReadStream : ReadOnlyStream
 
     private void Fill() => Guard(ReadFrames);
 
-    // Reading one frame at a time keeps the intact frames that precede a corrupt one.
+    // Read one frame at a time. If a frame is corrupt, the intact frames before it can still be returned to the caller.
     private void ReadFrames()
     {
         (_filled, _consumed) = (0, 0);
@@ -155,7 +158,7 @@ internal sealed class DiskReadStream : ReadOnlyStream
         {
             CloseFile();
 
-            // The error affects only this shard if the rest of the disk is still readable.
+            // RequireMounted throws if the whole disk is unavailable. If it returns, only this shard is treated as corrupt.
             _session.Files.RequireMounted();
             _corruption = e as BlobCorruptException ?? new BlobCorruptException(_shard.Id, $"it cannot be read from {_session.Root.Path}: {e.Message}");
         }
