@@ -1,9 +1,9 @@
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Collects the locks that isolate the current command from other processes. These are the guard rows (optimistic locks) that the command
-/// uses, and the buckets to which it needs exclusive access. <see cref="SharedTransaction"/> reports every access here, so commands need
-/// not declare their keys. Nothing is collected while this process is the only writer.
+/// Collects the locks that isolate the current command from other processes. There are two kinds: guards (rows that act as optimistic
+/// locks) and exclusive access to buckets. <see cref="SharedTransaction"/> reports every access here, so commands need not declare their
+/// keys. Nothing is collected while this process is the only writer.
 /// </summary>
 internal sealed class CommandScope(LaneView view, RowLoader loader)
 {
@@ -51,7 +51,7 @@ internal sealed class CommandScope(LaneView view, RowLoader loader)
         return row;
     }
 
-    /// <summary>Adds the guard that protects the current object, versions and uploads of a key.</summary>
+    /// <summary>Adds the guard for an object key. That guard protects the key's current object, versions and uploads.</summary>
     public void UseKey(long bucketId, string key)
     {
         if (!IsAlone)
@@ -76,7 +76,9 @@ internal sealed class CommandScope(LaneView view, RowLoader loader)
         }
     }
 
-    /// <summary>Records that the command changes a bucket's settings or reads across its keys.</summary>
+    /// <summary>
+    /// Records that the command needs exclusive access to a bucket, for example to change its settings or to list its keys.
+    /// </summary>
     public void UseBucketExclusively(long bucketId)
     {
         if (!IsAlone)

@@ -33,8 +33,8 @@ internal sealed class CommitSender(IRowStore store, LaneView view, LaneCoordinat
         }
     }
 
-    // Report a definite failure only with proof. After a definite failure, the caller deletes the commit's blobs, which would lose data if
-    // the commit had in fact been applied.
+    // Return false only if it is certain that the commit was not applied. When a write fails, the server deletes the blobs (object data)
+    // that it stored for that write. If the commit had in fact been applied, the committed object would lose its data.
     private async ValueTask<bool> WasCommittedAsync(long batch, CancellationToken cancellationToken)
     {
         while (true)
@@ -42,7 +42,7 @@ internal sealed class CommitSender(IRowStore store, LaneView view, LaneCoordinat
             var lane = LaneRow.Decode((await store.ReadDurableAsync([RowKeys.Lane(view.Number)], cancellationToken))[0].Value);
             if (lane.Value.Owner != view.Owner)
             {
-                throw new RowStoreException(RowStoreFault.Rejected, "This server was evicted before it could confirm its last commit.");
+                throw new RowStoreException(RowStoreFault.Rejected, "This server lost write access before it could confirm its last commit.");
             }
 
             if (!view.Own.Matches(lane.Stored))

@@ -9,15 +9,16 @@ namespace BleepStore.Metadata.Shared;
 internal sealed record LaneMember(int Lane, long Owner, uint Boot);
 
 /// <summary>
-/// A mark in the control row that closes buckets: other processes defer their commands on those buckets until the mark is removed.
+/// An entry in the <see cref="ControlRow"/> with which one process closes buckets to all other processes. The other processes defer their
+/// commands on those buckets until the entry is removed.
 /// </summary>
-/// <param name="Id">The version of the control row that introduced the mark.</param>
+/// <param name="Id">The version of the control row that introduced the entry.</param>
 /// <param name="Buckets">The IDs of the closed buckets. An empty list closes the whole store.</param>
 internal sealed record Closure(long Id, long Owner, ImmutableArray<long> Buckets);
 
 /// <summary>The registration of an active <see cref="RowCopier"/>.</summary>
 /// <param name="Id">A random ID.</param>
-/// <param name="SeenAt">The time of the last renewal, by the copier's clock.</param>
+/// <param name="SeenAt">The time at which the copier last renewed this registration, according to its own clock.</param>
 internal sealed record Copier(long Id, DateTimeOffset SeenAt)
 {
     private static readonly TimeSpan Expiry = TimeSpan.FromMinutes(15);
@@ -26,8 +27,8 @@ internal sealed record Copier(long Id, DateTimeOffset SeenAt)
 }
 
 /// <summary>
-/// The single row of store-wide state. Every batch of commands reads this row, but writing an object never changes it. The row also serves
-/// as the guard (optimistic lock) for all buckets, accounts, credentials and identities.
+/// The single row of store-wide state. Every batch of commands reads this row, but object writes never change it. The row also serves as
+/// the guard (optimistic lock) for all buckets, accounts, credentials and identities.
 /// </summary>
 internal sealed record ControlRow
 {
@@ -36,7 +37,7 @@ internal sealed record ControlRow
 
     public required string StoreId { get; init; }
 
-    /// <summary>The seed of the hash that maps keys to guards.</summary>
+    /// <summary>The seed of the hash that maps row keys to guards (see <see cref="Guards.Of"/>).</summary>
     public long GuardSeed { get; init; }
 
     public long LastBucketId { get; init; }

@@ -34,7 +34,9 @@ internal sealed class CopiedRows : IRowReader
         }
     }
 
-    /// <summary>Applies read results: updates the rows that were found and deletes the rest.</summary>
+    /// <summary>
+    /// Updates the copy with rows that were reread from the shared database. Deletes the rows that the database did not find.
+    /// </summary>
     public void Put(IReadOnlyList<RowKey> keys, IReadOnlyList<FoundRow> rows)
     {
         lock (_lock)

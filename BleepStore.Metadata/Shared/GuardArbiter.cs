@@ -3,10 +3,11 @@ using System.Collections.Immutable;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Prevents starvation when several processes write the same key. After repeated conflicts on a guard (the key's optimistic lock), a
-/// process defers the affected commands and publishes a <see cref="Reservation"/>. The reservation goes in the process's own
-/// <see cref="LaneRow"/>, so writing it does not compete for the guard. Processes then take turns in ticket order. Reservations affect only
-/// fairness: correctness depends on the guards alone. Not thread-safe.
+/// Prevents starvation when several processes write the same key. Each key is protected by a guard, a row that acts as an optimistic lock.
+/// After repeated conflicts on a guard, a process defers the affected commands and publishes a <see cref="Reservation"/>, which is a
+/// numbered ticket in a queue for that guard. The processes then take turns in ticket order. A process stores the reservation in its own
+/// <see cref="LaneRow"/>, so publishing it does not compete for the guard. Reservations affect only fairness: correctness depends on the
+/// guards alone. Not thread-safe.
 /// </summary>
 internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider timers)
 {
@@ -27,8 +28,8 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
 
     /// <summary>
     /// True if the next commit should contain only a reservation and no commands. Other processes can cancel this process's commit by
-    /// rewriting its lane row, which could happen to every attempt of a slow batch. A reservation makes them wait before they rewrite the
-    /// row.
+    /// rewriting its lane row. If a batch is slow, they could cancel every attempt to commit it. A reservation makes them wait before they
+    /// rewrite the row.
     /// </summary>
     public bool MustAnnounce => _conflicts > ConflictsBeforeReserving && view.Own.Value.Reservation is null;
 
@@ -75,7 +76,8 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
 
         ImmutableArray<RowKey> guards = [.. wanted.Order().Take(MaxReservedGuards)];
 
-        // If conflicts continue despite a reservation, its lease was too short. Take a new ticket, which starts a new lease.
+        // If conflicts continue despite a reservation, its lease (the time for which other processes wait) was too short. Take a new
+        // ticket, which starts a new lease.
         return current is null || _conflicts >= ConflictsBeforeReserving || !wanted.Overlaps(current.Guards) ? new Reservation(newTicket, guards, _lease)
             : guards.SequenceEqual(current.Guards) ? current
             : current with { Guards = guards };
@@ -95,7 +97,8 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
         => _conflicts >= ConflictsBeforeReserving && _expected.TryGetValue(guard, out var expected) && !RowCommitBuilder.AreEqual(expected, loader.FindGuard(guard));
 
     // Returns true if another process has reserved the guard and the reservation's lease has not expired. The lease starts when the
-    // reservation becomes first in line for the guard. A process that has stopped therefore delays the others for only one lease.
+    // reservation becomes first in line for the guard. If a process crashes while it has a reservation, the other processes therefore wait
+    // for at most one lease period.
     //
     // There is one exception. While this process has a bucket closed to other writers (see BucketCloser), it ignores reservations of the
     // control row's guard. The processes that made those reservations are themselves waiting for this process to reopen the bucket.

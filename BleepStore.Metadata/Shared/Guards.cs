@@ -2,8 +2,9 @@ namespace BleepStore.Metadata.Shared;
 
 /// <summary>
 /// Maps data to guards. A guard is a small row that acts as an optimistic lock. A command reads the guard before it reads the protected
-/// data, and the commit rewrites the guard on the condition that it has not changed. The guard stores that commit's sequence number and
-/// version order (the number that sorts object versions). The next writer uses higher values for both, even if its clock is behind.
+/// data, and its commit rewrites the guard. The commit fails if the guard has changed since it was read. The guard stores two numbers from
+/// the last commit that wrote it: the sequence number, which orders commands, and the version order, which is the timestamp that sorts
+/// object versions. The next writer uses higher values for both, even if its clock is behind.
 /// </summary>
 internal static class Guards
 {
@@ -13,13 +14,21 @@ internal static class Guards
     /// <summary>The <see cref="ControlRow"/>, which protects buckets, accounts, credentials and identities.</summary>
     public static RowKey Control { get; } = RowKeys.Control();
 
-    /// <summary>Protects the deletion of garbage queue entries and of the rows that record which object uses a blob.</summary>
+    /// <summary>
+    /// Used by commands that delete a garbage collection queue entry or a blob owner row. A blob owner row records which object or part
+    /// uses a blob.
+    /// </summary>
     public static RowKey Collector { get; } = RowKeys.Guard(FirstFixed);
 
-    /// <summary>Protects existing events and dead letters. Adding an event needs no guard, because its key is unique.</summary>
+    /// <summary>
+    /// Protects existing notification events and dead letters (events that could not be delivered). Adding an event needs no guard, because
+    /// its key is unique.
+    /// </summary>
     public static RowKey Outbox { get; } = RowKeys.Guard(FirstFixed + 1);
 
-    /// <summary>Protects the list of servers, the numbering of server starts and the choice of the maintenance leader.</summary>
+    /// <summary>
+    /// Protects the list of servers, the boot numbers (one per server start) and the choice of the server that runs maintenance.
+    /// </summary>
     public static RowKey Servers { get; } = RowKeys.Guard(FirstFixed + 2);
 
     /// <summary>Used only by <see cref="RowCopier"/>, to delete its change log.</summary>

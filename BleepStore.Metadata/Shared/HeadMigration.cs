@@ -3,9 +3,9 @@ using System.Security.Cryptography;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Creates the head row, or migrates it from format 1. The head row holds a store's ID and format. The migration is a single conditional
-/// write, so a crash cannot leave it half done. The write also locks out servers of earlier releases: their commits are conditional on the
-/// old head, and they cannot open the new one.
+/// Creates or migrates the head row, which holds a store's ID and format version. A store in format 1 is migrated to the current format.
+/// The migration is a single conditional write, so a crash cannot leave it half done. The write also locks out servers of earlier releases:
+/// a running server's commits fail because the head row has changed, and a starting server rejects the new format.
 /// </summary>
 internal static class HeadMigration
 {
@@ -15,7 +15,9 @@ internal static class HeadMigration
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MessageInterval = TimeSpan.FromSeconds(30);
 
-    /// <summary>Returns once the store has the current format. A read-only process accepts either format and does not migrate.</summary>
+    /// <summary>
+    /// Creates or migrates the store if necessary. A read-only process does neither, and accepts format 1 as well as the current format.
+    /// </summary>
     public static async ValueTask RunAsync(IRowStore store, RowStoreRetryPolicy retries, SharedStoreOptions options, CancellationToken cancellationToken)
     {
         var silence = new StallTimer(options.Timers);

@@ -3,8 +3,9 @@ using System.Globalization;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// A time source that is independent of this server's clock. It is either the database's clock or, in a cluster, the latest time that the
-/// clocks of a majority of the nodes have reached.
+/// A time source that is independent of this server's clock. With an external database, it is the database's clock. In a cluster, it is
+/// normally the latest time that a majority of the nodes' clocks have reached. For example, if three nodes report 10:00, 10:01 and 10:05,
+/// the time is 10:01.
 /// </summary>
 internal interface IReferenceClock
 {

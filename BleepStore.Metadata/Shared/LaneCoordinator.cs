@@ -3,9 +3,10 @@ using BleepStore.Metadata.RecordEncoding;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Implements the operations that involve every writing process's <see cref="LaneRow"/>: barriers and the watermark. The watermark is the
-/// sequence number up to which all commands have committed. A barrier waits until other processes have no earlier commits in flight. The
-/// methods do not retry failed requests. Thread-safe.
+/// Tracks the watermark and runs barriers. Both need the lanes of all writing processes. A lane (<see cref="LaneRow"/>) is the row that
+/// records one process's commits. The watermark is the sequence number up to which all commands have committed. A barrier waits until every
+/// commit that other processes have already prepared has either succeeded or been canceled. The methods do not retry failed requests.
+/// Thread-safe.
 /// </summary>
 /// <param name="rows">The rows to read.</param>
 /// <param name="store">The database in which to rewrite lanes, or null if this process is read-only.</param>
@@ -52,8 +53,9 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
     }
 
     /// <summary>
-    /// Reads the state when the store opens. If durability cannot be confirmed, <see cref="Watermark"/> stays at 0 until a later request
-    /// confirms it. This lets the store serve reads while PostgreSQL's synchronous standby is unavailable.
+    /// Reads the state at startup. If the durable read fails, falls back to an ordinary read and leaves <see cref="Watermark"/> at 0 until
+    /// a later durable read or commit succeeds. The fallback lets the store serve reads while PostgreSQL's synchronous standby is
+    /// unavailable.
     /// </summary>
     public async ValueTask<StoreState> ReadInitialAsync(RowStoreRetryPolicy retries, CancellationToken cancellationToken)
     {
@@ -131,8 +133,8 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
     private async ValueTask<bool> RewriteIdleAsync(
         StoreState state, Func<LaneMember, bool> select, long sequence, TimeSpan idleTime, TimeSpan roundTrip, CancellationToken cancellationToken)
     {
-        // A process that has failed to commit several times publishes a reservation, which asks other processes to wait for a period called
-        // the lease (see GuardArbiter). Wait for the full lease before rewriting that process's lane.
+        // After several conflicts in a row, a process publishes a reservation, which asks other processes to wait (see GuardArbiter). The
+        // reservation's lease says for how long. Do not rewrite that process's lane until the lease has passed.
         var lanes = state.Control.Value.Members.Where(select).Select(member => (Number: member.Lane, Row: state.Lanes[member.Lane])).ToList();
         var idle = lanes.FindAll(lane => _unchanged.Observe(lane.Number, lane.Row.Value.Version) >= Max(idleTime, LeaseOf(lane.Row.Value)));
         if (idle.Count > 0)
@@ -146,8 +148,8 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
 
         return lanes.Count > 0;
 
-        // During a barrier (idleTime is zero), do not wait for a process that has reserved the control row. That process usually cannot
-        // commit anyway, because it is waiting for a bucket that the barrier's caller has closed to writes (see BucketCloser).
+        // During a barrier (idleTime is zero), do not wait for a process that has reserved the control row. The barrier's caller has
+        // usually closed a bucket that the process needs (see BucketCloser), so the process could not commit anyway.
         TimeSpan LeaseOf(LaneRow lane) => lane.Reservation is { } reservation && !(idleTime == TimeSpan.Zero && reservation.Guards.Contains(Guards.Control)) ? reservation.Lease : default;
     }
 }

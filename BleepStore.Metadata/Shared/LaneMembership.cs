@@ -3,23 +3,24 @@ using BleepStore.Metadata.RecordEncoding;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Acquires and releases this process's <see cref="LaneRow"/>, which it needs in order to commit. Also frees the lanes of command-line
-/// tools that ended abruptly. Not thread-safe.
+/// Acquires and releases this process's lane. A lane (<see cref="LaneRow"/>) is the row that records one process's commits, and a process
+/// cannot commit without one. Also frees the lanes of command-line tools that ended abruptly. Not thread-safe.
 /// </summary>
 internal sealed class LaneMembership(IRowStore store, LaneView view, LaneCoordinator lanes, TimeProvider timers)
 {
     private const int LeaveAttempts = 5;
 
-    // A command-line tool that has been idle for this long is evicted from the store. If the tool is still running, it joins again with its
-    // next command. This timeout does not apply to servers, which are evicted when their heartbeats stop.
+    // A command-line tool that has been idle for this long loses its lane. If the tool is still running, it acquires a lane again for its
+    // next command. This timeout does not apply to servers, which lose their lanes when their heartbeats stop.
     private static readonly TimeSpan IdleToolTimeout = TimeSpan.FromSeconds(30);
 
     private readonly StallTimer _idle = new(timers);
 
     /// <summary>
-    /// Takes the lowest free lane, and then waits until other processes have no earlier commits in flight. From then on, every process
-    /// knows that it is not the only writer and uses optimistic locks. This method also refreshes the <see cref="LaneView"/>. This
-    /// process's sequence numbers therefore start above every number that other processes already treat as committed.
+    /// Takes the lowest free lane, and then waits until every commit that other processes have already prepared has succeeded or been
+    /// canceled. The wait is necessary because a process that was the only writer prepared its commits without optimistic locks. Finally,
+    /// refreshes the <see cref="LaneView"/>, so that this process starts above every sequence number that other processes treat as
+    /// committed.
     /// </summary>
     public async ValueTask JoinAsync(CancellationToken cancellationToken)
     {
@@ -65,7 +66,7 @@ internal sealed class LaneMembership(IRowStore store, LaneView view, LaneCoordin
 
     private RowCommit CreateJoin(StoreState state)
     {
-        // No other process can use an exclusive store, so any process that is still listed as a writer has already exited.
+        // Only one process at a time can open an exclusive store, so any other process that is still listed as a writer has exited.
         var control = store.IsExclusive ? state.Control.Value with { Members = [], Closures = [], Copier = null } : state.Control.Value;
         var number = Enumerable.Range(0, control.LaneCount + 1).First(lane => !control.Members.Any(member => member.Lane == lane));
         if (number == LaneRow.MaxLanes)

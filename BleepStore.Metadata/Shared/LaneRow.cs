@@ -3,9 +3,9 @@ using BleepStore.Metadata.RecordEncoding;
 
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>A process's request that other processes avoid certain guards (optimistic locks) until it has committed.</summary>
+/// <summary>Asks other processes not to use certain guards (optimistic locks) until the reserving process has committed.</summary>
 /// <param name="Ticket">The position in the queue. The lowest ticket goes first.</param>
-/// <param name="Lease">How long the other processes wait for that commit.</param>
+/// <param name="Lease">The maximum time that other processes wait for the reserving process to commit.</param>
 internal sealed record Reservation(long Ticket, ImmutableArray<RowKey> Guards, TimeSpan Lease);
 
 /// <summary>
@@ -15,7 +15,10 @@ internal sealed record Reservation(long Ticket, ImmutableArray<RowKey> Guards, T
 /// </summary>
 internal sealed record LaneRow
 {
-    /// <summary>The maximum number of lanes. A sequence number modulo this value is the number of the lane that issued it.</summary>
+    /// <summary>
+    /// The maximum number of lanes. If processes can share the database, each lane issues its own series of sequence numbers: <c>sequence %
+    /// MaxLanes</c> is the lane's number.
+    /// </summary>
     public const int MaxLanes = 1024;
 
     /// <summary>Increases with every write of the row, by any process.</summary>
@@ -25,23 +28,26 @@ internal sealed record LaneRow
     public long Owner { get; init; }
 
     /// <summary>
-    /// The number of the owner's latest commit. Only the owner increases this number, so the number shows whether a commit succeeded even
-    /// if the response was lost.
+    /// The number of the owner's latest commit. Only the owner increases this number. If the response to a commit is lost, the owner reads
+    /// the number to find out whether the commit succeeded.
     /// </summary>
     public long Batch { get; init; }
 
-    /// <summary>Every later command of this lane has a higher sequence number.</summary>
+    /// <summary>The sequence number that this lane has reached. Every command that the lane commits later has a higher number.</summary>
     public long Sequence { get; init; }
 
     public long LastOrder { get; init; }
 
-    /// <summary>This lane's share of the number of undelivered events. A share can be negative.</summary>
+    /// <summary>
+    /// The number of events that this lane has queued for delivery, minus the number that it has removed. The value can be negative. The
+    /// sum over all lanes is the number of undelivered events.
+    /// </summary>
     public long Events { get; init; }
 
-    /// <summary>This lane's share of the number of dead letters.</summary>
+    /// <summary>This lane's share of the count of dead letters (undeliverable events). It is summed like <see cref="Events"/>.</summary>
     public long DeadLetters { get; init; }
 
-    /// <summary>This lane's share of the number of blobs in each storage backend.</summary>
+    /// <summary>This lane's share of the blob count of each storage backend. It is summed like <see cref="Events"/>.</summary>
     public ImmutableSortedDictionary<string, long> Backends { get; init; } = ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
 
     public Reservation? Reservation { get; init; }

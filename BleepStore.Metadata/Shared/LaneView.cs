@@ -1,14 +1,14 @@
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// A <see cref="LaneWriter"/>'s latest copy of the control row and of each writing process's <see cref="LaneRow"/>. A survey is a read of
-/// the other processes' lanes, which refreshes this copy. Not thread-safe.
+/// A <see cref="LaneWriter"/>'s latest copy of the <see cref="ControlRow"/> and of all lanes. A lane (<see cref="LaneRow"/>) is the row
+/// that records one process's commits. Rereading the other processes' lanes is called a survey. Not thread-safe.
 /// </summary>
 internal sealed class LaneView(long owner, TimeProvider timers)
 {
     // How often a busy process reads the other lanes. After each read, the process raises its own sequence number to the highest one that
-    // it found. The watermark (the sequence number up to which all commands have committed) follows the slowest busy lane, so this interval
-    // limits how far the watermark can lag.
+    // it found. The lowest sequence number of any lane in use is the watermark: all commands up to that number have committed. This
+    // interval therefore limits how far a busy lane can hold back the watermark.
     private static readonly TimeSpan SurveyInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly List<Versioned<LaneRow>> _lanes = [];
@@ -27,8 +27,8 @@ internal sealed class LaneView(long owner, TimeProvider timers)
     public Versioned<LaneRow> Own => _lanes[Number];
 
     /// <summary>
-    /// True if this process is the only writer. It then needs no optimistic locks, because a new process waits for the commits in flight
-    /// before it starts to write.
+    /// True if this process is the only writer. It then needs no optimistic locks, because a process that joins later does not write until
+    /// this process's commits in flight have succeeded or been canceled.
     /// </summary>
     public bool IsAlone => Self is not null && Control.Value.Members.Length == 1;
 
@@ -38,8 +38,8 @@ internal sealed class LaneView(long owner, TimeProvider timers)
 
     /// <summary>
     /// The sequence number up to which all commands have committed. The value is valid only directly after this process has committed. At
-    /// other times, this view may be missing a new writer. A successful commit rules that out, because a new writer cancels all commits in
-    /// flight before it starts to write.
+    /// other times, another process may have started to write without this view knowing. A new writer first cancels all commits in flight,
+    /// so a successful commit proves that this view includes every active writer.
     /// </summary>
     public long Watermark => Control.Value.Members.Min(member => _lanes[member.Lane].Value.Sequence);
 

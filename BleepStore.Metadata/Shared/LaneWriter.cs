@@ -6,8 +6,8 @@ namespace BleepStore.Metadata.Shared;
 /// <summary>
 /// Commits this process's commands to a shared store. A batch is applied in memory, and then committed on the condition that its lane and
 /// guards are unchanged. The lane (<see cref="LaneRow"/>) is the row that records this process's commits. The guards (<see cref="Guards"/>)
-/// are rows that act as optimistic locks for the batch's keys. Processes that write different keys therefore do not affect each other. ADR
-/// 28 describes the protocol. Not thread-safe.
+/// are rows that act as optimistic locks for the batch's keys. Processes that write different keys therefore do not affect each other.
+/// Architecture decision record (ADR) 28 describes the protocol. Not thread-safe.
 /// </summary>
 internal sealed class LaneWriter
 {
@@ -34,11 +34,11 @@ internal sealed class LaneWriter
     private long? _waitingSince;
     private bool _isServer;
 
-    // The sequence number up to which all commands had committed before the batch's first read. A later value could include commits that
-    // the loaded rows do not show.
+    // The sequence number up to which all commands have committed. It is captured before the batch reads any rows. A value captured later
+    // could cover commits that are missing from the rows already read.
     private long _watermark;
 
-    /// <summary>Creates a writer, which joins the store with its first command.</summary>
+    /// <summary>Creates a writer. The writer does not acquire a lane until it runs its first command.</summary>
     /// <param name="owner">A positive ID that no other process uses.</param>
     /// <param name="crashPoint">Called at <c>commit.before</c> and <c>commit.after</c>; for crash tests.</param>
     public LaneWriter(IRowStore store, LaneCoordinator lanes, RowCaches caches, long owner, SharedStoreOptions options, Action<string> crashPoint)
@@ -57,7 +57,7 @@ internal sealed class LaneWriter
         _cacheBarrier = new CacheBarrier(owner, options.CacheTtl, options.Time);
     }
 
-    /// <summary>True once another server has declared this server dead. This server can then never commit again.</summary>
+    /// <summary>True if another server has declared this server dead. This process can then never commit again.</summary>
     public bool IsEvicted => _isServer && _view.Self is null;
 
     /// <summary>
@@ -82,8 +82,8 @@ internal sealed class LaneWriter
             }
             catch (IOException e)
             {
-                // A RowStoreException here means that the commands were not committed. Only CommitSender commits commands, and it reports
-                // its failures as other exception types.
+                // Commands are committed only by CommitSender, which never throws RowStoreException. A RowStoreException therefore comes
+                // from another step and means that the commands were not committed.
                 var error = e is RowStoreException storeError ? RowStoreRetryPolicy.ToPublic(storeError, outcomeUnknown: false) : e;
                 _caches.InvalidateChanged();
                 commands.ForEach(pending => pending.Fail(error));
@@ -118,9 +118,9 @@ internal sealed class LaneWriter
         var batch = await _applier.ApplyAsync(isAnnouncing ? [] : commands, cancellationToken);
         if (_view.Self is null || _closer.NeedsBarrier)
         {
-            // Start over in two cases. In the first, another process has removed this process from the store. In the second, an earlier
-            // commit had an unknown outcome, and the latest read shows that it closed a bucket to other writers. This process must then
-            // wait for the other processes' commits in flight before it continues (see BucketCloser).
+            // Start over if another process has taken away this process's lane. Also start over if this process has just learned that it
+            // closed a bucket to other writers, in an earlier commit whose outcome was unknown. After closing a bucket, this process must
+            // first wait for the other processes' commits in flight (see BucketCloser).
             return false;
         }
 
@@ -179,8 +179,8 @@ internal sealed class LaneWriter
     }
 
     /// <summary>
-    /// For a batch that changed nothing, checks that its reads were consistent and that the rows read are durable. Returns null on success,
-    /// or all conditions after a conflict.
+    /// For a batch that changed nothing, checks that its reads were consistent and that the rows read are durable. Returns null on success.
+    /// On a conflict, returns all the conditions that were checked.
     /// </summary>
     private async ValueTask<IReadOnlyList<RowCondition>?> ValidateAsync(AppliedBatch batch, CancellationToken cancellationToken)
     {
@@ -189,12 +189,14 @@ internal sealed class LaneWriter
         return conditions.Zip(found).All(pair => RowCommitBuilder.AreEqual(pair.First.Expected, pair.Second.Value)) ? null : conditions;
     }
 
-    /// <summary>Commits the batch and updates the view. Returns null on success, or all conditions after a conflict.</summary>
+    /// <summary>
+    /// Commits the batch and updates the view. Returns null on success. On a conflict, returns all the conditions that were checked.
+    /// </summary>
     private async ValueTask<IReadOnlyList<RowCondition>?> WriteAsync(
         AppliedBatch batch, ControlRow control, Reservation? reservation, RowStoreRetryPolicy.Attempt attempt, CancellationToken cancellationToken)
     {
         // Guard values and reservation tickets (see GuardArbiter) are derived from the sequence number and must never repeat. A commit
-        // therefore takes a new number even if its commands took none.
+        // therefore uses a new sequence number even if none of its commands needed one.
         var sequence = _transaction.HasBatchChanged && reservation is null ? _transaction.Lane.Sequence : _transaction.Sequence;
         _lastBatch = Math.Max(_lastBatch, _view.Own.Value.Batch) + 1;
         var builder = new RowCommitBuilder(_writer);

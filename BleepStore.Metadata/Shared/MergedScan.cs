@@ -1,6 +1,9 @@
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>Scans a key range whose rows are spread over the prefixes of a <see cref="RowLayout"/>.</summary>
+/// <summary>
+/// Scans a key range in a database that spreads rows over several hash prefixes (see <see cref="RowLayout"/>). Each prefix is queried
+/// separately, and the results are merged.
+/// </summary>
 internal static class MergedScan
 {
     /// <summary>
@@ -37,8 +40,8 @@ internal static class MergedScan
             pending = [];
             foreach (var (query, page) in queried.Zip(pages).Where(result => result.Second is { HasMore: true, Rows.Count: > 0 }))
             {
-                // The unread rows of this prefix sort after the last row that was read from it. They can therefore occupy only the page
-                // positions after that row, so request at most that many more rows.
+                // The unread rows of this prefix sort after the last row that was read from it. Count the positions that remain on the page
+                // after that row, and request no more rows than that.
                 var last = page.Rows[^1];
                 var positions = range.Limit - (rows.BinarySearch(last, KeyComparer.Instance) + 1);
                 if (positions > 0)
@@ -55,8 +58,8 @@ internal static class MergedScan
         return new RowPage([.. rows.Take(range.Limit)], hasMore || rows.Count > range.Limit);
     }
 
-    // While the database is throttling, all queries rarely succeed at once, and a retry by the caller would repeat all of them. This method
-    // therefore retries only the failed queries. It continues for as long as each round completes at least one more query.
+    // While the database is throttling requests, at least one of the queries usually fails. A retry by the caller would repeat all of them.
+    // This method therefore retries only the failed queries. It continues for as long as each round completes at least one more query.
     private static async Task<RowPage[]> QueryAllAsync(List<Func<Task<RowPage>>> queries)
     {
         var tasks = queries.ConvertAll(query => query());

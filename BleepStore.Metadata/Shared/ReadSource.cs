@@ -16,7 +16,9 @@ internal sealed class ReadSource(IRowReader rows, RowCaches caches, RowStoreRetr
     public ReadBatcher<RowKey, FoundRow> WithoutCompanions { get; }
         = new(rows, RowsPerRequest, (keys, token) => rows.ReadAsync(keys, withCompanions: false, token), retries);
 
-    /// <summary>Also fetches each row's related row, such as the one that holds a small object's data.</summary>
+    /// <summary>
+    /// Reads each row together with its companion row. For example, a small object's companion row holds the object's data.
+    /// </summary>
     public ReadBatcher<RowKey, FoundRow> WithCompanions { get; }
         = new(rows, BodiesPerRequest, (keys, token) => rows.ReadAsync(keys, withCompanions: true, token), retries);
 

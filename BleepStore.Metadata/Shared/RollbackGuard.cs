@@ -5,8 +5,8 @@ namespace BleepStore.Metadata.Shared;
 /// <summary>
 /// Detects that the database has lost commits that this process has already seen, for example after a failover to a lagging standby. From
 /// then on, this class fails every request. The process must restart, because the database will reissue sequence numbers, bucket IDs and
-/// boot numbers (one per server start). Cursors, caches, reader registrations and requests in flight all rely on those numbers being
-/// unique.
+/// boot numbers (one per server start). Much of this process's in-memory state assumes that those numbers are unique: cursors, caches,
+/// requests in flight, and the registrations that protect active reads from garbage collection.
 /// </summary>
 /// <param name="fatal">Called once when a rollback is detected.</param>
 internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRowStore, IReferenceClock
@@ -48,8 +48,8 @@ internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRo
     public ValueTask<bool> TryReplaceHeadAsync(long expectedVersion, ReadOnlyMemory<byte> head, CancellationToken cancellationToken)
         => Store.TryReplaceHeadAsync(expectedVersion, head, cancellationToken);
 
-    // Compare the result with what was known before the read started. Responses can arrive out of order, so a request that started later
-    // may already have returned a newer row than this read does. That is not a rollback.
+    // Compare the result with what was known before the read started. Responses can arrive out of order: a later request may return a newer
+    // row while this read is still in flight. This read's older row must not be mistaken for a rollback.
     public ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
         => keys.Any(IsTracked)
             ? VerifyAsync(Volatile.Read(ref _known), keys, Store.ReadAsync(keys, withCompanions, cancellationToken), cancellationToken)

@@ -3,9 +3,10 @@ using BleepStore.Metadata.RecordEncoding;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Builds a consistent snapshot of a database that lacks long-lived snapshots. The copier registers in the <see cref="ControlRow"/>, which
-/// every writer reads. From then on, every commit adds the keys of its changed rows to a change log. After copying all rows, the copier
-/// rereads the changed rows in rounds until few changes remain. It then briefly pauses writers while it copies the last changes.
+/// Makes a consistent local copy of a database that cannot keep a snapshot open for long. The copier registers in the
+/// <see cref="ControlRow"/>, which every writer reads. From then on, every commit adds the keys of its changed rows to a change log. After
+/// copying all rows, the copier rereads the changed rows in rounds until few changes remain. It then briefly pauses writers while it copies
+/// the last changes.
 /// </summary>
 #pragma warning disable CA1001 // The caller owns and disposes the copy.
 internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStoreRetryPolicy retries, TimeProvider time, long id)
@@ -87,21 +88,23 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
     }
 
     /// <summary>
-    /// Copies a format 1 store without writing to it. In that format, every commit updates the store-wide totals in the head row, so the
-    /// copy is consistent if the head row stayed the same. The copier must not register, because a format 1 store has no control row yet
-    /// and registering would create one from the current totals. Format 1 servers would keep updating only the head row, so a later
-    /// migration would start from outdated totals.
+    /// Copies a store that is still in format 1, without writing to it. In that format, every commit updates the store-wide totals in the
+    /// <see cref="HeadRow"/>. The copy is therefore consistent if the head row did not change during copying. The copier must not register
+    /// in the control row. A format 1 store has no such row, so registering would create it and save the current totals outside the head
+    /// row. Format 1 servers would then keep updating only the head row, and a later migration would use the outdated saved totals.
     /// </summary>
     private async ValueTask CopyUnmigratedAsync(CancellationToken cancellationToken)
     {
         await CopyAllAsync(cancellationToken);
         if ((await retries.ReadAsync(store.ReadHeadAsync, cancellationToken))?.Version != _copy.Head!.Version)
         {
-            throw new MetadataBusyException("A server of an earlier release changed the metadata while it was being copied. Run this command with that release, or stop its servers first.");
+            throw new MetadataBusyException("A server of an earlier release changed the metadata while it was being copied. Use the earlier release to run this command, or stop all of its servers and try again.");
         }
     }
 
-    /// <summary>Pauses all writers and copies the last changes. Returns false if this took so long that a writer ended the pause.</summary>
+    /// <summary>
+    /// Pauses all writers and copies the last changes. Returns false if the copier was too slow and the writers resumed on their own.
+    /// </summary>
     private async ValueTask<bool> TryFinishAsync(CancellationToken cancellationToken)
     {
         var closed = await ChangeControlAsync(
@@ -161,8 +164,8 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
     /// <summary>Rereads the rows that have changed since the last call, according to the change log. Returns the number of changed rows.</summary>
     /// <param name="upTo">The last sequence number to process.</param>
     /// <param name="isFinal">
-    /// True for the final round, which does not advance the position in the log. If writers resume before the round ends, they may still
-    /// commit numbers below <paramref name="upTo"/>, and the next round must read those entries.
+    /// True for the final round, which does not advance the position in the log. If writers resume before the round ends, they may add log
+    /// entries with sequence numbers below <paramref name="upTo"/>. The next round must not skip those entries.
     /// </param>
     private async ValueTask<int> CatchUpAsync(long upTo, CancellationToken cancellationToken, bool isFinal = false)
     {

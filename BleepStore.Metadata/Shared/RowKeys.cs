@@ -14,8 +14,8 @@ internal enum RowKind : byte
     Version = 0x21,
 
     /// <summary>
-    /// Maps a version id to the version's order (the number that sorts a key's versions). Needed only for ids that do not encode the order,
-    /// such as "null".
+    /// Maps a version ID to the version's order, which is the timestamp that sorts a key's versions. Most version IDs contain the order.
+    /// This row exists only for those that do not, such as the ID "null".
     /// </summary>
     VersionOrder = 0x22,
     Upload = 0x23,
@@ -48,10 +48,10 @@ internal enum RowKind : byte
     /// <summary>The single row of rarely changed store-wide state.</summary>
     Control = 0x60,
 
-    /// <summary>The state of one writing process, which each of its commits rewrites.</summary>
+    /// <summary>The state of one writing process. Every commit of that process rewrites this row.</summary>
     Lane = 0x61,
 
-    /// <summary>An optimistic lock for the object keys that hash to it.</summary>
+    /// <summary>An optimistic lock. A hash assigns each object key to one of these rows.</summary>
     Guard = 0x62,
 }
 
@@ -72,8 +72,8 @@ internal static class RowKeys
     public static bool BelongsToBucket(RowKind kind) => kind is RowKind.Object or RowKind.Version or RowKind.VersionOrder or RowKind.Upload;
 
     /// <summary>
-    /// Returns whether the row is versioned, which means that commits can have a <see cref="RowCondition"/> on it. A versioned row is
-    /// written only with a condition, is never deleted, and never has the same value twice.
+    /// Returns whether the row is versioned, which means that commits can have a <see cref="RowCondition"/> on it. Every write of a
+    /// versioned row is conditional. The row is never deleted and never has the same value twice.
     /// </summary>
     public static bool IsVersioned(RowKey key) => (RowKind)key.Bytes[0] is RowKind.Control or RowKind.Lane or RowKind.Guard;
 
@@ -92,14 +92,14 @@ internal static class RowKeys
     public static RowKey Counters(long bucketId) => Begin(RowKind.Counters).Number(bucketId).Build();
 
     /// <summary>
-    /// Builds the key of the row that holds one writing process's changes to a bucket's counters. It sorts directly after
-    /// <see cref="Counters(long)"/>.
+    /// Builds the key of the row that holds one writing process's changes to a bucket's counters. These rows sort directly after the
+    /// bucket's base row, <see cref="Counters(long)"/>.
     /// </summary>
     public static RowKey Counters(long bucketId, int lane) => Begin(RowKind.Counters).Number(bucketId).Number(lane).Build();
 
     public static RowKey Object(long bucketId, string key) => Begin(RowKind.Object).Number(bucketId).Last(key).Build();
 
-    /// <summary>Newer versions of a key come first.</summary>
+    /// <summary>Builds the key of a version row. Newer versions of an object sort first.</summary>
     public static RowKey Version(long bucketId, string key, long order) => Begin(RowKind.Version).Number(bucketId).Text(key).Number(~order).Build();
 
     public static RowKey VersionOrder(long bucketId, string key, string versionId)
@@ -132,7 +132,7 @@ internal static class RowKeys
 
     public static RowKey Credential(string accessKey) => Begin(RowKind.Credential).Last(accessKey).Build();
 
-    /// <summary>A user, group, role or policy of an account.</summary>
+    /// <summary>Builds the key of an account's user, group, role or policy.</summary>
     /// <param name="name">The name normalized by <see cref="IdentityRecord.KeyOf"/>, or empty for the start of the range.</param>
     public static RowKey Identity(string accountId, IdentityKind kind, string name)
         => Begin(RowKind.Identity).Text(accountId).Number((int)kind).Last(name).Build();
@@ -158,7 +158,10 @@ internal static class RowKeys
     /// <summary>Reads the numeric component at the given index after the kind byte.</summary>
     public static long NumberOf(RowKey key, int index = 0) => BinaryPrimitives.ReadInt64BigEndian(key.Bytes.AsSpan(1 + (index * NumberBytes)));
 
-    /// <summary>Returns the lane number of the process that writes a counters row, or null for the bucket's base row.</summary>
+    /// <summary>
+    /// Returns the lane number in the key of a counters row. That number identifies the process that writes the row (see
+    /// <see cref="LaneRow"/>). Returns null for the bucket's base row, which belongs to no process.
+    /// </summary>
     public static int? LaneOf(RowKey counters) => counters.Bytes.Length > 1 + NumberBytes ? (int)NumberOf(counters, index: 1) : null;
 
     /// <summary>Reads the id that follows the kind byte.</summary>

@@ -4,8 +4,8 @@ namespace BleepStore.Metadata.Shared;
 
 /// <summary>
 /// Assigns a key prefix to each row, for databases that limit the write rate of a partition or key range. A store keeps the layout with
-/// which it was created. Stored keys depend on the layout IDs, the hash function and the choice of hashed bytes, so none of them may
-/// change.
+/// which it was created. Never change the layout IDs, the hash function or which bytes of a key are hashed, because stored keys depend on
+/// them.
 /// </summary>
 internal sealed class RowLayout
 {
@@ -23,12 +23,12 @@ internal sealed class RowLayout
     /// <summary>The layout of new stores. It spreads rows over 16 prefixes by hash, so that ascending keys are not written to one partition.</summary>
     public static RowLayout Spread { get; } = new(id: 1, prefixLength: 1);
 
-    /// <summary>The number that the engine stores next to the store's <see cref="HeadRow"/>.</summary>
+    /// <summary>The layout's ID, which is saved in the database next to the <see cref="HeadRow"/>.</summary>
     public int Id { get; }
 
     public int PrefixLength { get; }
 
-    /// <summary>Returns the layout with a stored <see cref="Id"/>.</summary>
+    /// <summary>Returns the layout that has the given <see cref="Id"/>.</summary>
     /// <exception cref="MetadataFormatException">The layout is unknown.</exception>
     public static RowLayout FromId(long id)
         => id == Ordered.Id ? Ordered
@@ -59,12 +59,13 @@ internal sealed class RowLayout
     }
 
     /// <summary>
-    /// Rows that are usually scanned together form a group and share a prefix. Returns the number of leading bytes that identify the key's
-    /// group. Returns null if the row belongs to no group, or if the key is a range bound that is too short to identify one.
+    /// Returns the number of leading bytes that identify the key's group. A group is a set of rows that share a prefix because they are
+    /// usually scanned together, such as the parts of one upload. Returns null if the row belongs to no group, or if the key is a range
+    /// bound that is too short to identify a group.
     /// </summary>
     private static int? GroupLength(RowKey key) => (RowKind)key.Bytes[0] switch
     {
-        // These kinds are written rarely.
+        // These kinds of row are rarely written, so all rows of a kind form one group.
         RowKind.Bucket or RowKind.Account or RowKind.Credential or RowKind.Identity or RowKind.StoreKey or RowKind.LifecyclePlace or RowKind.Boot
             or RowKind.Server or RowKind.Property or RowKind.DeadLetter or RowKind.Control => KindBytes,
         RowKind.Counters or RowKind.Event or RowKind.Garbage => key.Bytes.Length >= KindAndNumberBytes ? KindAndNumberBytes : null,

@@ -3,7 +3,8 @@ namespace BleepStore.Metadata.Shared;
 /// <summary>
 /// Loads and caches stored rows for a <see cref="LaneWriter"/>. Lookups never wait for the database. A lookup that misses the cache is
 /// recorded and returns no rows, and <see cref="LoadAsync"/> later reads all the misses together. A conditional commit is correct only if
-/// the reads happen in this order: this process's lane row, the control row, the guards (optimistic locks), and finally the data.
+/// the rows are read in this order: this process's <see cref="LaneRow"/>, the <see cref="ControlRow"/>, the guards (rows that act as
+/// optimistic locks), and finally the data.
 /// </summary>
 internal sealed class RowLoader(IRowStore store, LaneView view)
 {
@@ -48,7 +49,7 @@ internal sealed class RowLoader(IRowStore store, LaneView view)
 
     /// <summary>
     /// Loads everything that missed the cache. The first call of each batch also checks the control row and this process's lane. Returns
-    /// true if an earlier lookup may have returned a wrong result.
+    /// true if an earlier lookup may have returned a wrong result, in which case the caller must run the batch again.
     /// </summary>
     public async ValueTask<bool> LoadAsync(CancellationToken cancellationToken)
     {
@@ -138,9 +139,9 @@ internal sealed class RowLoader(IRowStore store, LaneView view)
         return taken;
     }
 
-    // Some rows can stay cached even with several writers: buckets, their base counters, this process's counters, and the disk pool's epoch
-    // (see PoolRows). If another process changes one of these rows, it also changes the control row. A change to the control row clears the
-    // cache.
+    // Some rows can stay cached across batches even with several writers: a bucket's row, the bucket's base counters row, this process's
+    // own counters row (see UsageRows), and the disk pool's epoch (see PoolRows). If another process changes one of these rows, it also
+    // changes the control row. A change to the control row clears the cache.
     private Dictionary<RowKey, ReadOnlyMemory<byte>?> CacheOf(RowKey key)
         => view.IsAlone || (RowKind)key.Bytes[0] is RowKind.Bucket || ((RowKind)key.Bytes[0] is RowKind.Counters && (RowKeys.LaneOf(key) ?? view.Number) == view.Number)
             || key.Equals(RowKeys.PoolEpoch)
@@ -160,8 +161,8 @@ internal sealed class RowLoader(IRowStore store, LaneView view)
         Clear();
         if (hasLaneChanged && !PointReader.HasAtomicReads)
         {
-            // Another process may have changed the control row and then rewritten this lane to announce the change. The value that was just
-            // read from the control row may predate that change, so read the row again.
+            // Another process may have changed the control row and then rewritten this lane to announce the change. The two rows were not
+            // read atomically, so the control row may have been read before that change. Read it again.
             control = (await ReadAsync([Guards.Control], cancellationToken))[0];
         }
 
@@ -182,7 +183,7 @@ internal sealed class RowLoader(IRowStore store, LaneView view)
         }
     }
 
-    /// <summary>Returns true if any row exists.</summary>
+    /// <summary>Caches the results of a load. Returns true if the load found at least one row.</summary>
     private bool CacheRows(RowKey[] keys, ReadOnlySpan<FoundRow> found, RowRange[] ranges, IReadOnlyList<RowPage> pages)
     {
         var exists = false;

@@ -1,8 +1,8 @@
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Retries database requests with exponential backoff and jitter until a timeout. If the database is unavailable for a full timeout, a circuit
-/// breaker limits each later request to one attempt until a request succeeds.
+/// Retries database requests with exponential backoff and jitter until a timeout expires. If the database is unavailable for the whole
+/// timeout period, a circuit breaker opens. Each later request then gets only one attempt, until a request succeeds.
 /// </summary>
 internal sealed class RowStoreRetryPolicy(TimeProvider time, TimeSpan timeout)
 {
@@ -59,7 +59,7 @@ internal sealed class RowStoreRetryPolicy(TimeProvider time, TimeSpan timeout)
 
         private bool HasTime => retries._time.GetElapsedTime(_started) + _retryAfter < retries._timeout;
 
-        // The circuit stays open while requests keep failing, and closes once no request has failed for a full timeout period.
+        // The circuit stays open while requests keep failing, and closes after a full timeout period without a failure.
         private bool IsCircuitOpen => Volatile.Read(ref retries._circuitOpenedAt) is not 0 and var since && retries._time.GetElapsedTime(since) < retries._timeout;
 
         public bool ShouldRetry(RowStoreException e)

@@ -105,8 +105,8 @@ internal sealed partial class SharedMetadataStore
     /// <inheritdoc/>
     public async ValueTask<VersionPage> ListVersionsAsync(long bucketId, VersionListQuery query, CancellationToken cancellationToken)
     {
-        // A key's object row holds its current object, and version rows hold all other versions. A write can move a version from one
-        // kind of row to the other, so read both kinds from one snapshot if the database supports snapshots.
+        // A key's object row holds its current object, and version rows hold all other versions. A write can move a version from one kind
+        // of row to the other. If the database supports snapshots, read both kinds from the same snapshot.
         var snapshot = _store.HasSnapshots && ReferenceEquals(Current.Rows, _store) ? await _retries.ReadAsync(_store.OpenSnapshotAsync, cancellationToken) : null;
         try
         {
@@ -131,8 +131,8 @@ internal sealed partial class SharedMetadataStore
     private static int Expected(int limit) => limit == int.MaxValue ? limit : limit + 1;
 
     /// <summary>
-    /// Returns the reader for a listing. If this node has a local replica, returns the replica once it has caught up. The listing then
-    /// needs only one network request, regardless of how often it seeks.
+    /// Returns the reader for a listing. If this node has a local replica, waits for the replica to catch up and then returns it. The
+    /// listing then needs only one network request, regardless of how often it seeks.
     /// </summary>
     private async ValueTask<IRowReader> GetListingRowsAsync(CancellationToken cancellationToken)
     {
@@ -142,8 +142,8 @@ internal sealed partial class SharedMetadataStore
             return source.Rows;
         }
 
-        // Read one row from the store to bring the replica up to date. The replica is always at least as recent as this process's last read
-        // from the store.
+        // Any strongly consistent read makes the local replica catch up (see IRowStore.LocalReplica), so read one row and ignore the
+        // result.
         await source.WithoutCompanions.ReadAsync([Guards.Control], cancellationToken);
         return _replica.Rows;
     }
@@ -162,13 +162,14 @@ internal sealed partial class SharedMetadataStore
         }
     }
 
-    // A version can move between the object row and a version row while the two are read, so retry once if it is in neither.
+    // A concurrent write can move a version between the object row and a version row, so a read can miss it in both. The two methods below
+    // therefore retry once if they find nothing.
 
     private async ValueTask<(ObjectRecord? Version, ReadOnlyMemory<byte>? Companion)> FindVersionRowAsync(
         long bucketId, string key, string versionId, CancellationToken cancellationToken)
     {
-        // A version ID that this store generated encodes the version's order (its sort number), so try a lookup by order first. An imported
-        // ID can have the same form but encode no valid order. If the lookup finds nothing, use the version ID index.
+        // Version rows are keyed by order (the timestamp that sorts versions). An ID that this store generated contains the order, so try
+        // that first. An imported ID can look the same without containing the real order, so fall back to the version ID index.
         if (VersionIds.FindOrder(versionId) is { } order
             && await FindVersionRowAsync(bucketId, key, order, cancellationToken) is var direct && direct.Version?.VersionId == versionId)
         {

@@ -25,8 +25,8 @@ internal sealed record SharedStoreOptions
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>
-    /// The clock for pauses and timeouts that coordinate writing processes. These must elapse even while a test has frozen
-    /// <see cref="Time"/>.
+    /// The clock for the pauses and timeouts that writers use to coordinate with each other. It is separate from <see cref="Time"/> because
+    /// it must keep running while a test has frozen that clock.
     /// </summary>
     public TimeProvider Timers { get; init; } = TimeProvider.System;
 

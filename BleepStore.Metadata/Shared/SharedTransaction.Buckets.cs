@@ -4,8 +4,9 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Row operations for buckets and their usage. The usage is the sum of a base row and one row per writing process, so that writers do not
-/// conflict. A quota is checked against that sum. If a bucket has a quota, all of its writers therefore share one guard (optimistic lock).
+/// Row operations for buckets and their usage. Each writing process records its changes to a bucket's usage in its own row, so that writers
+/// do not conflict. The total usage is the sum of those rows and the bucket's base row. A quota check needs an exact total, so all writers
+/// to a bucket with a quota share one guard (optimistic lock).
 /// </summary>
 internal sealed partial class SharedTransaction
 {

@@ -5,10 +5,11 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// Row operations for the disk pool. The pool's epoch counts the changes that can require blobs to move. Every write of a pool blob reads
-/// the epoch, so an optimistic lock on that read would serialize all writers. The epoch is therefore treated like the settings of a bucket:
-/// it is cached and read without a lock. A reserved bucket ID represents the pool. To change the epoch, a process first closes that bucket
-/// ID to other writers (see <see cref="BucketCloser"/>).
+/// Row operations for the disk pool. The pool's epoch is a counter that increases with every pool change that may require moving blobs.
+/// Every command that stores a blob in the pool reads the epoch, so an optimistic lock on that read would serialize all writers. The epoch
+/// is therefore treated like the settings of a bucket: it is cached and read without a lock. Before a process changes a bucket's settings,
+/// it closes the bucket to other writers (see <see cref="BucketCloser"/>). A process changes the epoch in the same way, using a reserved
+/// bucket ID that stands for the pool.
 /// </summary>
 internal sealed partial class SharedTransaction
 {

@@ -9,7 +9,10 @@ internal sealed class StallTimer(TimeProvider time)
     private readonly Lock _gate = new();
     private readonly Dictionary<int, (long Value, long Since)> _seen = [];
 
-    /// <summary>Returns the time since the slot was first seen with this value.</summary>
+    /// <summary>
+    /// Records the current value of a slot, and returns how long the slot has had that value. A slot is a number that the caller chooses to
+    /// identify what it is watching.
+    /// </summary>
     public TimeSpan Observe(int slot, long value)
     {
         lock (_gate)

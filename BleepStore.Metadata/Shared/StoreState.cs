@@ -5,8 +5,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>
-/// The <see cref="ControlRow"/> and the <see cref="LaneRow"/> of every writing process. The lanes were read no later than the control row,
-/// and no process joined or left during the read.
+/// A copy of the <see cref="ControlRow"/> and of all lanes. A lane (<see cref="LaneRow"/>) is the row that records one process's commits.
+/// The lanes were read before the control row or together with it, and the set of writing processes did not change during the read.
 /// </summary>
 internal sealed record StoreState(Versioned<ControlRow> Control, ImmutableArray<Versioned<LaneRow>> Lanes)
 {
@@ -17,7 +17,7 @@ internal sealed record StoreState(Versioned<ControlRow> Control, ImmutableArray<
     /// <summary>The highest sequence number of any committed command.</summary>
     public long LatestSequence => Lanes.Max(lane => lane.Value.Sequence);
 
-    /// <summary>The sequence number up to which all commands are visible. No command that commits later has this number or a lower one.</summary>
+    /// <summary>The sequence number up to which all commands are visible. Every command that commits later has a higher number.</summary>
     public long Watermark => Control.Value.Members.IsEmpty ? LatestSequence : Control.Value.Members.Min(member => Lanes[member.Lane].Value.Sequence);
 
     public OutboxCounters Events => new(Math.Max(0, Lanes.Sum(lane => lane.Value.Events)), Math.Max(0, Lanes.Sum(lane => lane.Value.DeadLetters)));
@@ -27,7 +27,7 @@ internal sealed record StoreState(Versioned<ControlRow> Control, ImmutableArray<
         .Where(shares => shares.Sum(share => share.Value) != 0).Select(shares => shares.Key).Order(StringComparer.Ordinal);
 
     /// <summary>Reads the state without retrying.</summary>
-    /// <param name="known">A control row that was read earlier, which usually saves a request.</param>
+    /// <param name="known">A control row that was read earlier, or null. Passing one usually saves a request.</param>
     /// <param name="mustBeDurable">True to return only state that a database failover cannot undo.</param>
     /// <exception cref="RowStoreException">The request failed, or the database contains no store.</exception>
     public static async ValueTask<StoreState> ReadAsync(IRowReader rows, ControlRow? known, bool mustBeDurable, CancellationToken cancellationToken)

@@ -2,7 +2,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Shared;
 
-/// <summary>Adds up a bucket's usage from its base row and the rows in which each writing process records its changes.</summary>
+/// <summary>
+/// Adds up a bucket's usage. Each bucket has a base row, and each writing process records its own changes in a separate row. The usage is
+/// the sum of all these rows.
+/// </summary>
 internal static class UsageRows
 {
     public static BucketUsage Add(BucketUsage left, BucketUsage right)
