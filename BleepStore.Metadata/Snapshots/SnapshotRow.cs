@@ -23,9 +23,7 @@ public enum SnapshotRowKind
     ManifestChunk = 10,
     CompletedUpload = 11,
 
-    /// <summary>
-    /// The final row, which holds the highest version order (the unique write timestamp that sorts versions) and the highest bucket id.
-    /// </summary>
+    /// <summary>The final row of a snapshot. Its record is a <see cref="SnapshotNumbers"/>.</summary>
     Numbers = 12,
 }
 
@@ -52,7 +50,8 @@ public sealed record SnapshotRow(SnapshotRowKind Kind, object Record)
 }
 
 /// <summary>
-/// The highest version timestamp (order) and bucket id. A restored store continues above these values, so that it never reuses one.
+/// The highest version order and the highest bucket ID in a snapshot. A version's order is the unique write timestamp that sorts versions.
+/// A restored store assigns only higher values, so that it never reuses one.
 /// </summary>
 /// <param name="LastOrder">The highest <see cref="ObjectRecord.Order"/> of any version.</param>
 /// <param name="LastBucketId">Largest bucket id.</param>

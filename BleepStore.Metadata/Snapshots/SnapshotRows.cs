@@ -9,8 +9,9 @@ namespace BleepStore.Metadata.Snapshots;
 /// <see cref="Commands.RestoreRows"/> loads the rows into an empty store of any engine.
 /// </summary>
 /// <remarks>
-/// Omits state that a restored store rebuilds or does not need: counters, the blob-to-object index, blob counts per backend, the garbage collection
-/// queue, startup records, pending events, the lifecycle checkpoint, and idempotency records other than those of completed uploads.
+/// Omits state that a restored store rebuilds or does not need: counters, the blob-to-object index, blob counts per backend, the garbage
+/// collection queue, startup records, pending events, the lifecycle checkpoint, and idempotency records. The idempotency records of
+/// completed uploads are an exception and are included.
 /// </remarks>
 public static class SnapshotRows
 {
@@ -44,7 +45,7 @@ public static class SnapshotRows
         yield return new SnapshotRow(SnapshotRowKind.Numbers, new SnapshotNumbers(lastOrder, lastBucketId));
     }
 
-    /// <summary>Reads only the store key, credential, account and identity rows.</summary>
+    /// <summary>Reads only the rows for store-managed encryption keys, credentials, accounts and identities.</summary>
     public static async IAsyncEnumerable<SnapshotRow> ReadIdentitiesAsync(IMetadataStore snapshot, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         foreach (var key in await snapshot.ListStoreKeysAsync(cancellationToken))
@@ -199,8 +200,8 @@ public static class SnapshotRows
         }
     }
 
-    // Reads object data that is stored in the metadata. Missing data is corruption but does not fail the snapshot. Both the original and
-    // the restored store report the corruption when the object is read.
+    // Reads object data that is stored in the metadata. If the data is missing, the object is corrupt, but the snapshot continues without
+    // the data. The restored store then reports the corruption when the object is read, just as the original store does.
     private static async ValueTask<ReadOnlyMemory<byte>> ReadInlineAsync(
         IMetadataStore snapshot, System.Collections.Immutable.ImmutableArray<Segment> segments, CancellationToken cancellationToken)
         => segments.FirstOrDefault(segment => segment.Kind == SegmentKind.Inline) is { } inline

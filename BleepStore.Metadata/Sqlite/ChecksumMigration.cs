@@ -4,7 +4,8 @@ using SQLitePCL;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>
-/// Rewrites a database to add page checksums. Older releases and the sqlite3 tool's <c>VACUUM</c> write databases without them.
+/// Rewrites a database to add page checksums. A database lacks them if an older release wrote it, or if it was rewritten by running
+/// <c>VACUUM</c> in the sqlite3 tool.
 /// </summary>
 internal static class ChecksumMigration
 {
@@ -27,7 +28,8 @@ internal static class ChecksumMigration
             Copy(path, copy);
             if (File.Exists(path + "-wal"))
             {
-                // The last connection to close deletes the WAL. A WAL left over from the old file would corrupt the new one.
+                // SQLite deletes the WAL when the last connection closes, so another connection must still be open. Do not replace the
+                // database, because the old file's WAL would corrupt the new file.
                 throw new IOException("another program has the database open");
             }
 
