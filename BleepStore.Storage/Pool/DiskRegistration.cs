@@ -1,8 +1,8 @@
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Updates the <see cref="PoolMap"/> from what the online disks report. Every node does this, so the result must not depend on which node
-/// runs it.
+/// Updates the <see cref="PoolMap"/> from what the online disks report. Every node runs this update, so the result must be the same on
+/// every node.
 /// </summary>
 internal static class DiskRegistration
 {

@@ -6,9 +6,9 @@ using BleepStore.Storage.Local;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Represents a disk from the time it is opened until it fails. All file calls run on the session's own threads. When the disk fails,
-/// callers stop waiting, but their file calls may keep running. A file call must therefore not use a buffer that the caller could reuse
-/// after it stops waiting.
+/// Represents a disk from the time it is opened until it fails. All file calls (calls to the file system) run on the session's own threads.
+/// When the disk fails, callers stop waiting, but their file calls may keep running. A file call must therefore not use a buffer that the
+/// caller could reuse after it stops waiting.
 /// </summary>
 #pragma warning disable CA1001 // Closing the session stops the threads.
 internal sealed class DiskSession
@@ -53,7 +53,7 @@ internal sealed class DiskSession
 
     public long TotalBytes { get; private set; }
 
-    /// <summary>Locks and recovers a disk. Blocks the calling thread.</summary>
+    /// <summary>Locks a disk, opens it and runs crash recovery. Blocks the calling thread.</summary>
     public static DiskSession Open(string path, DiskId id, string device, DiskSpaceBudget space, StrongBox<uint> packSequence, LocalDiskSettings settings)
     {
         var health = new DiskHealth();
@@ -107,7 +107,10 @@ internal sealed class DiskSession
         }
     }
 
-    /// <summary>Releases files and buffers on the disk's threads after the work that uses them has ended, even if the disk has failed.</summary>
+    /// <summary>
+    /// Waits for <paramref name="work"/> to end, and then runs <paramref name="cleanUp"/> on the disk's threads to release files and
+    /// buffers. The cleanup runs even if the disk has failed.
+    /// </summary>
     public async Task CleanUpAsync(Task work, Action cleanUp)
     {
         await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -174,7 +177,7 @@ internal sealed class DiskSession
         }
         catch (IOException)
         {
-            // Only the index of the last pack is affected, and it is rebuilt when it is needed.
+            // The error affects only the index of the last pack (a file that holds many small blobs). That index is rebuilt on demand.
         }
         finally
         {
@@ -192,8 +195,8 @@ internal sealed class DiskSession
         }
         catch (ObjectDisposedException)
         {
-            // The session's threads have stopped, so use the thread pool. This is safe, because a closed session only allows files to be
-            // closed. Every other file call throws without touching the disk.
+            // The session's threads have stopped, so use the thread pool. This is safe, because the only file call that still works at this
+            // point is closing a file. Every other call throws without touching the disk.
             return Task.Run(calls, CancellationToken.None);
         }
     }

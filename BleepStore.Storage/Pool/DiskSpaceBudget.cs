@@ -1,8 +1,9 @@
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Keeps a disk's free space above a minimum (the reserve). To do so, it counts the bytes of the writes that it has admitted since the free
-/// space was last measured. Thread-safe.
+/// Keeps a disk's free space above a minimum (the reserve). A write must first be admitted (<see cref="TryAdmit"/>), which deducts its size
+/// from the last measured free space. The write is later settled (<see cref="Settle"/>), after which new measurements include it.
+/// Thread-safe.
 /// </summary>
 /// <param name="device">The counters of the disk's device, which all directories on that device share.</param>
 /// <param name="minFree">The reserve in bytes, or null for the larger of 1 GiB and 2% of the disk.</param>
@@ -11,7 +12,7 @@ internal sealed class DiskSpaceBudget(DiskSpaceBudget.Counters device, long? min
     private const long DefaultMinFree = 1L << 30;
     private const int DefaultMinFreePercent = 2;
 
-    // The value that Counters.Admitted may reach.
+    // The upper limit for Counters.Admitted.
     private long _limit;
 
     public long AvailableBytes => Math.Max(0, Volatile.Read(ref _limit) - Volatile.Read(ref device.Admitted));

@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Changes the states of disks. It starts the rebuild of a disk that stays offline or whose node has left the cluster, and it completes
-/// drains.
+/// Changes the states of disks. If a disk stays offline or its node leaves the cluster, this class starts rebuilding the disk's shards on
+/// other disks. It also marks a draining disk as drained once all needed shards have moved off that disk.
 /// </summary>
 internal sealed partial class DiskSupervisor(PoolContext pool)
 {
@@ -19,7 +19,7 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
     /// <summary>Returns how long this process has seen a disk offline, or null if it is online.</summary>
     public TimeSpan? OfflineFor(DiskId disk) => _offlineSince.TryGetValue(disk, out var since) ? pool.Time.GetElapsedTime(since) : null;
 
-    /// <summary>Notes and logs which disks have gone offline or returned.</summary>
+    /// <summary>Records and logs which disks have gone offline or returned.</summary>
     public void Observe()
     {
         var layout = pool.Layout;
@@ -36,7 +36,9 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
         }
     }
 
-    /// <summary>Starts the rebuild of the disks that are not expected to return soon, and puts failed disks that have returned back into use.</summary>
+    /// <summary>
+    /// Reactivates failed disks that are online again. If a disk is not expected to return soon, starts rebuilding its shards.
+    /// </summary>
     public async ValueTask UpdateStatesAsync(CancellationToken cancellationToken)
     {
         var layout = pool.Layout;
@@ -89,7 +91,7 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
             if (state != entry.State)
             {
                 await pool.UpdateAsync(map => map.Epoch == layout.Map.Epoch && map.Find(entry.Id) == entry ? map.With(entry with { State = state }) : map, cancellationToken);
-                LogDrainState(pool.Logger, entry, state == DiskState.Drained ? "is drained" : "is needed again by a write that finished late");
+                LogDrainState(pool.Logger, entry, state == DiskState.Drained ? "is drained" : "is draining again, because a write that finished late stored a shard on it");
             }
             else if (state == DiskState.Drained && (entry.IsGone || IsDetached(layout, entry)))
             {

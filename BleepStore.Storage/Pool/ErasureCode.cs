@@ -3,8 +3,8 @@ using System.Globalization;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// The number of data and parity shards of a blob, written as <c>4+2</c>. Any <paramref name="Data"/> shards restore the blob. With one data
-/// shard, every shard is a full replica.
+/// The number of data and parity shards of a blob, written as <c>4+2</c>. Any <paramref name="Data"/> shards are enough to restore the
+/// blob. For example, <c>4+2</c> needs any four of its six shards. With one data shard, every shard is a full replica.
 /// </summary>
 internal readonly record struct ErasureCode(int Data, int Parity)
 {
@@ -19,7 +19,7 @@ internal readonly record struct ErasureCode(int Data, int Parity)
 
     public int Width => Data + Parity;
 
-    /// <summary>The code that stores full replicas and survives as many lost disks as this code.</summary>
+    /// <summary>The replication scheme that survives as many lost disks as this erasure code, such as <c>1+2</c> for <c>4+2</c>.</summary>
     public ErasureCode Replicas => new(1, Parity);
 
     public static bool TryParse(ReadOnlySpan<char> text, out ErasureCode code)
@@ -37,10 +37,14 @@ internal readonly record struct ErasureCode(int Data, int Parity)
         return true;
     }
 
-    /// <summary>Returns the code for a blob of the given length, which may be unknown.</summary>
+    /// <summary>
+    /// Returns <see cref="Replicas"/> for a small blob, and this erasure code if the blob is large or its length is unknown.
+    /// </summary>
     public ErasureCode For(long? length) => length <= ReplicationThreshold ? Replicas : this;
 
-    /// <summary>Returns the length of each shard. The last stripe is split evenly and padded with zeros.</summary>
+    /// <summary>
+    /// Returns the length of each shard. The end of the blob is padded with zeros so that all shards have the same length.
+    /// </summary>
     public long ShardLength(long blobLength) => (blobLength + Data - 1) / Data;
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Data}+{Parity}");

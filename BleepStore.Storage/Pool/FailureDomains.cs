@@ -3,9 +3,10 @@ using System.Collections.Immutable;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Groups disks into failure domains, and decides which erasure codes the domains can hold. A failure domain is a set of disks that can
-/// fail together. The domains are the first of these that applies: zones (if there are at least three), nodes (at least two), devices (at
-/// least three), or individual disks.
+/// Groups disks into failure domains, and decides which erasure codes are usable with those domains. A failure domain is a set of disks
+/// that can fail together. With three or more zones, each zone is a domain. Otherwise, with two or more nodes, each node is a domain. On a
+/// single node, each device is a domain if there are three or more devices, and each disk is a domain if there are fewer. A disk is a
+/// directory, so several disks can share a device.
 /// </summary>
 internal sealed class FailureDomains
 {
@@ -15,8 +16,8 @@ internal sealed class FailureDomains
     private readonly Func<DiskEntry, string> _domainOf;
     private readonly int[] _sizes;
 
-    /// <summary>Groups the disks and chooses the code.</summary>
-    /// <param name="members">The disks that count for the choice of a code.</param>
+    /// <summary>Groups the disks and chooses the erasure code.</summary>
+    /// <param name="members">The disks to consider when choosing the erasure code.</param>
     /// <param name="configured">The code that an operator configured, or null.</param>
     public FailureDomains(ImmutableArray<DiskEntry> members, ErasureCode? configured, bool prefersReplicas)
     {
@@ -27,8 +28,8 @@ internal sealed class FailureDomains
         _sizes = SizesBy(_domainOf);
         if (configured is { } wanted && !Fits(wanted) && Count(NodeOf) == 1 && members.Length >= wanted.Width)
         {
-            // The configured code needs more devices to survive the loss of any one device. Treat each disk as a domain instead.
-            // GetTolerance reports how many device failures a blob still survives.
+            // There are too few devices for the configured code to survive the loss of any one device. Use the code anyway, and treat each
+            // disk as a domain. GetTolerance reports how many device failures a blob still survives.
             _domainOf = DiskOf;
             _sizes = SizesBy(_domainOf);
         }
@@ -80,7 +81,10 @@ internal sealed class FailureDomains
 
     public int MaxShardsPerZone(ErasureCode code) => HasTwoZones ? Math.Max(1, code.Width - 1) : code.Width;
 
-    /// <summary>Returns the failures that every complete blob survives, whichever disks it was placed on.</summary>
+    /// <summary>
+    /// Returns how many disks, devices, nodes or zones can fail without making any blob unreadable. Assumes that every blob has all its
+    /// shards.
+    /// </summary>
     public FailureTolerance GetTolerance()
         => new(Code.Parity, Survives(DeviceOf), Survives(NodeOf), _members.Any(disk => disk.Zone is not null) ? Survives(ZoneOf, isZone: true) : 0);
 

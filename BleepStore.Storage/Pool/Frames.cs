@@ -3,12 +3,15 @@ using BleepStore.Storage.Local;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Pools the buffers for frames. A frame is the part of a stripe that belongs to one shard, and has its own checksum on disk.</summary>
+/// <summary>
+/// Pools the buffers for frames. A frame is a block of up to 64 KiB of one shard, with its own checksum on disk. A stripe consists of one
+/// frame from each shard of a blob.
+/// </summary>
 internal static class Frames
 {
     public const int Size = BlobLayout.FrameSize;
 
-    // The shared pool keeps too few arrays of one size, because a single upload uses dozens of frames.
+    // A single upload uses dozens of frames, and ArrayPool.Shared does not keep that many arrays of one size.
     private static readonly ArrayPool<byte> Whole = ArrayPool<byte>.Create(Size, maxArraysPerBucket: 512);
 
     public static byte[] Rent(int length) => PoolFor(length).Rent(length);
@@ -23,7 +26,9 @@ internal static class Frames
         }
     }
 
-    /// <summary>Returns the length of each frame of a stripe, given the blob's length from the start of that stripe.</summary>
+    /// <summary>
+    /// Returns the length of each frame of a stripe, given the number of bytes from the start of that stripe to the end of the blob.
+    /// </summary>
     public static int LengthFor(long remainingBytes, ErasureCode code) => (int)Math.Min(Size, code.ShardLength(remainingBytes));
 
     private static ArrayPool<byte> PoolFor(int length) => length > Size / 2 ? Whole : ArrayPool<byte>.Shared;

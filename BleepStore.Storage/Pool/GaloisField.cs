@@ -1,6 +1,6 @@
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Arithmetic in GF(2^8) with the polynomial 0x11D. Addition is exclusive or.</summary>
+/// <summary>Arithmetic in GF(2^8) with the polynomial 0x11D. Addition is XOR.</summary>
 internal static class GaloisField
 {
     private const int Polynomial = 0x11D;

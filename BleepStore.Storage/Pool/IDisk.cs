@@ -26,12 +26,12 @@ internal sealed record DiskStatus(string Node, string Path)
 
     public long TotalBytes { get; init; }
 
-    /// <summary>The space that shards may still use, which excludes the reserve set by <c>storage.min_free</c>.</summary>
+    /// <summary>The space that shards may still use, excluding the reserve set by <c>storage.min_free</c>.</summary>
     public long AvailableBytes { get; init; }
 
     /// <summary>
-    /// True if the directory was a node's only storage before the pool existed. It may still hold blobs that the single-directory backend
-    /// (<c>local</c>) wrote.
+    /// True if the node used this directory with the single-directory backend (<c>local</c>) before it switched to a pool of disks. The
+    /// directory may still hold blobs that were written by that backend.
     /// </summary>
     public bool HasLegacyBlobs { get; init; }
 
@@ -41,7 +41,10 @@ internal sealed record DiskStatus(string Node, string Path)
     /// </summary>
     public DiskId Replaces { get; init; }
 
-    /// <summary>The value of the disk's <see cref="DiskGeneration"/>. It stays 0 outside a cluster.</summary>
+    /// <summary>
+    /// The disk's generation: a counter that reveals whether the disk was restored from a snapshot (see <see cref="DiskGeneration"/>). It
+    /// stays 0 outside a cluster.
+    /// </summary>
     public long Generation { get; init; }
 
     public bool IsOnline => Problem is null;
@@ -70,7 +73,7 @@ internal interface IDisk
     /// <exception cref="BlobCorruptException">A frame is corrupt or unreadable. The stream throws this after returning all earlier frames.</exception>
     ValueTask<Stream?> OpenAsync(Shard shard, long offset, long length, CancellationToken cancellationToken);
 
-    /// <summary>Reads a whole shard on the disk's own node.</summary>
+    /// <summary>Reads a whole shard and verifies its checksums. The check runs on the node that has the disk.</summary>
     ValueTask<ShardState> VerifyAsync(Shard shard, CancellationToken cancellationToken);
 
     /// <summary>Durably deletes a shard. Succeeds if the disk does not hold it.</summary>
@@ -91,9 +94,9 @@ internal interface ILocalDisk : IDisk
     void MarkChecked(long generation, long recorded);
 
     /// <summary>
-    /// Locks a shard until the result is disposed. While the lock is held, a repair cannot write the shard and
-    /// <see cref="IDisk.VerifyAsync"/> waits, but the shard can still be deleted. The lock's holder can therefore check that the shard is
-    /// no longer needed and then delete it. No repair can start to rely on the shard between these two steps.
+    /// Locks a shard until the result is disposed. The lock blocks <see cref="IDisk.VerifyAsync"/> and writes by a repair, but not
+    /// deletion. The lock's holder can therefore check that the shard is no longer needed and then delete it. No repair can start to rely
+    /// on the shard between these two steps.
     /// </summary>
     ValueTask<IDisposable> LockAsync(BlobId shard, CancellationToken cancellationToken);
 }

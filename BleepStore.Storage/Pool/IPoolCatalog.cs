@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>What the metadata records about a blob.</summary>
+/// <summary>A blob's entry in the metadata.</summary>
 /// <param name="IsOwned">
-/// True if the blob has an owner row, the metadata row that maps a blob ID to its object version or part. That row exists from the blob's
-/// commit until its garbage collection.
+/// True if the blob has an owner row, the metadata row that maps a blob ID to its object version or part. That row is created when the
+/// object version or part is committed, and is removed when the blob is garbage-collected.
 /// </param>
 /// <param name="Blob">The blob's current location and stored length, or null if no version or part uses the blob.</param>
 internal readonly record struct CatalogEntry(bool IsOwned, StoredBlob? Blob);
@@ -37,7 +37,8 @@ internal interface IPoolCatalog
     ValueTask<CatalogEntry> FindAsync(BlobId blob, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Examines up to <paramref name="limit"/> blobs and returns those that are in use. The cursor is null after the last page.
+    /// Examines up to <paramref name="limit"/> blobs and returns those that are in use by an object version or part. The cursor is null
+    /// after the last page.
     /// </summary>
     ValueTask<(ImmutableArray<StoredBlob> Blobs, BlobId? Cursor)> ListBlobsAsync(BlobId? after, int limit, CancellationToken cancellationToken);
 

@@ -5,7 +5,10 @@ using BleepStore.Storage.Local.Packs;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>A disk of this node. It stores shards as local blobs, and keeps its identity while its <see cref="DiskSession"/> fails and is reopened.</summary>
+/// <summary>
+/// A disk of this node. It stores each shard as a blob of <see cref="LocalObjectStorage"/>. When the disk fails and is reopened, this
+/// object stays the same and gets a new <see cref="DiskSession"/>.
+/// </summary>
 internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : ILocalDisk
 {
     private readonly ConcurrentDictionary<BlobId, ShardLock> _locks = new();
@@ -62,7 +65,10 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
         }
     }
 
-    /// <summary>Runs file calls on the disk's threads, after checking that it is mounted. The calls may still be running when this method throws.</summary>
+    /// <summary>
+    /// Checks that the disk is mounted, and then runs file system calls on the disk's threads. The calls may still be running when this
+    /// method throws.
+    /// </summary>
     /// <exception cref="StorageUnavailableException">The disk is offline or returned an error.</exception>
     public async ValueTask UseRootAsync(Action<StorageRoot> calls, CancellationToken cancellationToken)
     {
@@ -144,8 +150,9 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
             throw new StorageUnavailableException($"Disk {Known.Path} is not open for writing.");
         }
 
-        // Check the mount before and after the deletion. The first check detects a different disk mounted at this path, whose replica must
-        // not be deleted. The second check detects an unmount during the deletion, which would make the file look already deleted.
+        // Check the mount before and after the deletion. The first check detects a different disk mounted at this path. That disk may hold
+        // its own replica of the blob, which must not be deleted. The second check detects an unmount during the deletion, which would make
+        // the file look already deleted.
         await session.RunAsync(session.Files.RequireMounted, cancellationToken);
         await session.WaitAsync(RemoveAsync(), cancellationToken);
         await session.RunAsync(session.Files.RequireMounted, cancellationToken);
@@ -205,7 +212,7 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException && !DiskHealth.IsProcessError(e))
         {
-            // The error is reported when one of the pack's shards is read.
+            // Skip this pack file. The error is reported later, when a shard in the pack is read.
         }
 
         foreach (var entry in entries.Where(entry => !entry.IsDead))

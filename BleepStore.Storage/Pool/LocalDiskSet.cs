@@ -19,7 +19,7 @@ internal sealed class LocalDiskSet : IDiskSet
 
     public ImmutableArray<string> Nodes { get; }
 
-    /// <summary>The directories that hold no online disk, including those whose disk is unknown.</summary>
+    /// <summary>The directories whose disk is offline or has not been identified.</summary>
     public ImmutableArray<DiskStatus> Unusable =>
     [
         .. _mounts.Directories.Where(directory => !directory.IsOnline)
@@ -33,7 +33,8 @@ internal sealed class LocalDiskSet : IDiskSet
     public ImmutableArray<string> RealPaths => [.. _mounts.Directories.Select(directory => directory.Content.RealPath)];
 
     /// <summary>
-    /// The highest boot number on any online disk, or 0 if all disks are new. The boot number increases with every server start.
+    /// The highest boot number on any online disk, or 0 if all disks are new. The boot number is a counter that increases with every server
+    /// start.
     /// </summary>
     public uint HighestBoot => _mounts.Directories.Max(directory => directory.Session?.Root.HighestBoot) ?? 0;
 
@@ -44,7 +45,9 @@ internal sealed class LocalDiskSet : IDiskSet
     public Func<DiskId, bool> IsDrained { get; set; } = static _ => false;
 
     /// <summary>Locks and opens the node's disks. Call <see cref="ClaimAsync"/> before the first write.</summary>
-    /// <exception cref="PoolChangeException">The directories overlap, none is usable, or one is unusable at the first start.</exception>
+    /// <exception cref="PoolChangeException">
+    /// The directories overlap, or no directory is usable. At the first start, a single unusable directory also causes this exception.
+    /// </exception>
     /// <exception cref="IOException">Another process uses a disk, or the disks belong to another store.</exception>
     public static async ValueTask<LocalDiskSet> OpenAsync(LocalDiskSettings settings, CancellationToken cancellationToken)
     {
@@ -57,7 +60,8 @@ internal sealed class LocalDiskSet : IDiskSet
         }
         catch (StorageFullException) when (!remembered.IsEmpty && set.Disks.Any(disk => disk.Status.IsOnline))
         {
-            // The server must start on a full metadata disk so that clients can free space. The next start updates the list.
+            // The list of known disks (disks.json) could not be saved, because the metadata disk is full. Start anyway, so that clients can
+            // free space. The next start saves the list.
         }
         catch
         {
@@ -96,7 +100,10 @@ internal sealed class LocalDiskSet : IDiskSet
     /// <exception cref="PoolChangeException">The directory cannot be used.</exception>
     public ValueTask<IDisk> ReplaceAsync(string path, CancellationToken cancellationToken) => UseAsync(path, isReplacement: true, cancellationToken);
 
-    /// <summary>Probes every directory whose previous probe has ended. The task completes when these probes have ended.</summary>
+    /// <summary>
+    /// Starts a probe (health check) of each directory, unless its previous probe is still running. The task completes when the new probes
+    /// have ended.
+    /// </summary>
     public Task ProbeAsync()
     {
         ForgetRemovedDisks();
@@ -118,7 +125,7 @@ internal sealed class LocalDiskSet : IDiskSet
     }
 
     /// <summary>
-    /// Takes a disk offline if it was unmounted or has failed since its last probe. Waits for a hung disk only for a limited time.
+    /// Probes the online disks immediately, and takes the unmounted and failed ones offline. The wait for a hung disk has a timeout.
     /// </summary>
     public Task RefreshAsync(CancellationToken cancellationToken)
         => Task.WhenAll(_mounts.Directories.Where(directory => directory.IsOnline).Select(directory => directory.TryRunAsync(static open => open.Session?.Probe(), cancellationToken)));
@@ -184,7 +191,7 @@ internal sealed class LocalDiskSet : IDiskSet
                 throw new PoolChangeException($"{path} is not the directory of one of this node's disks. To use a new directory, run 'bleepstore disk add'.");
             }
 
-            // Once the directory may have been changed, finish even if the client has disconnected.
+            // Do not cancel this step if the client disconnects, because the directory may already be partly changed.
             await ChangeAsync(target, directory => Use(directory, isReplacement, isNew: known is null), CancellationToken.None);
             return target.Disk!;
         }

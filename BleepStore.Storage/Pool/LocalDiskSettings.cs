@@ -22,7 +22,7 @@ internal enum DiskAccess
 /// <param name="StoreId">The store that the disks must belong to.</param>
 internal sealed record LocalDiskSettings(ImmutableArray<string> Directories, string StoreId)
 {
-    /// <summary>The location of <see cref="KnownDisks"/>, or null to remember nothing.</summary>
+    /// <summary>The path of the file that lists this node's disks (<see cref="KnownDisks"/>), or null to keep no such list.</summary>
     public string? ListPath { get; init; }
 
     public DiskAccess Access { get; init; }
@@ -33,7 +33,7 @@ internal sealed record LocalDiskSettings(ImmutableArray<string> Directories, str
     public string? Zone { get; init; }
 
     /// <summary>
-    /// True if no shards can have been stored on this node yet. In that case, every configured directory must be usable, and empty
+    /// True if this node is known to have never stored a shard. In that case, every configured directory must be usable, and empty
     /// directories are initialized as disks.
     /// </summary>
     public bool IsFirstStart { get; init; }
@@ -41,7 +41,7 @@ internal sealed record LocalDiskSettings(ImmutableArray<string> Directories, str
     /// <summary>True if a node that has lost all its disks may start with new ones.</summary>
     public bool MayStartEmpty { get; init; }
 
-    /// <summary>The disks that no blob needs. They are forgotten unless they are configured.</summary>
+    /// <summary>The disks that no blob needs. The node stops using such a disk unless it is listed in <see cref="Directories"/>.</summary>
     public ImmutableHashSet<DiskId> Drained { get; init; } = [];
 
     /// <summary>The disks of other cluster nodes, with the IDs of those nodes.</summary>

@@ -2,13 +2,15 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>One node's share of the repair queue.</summary>
+/// <summary>The counts from the repair queue that concern one node.</summary>
 /// <param name="Missing">The number of under-replicated blobs whose missing shard could be placed on the node.</param>
-/// <param name="Suspect">The shards on the node's online disks that were found corrupt or absent.</param>
+/// <param name="Suspect">The number of corrupt or absent shards that were detected on the node's online disks.</param>
 /// <param name="IsDispensable">True only if every blob stays readable without the node.</param>
 internal readonly record struct NodeShards(long Missing, long Suspect, bool IsDispensable);
 
-/// <summary>Attributes the blobs in the repair queue to cluster nodes. Not thread-safe while blobs are being added.</summary>
+/// <summary>
+/// Counts the missing and damaged shards in the repair queue for each cluster node. Not thread-safe while blobs are being added.
+/// </summary>
 /// <param name="layout">The layout at the start of the count.</param>
 internal sealed class NodeCensus(PoolLayout layout)
 {
@@ -37,8 +39,8 @@ internal sealed class NodeCensus(PoolLayout layout)
     /// <param name="current">The latest layout.</param>
     public ImmutableDictionary<string, NodeShards> Describe(PoolLayout current)
     {
-        // A blob that is not in the repair queue has all its shards, on active disks. It survives the loss of one node only if the other
-        // nodes' disks are online.
+        // A blob that is not in the repair queue has all its shards, and they are all on active disks. Such a blob survives the loss of one
+        // node only if the other nodes' disks are online.
         var isComplete = layout.Map.IsSurveyed && layout.Map.Epoch == current.Map.Epoch && current.Domains.GetTolerance().Nodes > 0;
         var offline = current.Map.Disks.Where(entry => entry.State == DiskState.Active && !current.IsOnline(entry.Id)).Select(entry => entry.Node).ToList();
         return _nodes.ToImmutableDictionary(

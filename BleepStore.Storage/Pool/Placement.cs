@@ -5,9 +5,13 @@ using System.Text;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>The location of one shard of a blob.</summary>
-/// <param name="Disk">The disk, or none if the shard is missing.</param>
-/// <param name="Locator">The position in a pack, or empty for a separate file.</param>
-/// <param name="IsSuspect">True if the shard may be absent or corrupt. Its intact frames are still used.</param>
+/// <param name="Disk">The disk, or the default ID if the shard is missing.</param>
+/// <param name="Locator">
+/// The shard's position in a pack (a file that holds many small blobs), or empty if the shard has its own file.
+/// </param>
+/// <param name="IsSuspect">
+/// True if the shard may be absent or corrupt. Reads still use the frames (checksummed blocks) of the shard that are intact.
+/// </param>
 internal readonly record struct Slot(DiskId Disk, string Locator, bool IsSuspect = false)
 {
     public static Slot Missing => new(default, "");
@@ -29,9 +33,9 @@ internal sealed record Placement(int DataShards, ImmutableArray<Slot> Slots)
     public const string BackendName = "pool";
 
     /// <summary>
-    /// The pool map's epoch at the time when this placement was found to satisfy the map, or 0 if the blob needs repair. The map's epoch
-    /// increases with every change that can require blobs to move. The metadata store queues a repair whenever a locator is committed with
-    /// an epoch other than the current one.
+    /// The version (epoch) of the <see cref="PoolMap"/> for which this placement was found to be valid, or 0 if the blob needs repair. The
+    /// map's epoch increases with every change that can require blobs to move. The metadata store queues a repair whenever a locator is
+    /// committed with an epoch other than the current one.
     /// </summary>
     public long Epoch { get; init; }
 

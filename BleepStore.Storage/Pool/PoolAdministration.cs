@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Applies operators' changes to the pool. The changes are stored in the metadata, so they continue after restarts.</summary>
+/// <summary>
+/// Applies operators' changes to the pool. The changes are stored in the metadata, so an operation such as a drain continues after a
+/// restart.
+/// </summary>
 internal sealed class PoolAdministration(PoolContext pool)
 {
     /// <summary>
@@ -51,7 +54,7 @@ internal sealed class PoolAdministration(PoolContext pool)
             cancellationToken);
 
     /// <summary>
-    /// Drains all disks of a node, even if the remaining disks require an erasure code with fewer shards. Returns true once no blob needs
+    /// Drains all disks of a node, even if that forces the pool to use an erasure code with fewer shards. Returns true once no blob needs
     /// the node's disks. Call this method repeatedly until then.
     /// </summary>
     public async ValueTask<bool> DrainNodeAsync(string node, CancellationToken cancellationToken)
@@ -73,7 +76,9 @@ internal sealed class PoolAdministration(PoolContext pool)
         => pool.Options.IsReadOnly ? throw new PoolChangeException("The server is read-only.")
             : map.Find(disk) ?? throw new PoolChangeException($"Disk {disk} was not found. Run 'bleepstore disk list' to see the disks.");
 
-    /// <summary>Returns the map in which the disk is draining.</summary>
+    /// <summary>
+    /// Returns a copy of the map with the disk marked as draining. Throws if the other disks cannot provide the same redundancy.
+    /// </summary>
     private PoolMap RequireRedundancy(PoolMap map, DiskId disk)
     {
         var entry = Require(map, disk);
@@ -106,9 +111,9 @@ internal sealed class PoolAdministration(PoolContext pool)
             .Select(entry => before.Find(entry.Id)?.Status).OfType<DiskStatus>()
             .DistinctBy(status => (status.Node, status.Device.Length > 0 ? status.Device : status.Path)).Sum(status => status.AvailableBytes);
 
-        // Adding up the blob sizes is exact but slow. If the code stays the same, skip that step in two cases. First, the disk is offline,
-        // so its shards must be rebuilt anyway. Second, the other disks have room for all the used space on the disk's device, which is at
-        // least the size of its shards.
+        // The exact check below is slow, because it adds up the sizes of all blobs. If the erasure code stays the same, skip the check in
+        // two cases. First, the disk is offline, so its shards must be rebuilt anyway. Second, the other disks have enough free space for
+        // everything on this disk's device, and therefore also for this disk's shards.
         if (after.Code == before.Code && (before.Find(id)?.Status is not { IsOnline: true } status || status.TotalBytes - status.AvailableBytes <= available))
         {
             return;

@@ -5,7 +5,7 @@ namespace BleepStore.Storage.Pool;
 /// <summary>Counts the blobs that lack shards, and describes the state of the pool for operators.</summary>
 internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, BlobRepairer repairer)
 {
-    // Counting the blobs on an offline disk reads the metadata of all blobs. A node that merely restarts should not cause that.
+    // Counting the blobs on an offline disk reads the metadata of all blobs. Delay that count, so that a node restart does not trigger it.
     private static readonly TimeSpan FullCountDelay = TimeSpan.FromSeconds(30);
 
     private volatile Counts? _queued;
@@ -20,7 +20,8 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             var isOutage = layout.Map.Disks.Any(entry => entry.State == DiskState.Active && !layout.IsOnline(entry.Id));
             var (queued, offline) = (_queued ?? new Counts(), isOutage ? _onOfflineDisks : null);
 
-            // A change of the disks moves blobs into the repair queue. Adding a count from before that change would count them twice.
+            // Discard the count of blobs on offline disks if the pool map's epoch has changed since that count. The change adds those blobs
+            // to the repair queue, so they would be counted twice.
             offline = offline?.SurveyedEpoch == layout.Map.Epoch ? offline : null;
             var status = new PoolStatus(layout.Code, layout.Domains.GetTolerance(), [.. layout.Map.Disks.Where(IsListed).Select(Describe)])
             {
@@ -33,8 +34,8 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
                 Nodes = _nodes?.Describe(layout) ?? [],
             };
 
-            // Detect a single node that is still converting blobs from before the pool existed. A cluster reports that conversion in its
-            // own status, and a single disk has no redundancy to check.
+            // Detect a standalone server that is still converting the blobs that it wrote before it had a pool. Skip clusters, because the
+            // cluster status reports the conversion. Also skip pools without parity, which have no redundancy to check.
             var isConverting = layout is { Nodes: [""], Code.Parity: > 0 } && (_queued is null ? layout.Map.SurveyedEpoch : queued.SurveyedEpoch) == 0
                 && layout.Map.Disks.Any(entry => entry.HasLegacyBlobs);
             var problems = FindProblems(layout, status);
@@ -46,7 +47,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             {
                 Zone = entry.Zone,
                 Device = entry.Device,
-                Problem = entry.IsGone ? "It was replaced or its node was removed." : "No running node has this disk.",
+                Problem = entry.IsGone ? "The disk was replaced or its node was removed." : "No running node has this disk.",
             });
         }
     }
@@ -65,7 +66,10 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
         (_queued, _nodes) = (counts, nodes);
     }
 
-    /// <summary>Counts the blobs that are not queued but have shards on disks that have been offline for a while.</summary>
+    /// <summary>
+    /// Counts the blobs that have a shard on an offline disk but are not in the repair queue. Counts only after a disk has been offline for
+    /// <see cref="FullCountDelay"/>.
+    /// </summary>
     public async ValueTask CountOfflineAsync(CancellationToken cancellationToken)
     {
         var layout = pool.Layout;
@@ -121,7 +125,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             else if (entry.State == DiskState.Draining && !disk.Status.IsOnline)
             {
                 yield return status.Lost.Blobs > 0
-                    ? $"Disk {entry} is offline. Its shards are rebuilt on other disks, except those of blobs that cannot be restored."
+                    ? $"Disk {entry} is offline. Its shards are rebuilt on other disks where possible, but some blobs cannot be restored."
                     : $"The shards of disk {entry} are being rebuilt on other disks.";
             }
         }

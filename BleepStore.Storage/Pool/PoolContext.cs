@@ -24,7 +24,10 @@ internal sealed class PoolContext(IDiskSet disks, IPoolCatalog catalog, PoolOpti
 
     public ReleaseClock ReleaseClock { get; } = new(time);
 
-    /// <summary>Shards that were queued for deletion after this time are kept, because the latest metadata snapshot may still refer to them.</summary>
+    /// <summary>
+    /// The cutoff time for deleting shards. A shard is kept if its deletion was queued after this time, because the latest metadata
+    /// snapshot may still refer to the shard.
+    /// </summary>
     public DateTimeOffset ReleaseCutoff
     {
         get => new(Volatile.Read(ref _releaseCutoffTicks), TimeSpan.Zero);
@@ -48,14 +51,19 @@ internal sealed class PoolContext(IDiskSet disks, IPoolCatalog catalog, PoolOpti
         }
     }
 
-    /// <summary>How long a request waits for offline disks. In a cluster, requests wait equally long for the metadata.</summary>
+    /// <summary>
+    /// How long a request waits for offline disks. Zero on a single node. In a cluster, this is as long as a request waits for unavailable
+    /// metadata.
+    /// </summary>
     public TimeSpan RetryTimeout => disks.Nodes.Length > 1 ? options.PeerTimeout : TimeSpan.Zero;
 
-    /// <summary>Returns the seed for choosing a blob's disks. It depends on the time, so that a retry can choose other disks.</summary>
+    /// <summary>
+    /// Returns the random seed for choosing a blob's disks. The seed depends on the time, so that a retry can choose other disks.
+    /// </summary>
     public ulong SeedFor(BlobId blob) => blob.Sequence ^ ((ulong)time.GetUtcNow().ToUnixTimeMilliseconds() << 20);
 
     /// <summary>Rereads the pool map and applies a change to it. Retries if another node changes the map in between.</summary>
-    /// <param name="change">Returns the new map, or its argument to change nothing.</param>
+    /// <param name="change">Returns the new map. To change nothing, it returns the map that it was given.</param>
     public async ValueTask<PoolLayout> UpdateAsync(Func<PoolMap, PoolMap> change, CancellationToken cancellationToken)
     {
         while (true)
@@ -75,7 +83,7 @@ internal sealed class PoolContext(IDiskSet disks, IPoolCatalog catalog, PoolOpti
         }
     }
 
-    /// <summary>Rereads the pool map and adds the disks that it lacks.</summary>
+    /// <summary>Rereads the pool map and adds any newly found disks to it.</summary>
     public ValueTask<PoolLayout> RefreshAsync(CancellationToken cancellationToken) => UpdateAsync(map => DiskRegistration.Apply(map, disks), cancellationToken);
 
     private async ValueTask<(string? Text, PoolMap Map)> ReadAsync(CancellationToken cancellationToken)

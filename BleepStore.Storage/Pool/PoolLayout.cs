@@ -2,7 +2,9 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Decides where shards belong, given one version of the pool map. During the lifetime of a layout, only the status of the disks changes.</summary>
+/// <summary>
+/// Decides where shards belong, given one version of the pool map. A layout is immutable, except that it sees the live status of each disk.
+/// </summary>
 internal sealed class PoolLayout
 {
     private readonly Dictionary<DiskId, IDisk> _disks = [];
@@ -76,16 +78,18 @@ internal sealed class PoolLayout
     }
 
     /// <summary>
-    /// Returns true if a blob may keep its code. If added disks change the default code, blobs that are already erasure-coded are not
-    /// converted for that reason alone.
+    /// Returns true if a blob may keep its erasure code. Adding disks can change the default code, for example from 2+2 to 4+2. That change
+    /// alone does not cause erasure-coded blobs to be converted.
     /// </summary>
     public bool Accepts(ErasureCode code, long length)
         => code == Code || code == Code.For(length) || (Configured != Code && code.Data > 1 && code.Parity >= Code.Parity && Domains.Fits(code));
 
-    /// <summary>Returns true if a blob has all its shards, in an accepted code and on the right disks.</summary>
+    /// <summary>
+    /// Returns true if a blob needs no repair, which means that both <see cref="Accepts"/> and <see cref="IsComplete"/> return true.
+    /// </summary>
     public bool IsSatisfiedBy(Placement placement, long length) => Accepts(placement.Code, length) && IsComplete(placement);
 
-    /// <summary>Returns true if a blob has all the shards of its own code on the right disks.</summary>
+    /// <summary>Returns true if a blob has all the shards that its current erasure code requires, and none of them has to move.</summary>
     public bool IsComplete(Placement placement) => FindKeepers(placement.Code, placement.Slots).All(disk => !disk.IsNone);
 
     /// <summary>
@@ -133,8 +137,8 @@ internal sealed class PoolLayout
             }
         }
 
-        // This is weighted random sampling without replacement. Each disk gets an exponentially distributed key, divided by its free space,
-        // and the disks with the lowest keys are tried first.
+        // This is weighted random sampling without replacement. Each disk's sort key is an exponentially distributed random number divided
+        // by the disk's free space. The disks with the lowest keys are tried first.
         var order = (Member[])_candidates.Clone();
         var keys = Array.ConvertAll(order, member => member.Disk!.Status is { IsOnline: true } status && status.AvailableBytes >= shardLength
             ? -Math.Log(Draw(seed, member.Entry.Id)) / Math.Max(1, status.AvailableBytes)
@@ -158,8 +162,8 @@ internal sealed class PoolLayout
     }
 
     /// <summary>
-    /// Returns true if the shards on these disks are enough to restore a blob after the loss of any one domain. A code without parity needs
-    /// all shards.
+    /// Returns true if the shards on these disks are enough to restore a blob after the loss of any one failure domain. A code without
+    /// parity needs all shards.
     /// </summary>
     public bool IsDurable(ErasureCode code, IEnumerable<DiskId> disks)
     {

@@ -66,8 +66,8 @@ internal static class PoolListing
     }
 
     /// <summary>
-    /// Returns those of the given boots (server runs) whose blobs may have surplus shards. A shard is surplus if its blob's locator does
-    /// not list it. Deleting the blob can leave such a shard behind.
+    /// Filters a set of boots (server runs). A boot is returned if a blob that was written during that boot may have surplus shards. A
+    /// shard is surplus if its blob's locator does not list it. Deleting the blob can leave such a shard behind.
     /// </summary>
     public static async ValueTask<HashSet<uint>> FindBootsWithSurplusAsync(PoolContext pool, IReadOnlySet<uint> boots, CancellationToken cancellationToken)
     {
@@ -87,7 +87,10 @@ internal static class PoolListing
         return found;
     }
 
-    /// <summary>Builds a placement from shards of one blob and code. If a shard is on several disks, further placements hold the duplicates.</summary>
+    /// <summary>
+    /// Builds a placement from shards that belong to the same blob and use the same erasure code. If a shard exists on several disks, its
+    /// extra copies are returned in additional placements.
+    /// </summary>
     public static IEnumerable<Placement> Assemble(int dataShards, List<(DiskId Disk, Shard Shard)> shards)
     {
         if (dataShards > ErasureCode.MaxData || shards.Exists(place => place.Shard.Index >= dataShards + ErasureCode.MaxParity))

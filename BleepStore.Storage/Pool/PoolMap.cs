@@ -16,7 +16,8 @@ internal sealed record DiskEntry(uint Number, string Node, string? Zone, string 
     public DiskId Id => new(Number);
 
     /// <summary>
-    /// Whether the disk counts when a code is chosen. A failed disk still counts, so that a failure never changes the code.
+    /// True if the disk counts when the pool chooses its erasure code. A failed disk still counts, so that a failure never changes the
+    /// code.
     /// </summary>
     [JsonIgnore]
     public bool IsMember => State is DiskState.Active or DiskState.Failed;
@@ -32,16 +33,19 @@ internal sealed partial record PoolMap(int Format, long Epoch, ImmutableArray<Di
 
     public static PoolMap Empty { get; } = new(CurrentFormat, Epoch: 0, []);
 
-    /// <summary>The code that an operator last configured, or null.</summary>
+    /// <summary>The erasure code that an operator last configured, or null.</summary>
     public string? Code { get; init; }
 
     /// <summary>True for a cluster that predates erasure coding. It keeps storing replicas until a code is configured.</summary>
     public bool PrefersReplicas { get; init; }
 
-    /// <summary>The latest epoch for which every misplaced blob has been added to the repair queue.</summary>
+    /// <summary>
+    /// The latest epoch whose survey has finished. The survey checks every blob against the map, and adds the misplaced blobs to the repair
+    /// queue.
+    /// </summary>
     public long SurveyedEpoch { get; init; }
 
-    /// <summary>The ID of the last blob that has been checked against <see cref="Epoch"/>, or null.</summary>
+    /// <summary>The ID of the last blob that the current survey has checked, or null.</summary>
     public string? SurveyCursor { get; init; }
 
     [JsonIgnore]

@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Stores each blob as replicas or erasure-coded shards on several disks of one node or a cluster. It also reads and deletes the blobs that the
-/// local backend wrote to those disks. <see cref="PoolWorker"/> does the background work.
+/// Stores each blob as replicas or erasure-coded shards on several disks of one node or a cluster. It also reads and deletes older blobs
+/// that were written to those disks by the single-directory backend (<c>local</c>). <see cref="PoolWorker"/> does the background work.
 /// </summary>
 internal sealed class PoolObjectStorage : IObjectStorage
 {
@@ -33,7 +33,9 @@ internal sealed class PoolObjectStorage : IObjectStorage
 
     public bool IsDurable => true;
 
-    /// <summary>An estimate of the object data that still fits, after parity and the disks' reserves.</summary>
+    /// <summary>
+    /// An estimate of how much more object data fits. It excludes the space for parity and the space that must stay free on each disk.
+    /// </summary>
     public long? FreeBytes
     {
         get
@@ -60,8 +62,8 @@ internal sealed class PoolObjectStorage : IObjectStorage
 
     public PoolCensus Census { get; }
 
-    /// <summary>Opens the pool, and records new disks and the configured code in the metadata.</summary>
-    /// <param name="disks">Disposed with the pool, but not if this method throws.</param>
+    /// <summary>Opens the pool, and records new disks and the configured erasure code in the metadata.</summary>
+    /// <param name="disks">The disks, which are disposed with the pool. If this method throws, the caller must dispose them.</param>
     /// <param name="hasLegacyBlobs">True if the metadata references blobs of the local backend.</param>
     /// <exception cref="PoolChangeException">A node outside a cluster has too few disks for a newly configured code.</exception>
     public static async ValueTask<PoolObjectStorage> OpenAsync(
@@ -128,7 +130,7 @@ internal sealed class PoolObjectStorage : IObjectStorage
     }
 
     /// <inheritdoc/>
-    /// <remarks>The shards on offline disks are recorded in the metadata and deleted when those disks return.</remarks>
+    /// <remarks>If a shard's disk is offline, the deletion is queued in the metadata and runs when the disk returns.</remarks>
     public async ValueTask DeleteAsync(StoredBlob blob, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -177,7 +179,7 @@ internal sealed class PoolObjectStorage : IObjectStorage
             : ValueTask.FromException(new StorageUnavailableException($"Only {online} disks are online, but the code {layout.Code} needs {layout.Code.Data} to read objects."));
     }
 
-    /// <summary>Returns true if one of this node's disks should, or may, hold a shard of the blob.</summary>
+    /// <summary>Returns true if the blob's placement lists a disk of this node. Does not check that the shard exists.</summary>
     public bool HasLocalShard(StoredBlob blob) => Context.Layout is var layout && layout.PlacementOf(blob).Slots.Any(slot => layout.Find(slot.Disk) is ILocalDisk);
 
     /// <summary>Verifies a blob's shards on this node's online disks, including parity, and queues a repair if any are corrupt or missing.</summary>
@@ -189,7 +191,8 @@ internal sealed class PoolObjectStorage : IObjectStorage
         {
             if (layout.Find(id) is ILocalDisk { Status.IsOnline: true } disk && await BlobRepairer.TryVerifyAsync(disk, shard, cancellationToken) is { } state)
             {
-                // A blob that predates the pool lists every disk that might hold it, so a missing replica of such a blob is not damage.
+                // If a blob predates the pool, its placement lists every disk that might hold it. A missing replica of such a blob is
+                // therefore not damage.
                 var isDamaged = state == ShardState.Corrupt || (state == ShardState.Missing && blob.Backend == Name);
                 bytes += state == ShardState.Missing ? 0 : shard.Length;
                 damaged += isDamaged && await Damage.RecordAsync(id, shard, cancellationToken) ? 1 : 0;

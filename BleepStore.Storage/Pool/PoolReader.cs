@@ -1,7 +1,8 @@
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Reads blobs. A blob can move after a request has read its locator, so a read that fails looks up the current locator and continues from there.
+/// Reads blobs. A blob can move to other disks after a request has looked up its locator (the record of where its shards are). If a read
+/// fails, the reader therefore looks up the locator again and continues at the new location.
 /// </summary>
 internal sealed class PoolReader(PoolContext pool, DamageReports damage)
 {

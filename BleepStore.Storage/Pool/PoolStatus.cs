@@ -14,7 +14,7 @@ internal enum DiskState
     /// <summary>No blob needs the disk, so the disk can be removed.</summary>
     Drained,
 
-    /// <summary>The disk was offline for too long or was replaced. Its shards are rebuilt on other disks.</summary>
+    /// <summary>The disk was offline for too long, or an operator marked it as failed. Its shards are rebuilt on other disks.</summary>
     Failed,
 }
 
@@ -26,14 +26,14 @@ internal sealed record DiskReport(DiskId Id, DiskState State, DiskStatus Status)
 /// <param name="Devices">The number of devices that can be lost. Lower than <paramref name="Disks"/> if directories share a device.</param>
 internal readonly record struct FailureTolerance(int Disks, int Devices, int Nodes, int Zones);
 
-/// <summary>The number and total length of some blobs.</summary>
+/// <summary>A count of blobs and their total length in bytes.</summary>
 internal readonly record struct BlobTally(long Blobs, long Bytes)
 {
     public BlobTally Add(long length) => new(Blobs + 1, Bytes + length);
 }
 
 /// <summary>The state of the pool.</summary>
-/// <param name="Code">The code for new blobs above <see cref="ErasureCode.ReplicationThreshold"/>.</param>
+/// <param name="Code">The erasure code for new blobs that are larger than <see cref="ErasureCode.ReplicationThreshold"/>.</param>
 internal sealed record PoolStatus(ErasureCode Code, FailureTolerance Tolerance, ImmutableArray<DiskReport> Disks)
 {
     /// <summary>Blobs with at least one shard that is missing, damaged or unreachable. Includes <see cref="Unreadable"/>.</summary>
@@ -48,13 +48,15 @@ internal sealed record PoolStatus(ErasureCode Code, FailureTolerance Tolerance, 
     /// <summary>All blobs in the repair queue, including those that only need to be moved or converted.</summary>
     public BlobTally Queued { get; init; }
 
-    /// <summary>True while the counts may be too low, because the blobs affected by a change have not all been found yet.</summary>
+    /// <summary>
+    /// True while the counts may be too low, because the pool is still searching for the blobs that a disk change or outage affects.
+    /// </summary>
     public bool IsSurveying { get; init; }
 
     /// <summary>The number of shards that this process has rebuilt or moved.</summary>
     public long RepairedShards { get; init; }
 
-    /// <summary>Each node's share of the repair queue, by node ID. A node that has not been counted yet is absent.</summary>
+    /// <summary>The counts of missing and damaged shards, by node ID. A node that has not been counted yet is absent.</summary>
     public ImmutableDictionary<string, NodeShards> Nodes { get; init; } = [];
 
     /// <summary>The reasons why the pool is degraded, as sentences for operators.</summary>

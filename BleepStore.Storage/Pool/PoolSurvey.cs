@@ -3,8 +3,9 @@ using System.Collections.Immutable;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Runs the survey, which checks every blob once after the pool map has changed and queues the misplaced blobs for repair. The survey also gives each blob of
-/// the local backend a pool locator. Progress is saved in the map, so another node or a later process continues from there.
+/// Runs the survey, which checks every blob once after the pool map has changed and queues the misplaced blobs for repair. If a blob was
+/// written by the single-directory backend (<c>local</c>), the survey also records which disks hold it. Progress is saved in the pool map,
+/// so the survey can resume after a restart or on another node.
 /// </summary>
 internal sealed class PoolSurvey(PoolContext pool)
 {
@@ -12,7 +13,9 @@ internal sealed class PoolSurvey(PoolContext pool)
 
     private readonly long _createdAt = pool.Time.GetTimestamp();
 
-    /// <summary>Continues the survey until the next checkpoint. Returns true if it made progress.</summary>
+    /// <summary>
+    /// Continues the survey for about <see cref="CheckpointInterval"/>, and then saves its position. Returns true if it made progress.
+    /// </summary>
     public async ValueTask<bool> RunStepAsync(CancellationToken cancellationToken)
     {
         var (layout, started) = (pool.Layout, pool.Time.GetTimestamp());
@@ -57,8 +60,8 @@ internal sealed class PoolSurvey(PoolContext pool)
     }
 
     /// <summary>
-    /// Finds the disks that hold a replica of a blob of the local backend. If a disk cannot be queried, its replica stays marked as suspect (possibly absent or
-    /// corrupt).
+    /// For a blob that was written by the <c>local</c> backend, finds the disks that hold a replica. If a disk cannot be queried, its
+    /// replica stays marked as suspect (possibly absent or corrupt).
     /// </summary>
     private static async ValueTask<Placement> LocateAsync(PoolLayout layout, StoredBlob blob, Placement candidates, CancellationToken cancellationToken)
     {

@@ -3,13 +3,16 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Runs a pool's background tasks. Every node watches the pool map for changes, records damage and deletes surplus shards on its own disks.
-/// Only the maintenance leader repairs blobs, but it is safe for a former leader to continue for a while.
+/// Runs a pool's background tasks. Every node watches the pool map for changes, records damaged shards, and deletes unneeded shards from
+/// its own disks. Only one node, the maintenance leader, repairs blobs. It is safe for a former leader to keep repairing for a while after
+/// a new leader has taken over.
 /// </summary>
-/// <param name="mayDelete">Returns false if the metadata may be outdated or belong to another copy of the store.</param>
+/// <param name="mayDelete">
+/// Returns false if deleting shards is unsafe, because the metadata may be outdated or may belong to another copy of the store.
+/// </param>
 internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLeader, Func<CancellationToken, ValueTask<bool>> mayDelete)
 {
-    // A task that found nothing to do pauses for this multiple of the time that it took, which limits it to 5% of a core.
+    // A task that finds nothing to do pauses for this many times its run time. An idle task therefore uses at most 5% of a core.
     private const int IdleFactor = 20;
 
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(500);
@@ -124,7 +127,7 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
             {
                 var hasProgress = await task(cancellationToken);
 
-                // Use the shorter of the last two runs, so that one stall of the metadata does not postpone the task.
+                // Use the shorter of the last two runs, so that a single slow metadata query does not cause a long pause.
                 var elapsed = time.GetElapsedTime(started);
                 pause = hasProgress ? TimeSpan.Zero : interval + (IdleFactor * (elapsed < previous ? elapsed : previous));
                 previous = hasProgress ? TimeSpan.Zero : elapsed;

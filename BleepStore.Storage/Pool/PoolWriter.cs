@@ -32,7 +32,8 @@ internal sealed class PoolWriter(PoolContext pool)
     public static StoredBlob ToBlob(BlobId id, Placement placement, long length)
         => new(id, Placement.BackendName, placement.ToString(), length, placement.Slots.Length * BlobLayout.StoredLength(placement.Code.ShardLength(length)));
 
-    // While too few disks are available for the erasure code, blobs are replicated. Repair converts them later.
+    // While too few disks are available for the erasure code, blobs are replicated. A background repair later converts the replicas to
+    // erasure-coded shards.
     private static Plan? FindPlan(PoolLayout layout, long? length, ulong seed, ICollection<DiskId>? excluded)
     {
         return For(layout.Code.For(length)) ?? For(layout.Code.Replicas);
@@ -47,7 +48,10 @@ internal sealed class PoolWriter(PoolContext pool)
     private ValueTask<ShardWrite> WriteAsync(BlobId id, Plan plan, Stream content, long? length, bool isRepair, CancellationToken cancellationToken)
         => ShardWriter.WriteAsync(id, plan.Code, plan.Targets, content, length, isRepair, plan.IsEnough, pool.Time, cancellationToken);
 
-    /// <summary>Reads a blob back after too many of its disks failed during the write, and writes it to other disks.</summary>
+    /// <summary>
+    /// Recovers from a write during which too many disks failed. Reads the blob from the shards that were stored, and writes it to other
+    /// disks.
+    /// </summary>
     private async ValueTask<Placement> RewriteAsync(BlobId id, Plan first, ShardWrite written, CancellationToken cancellationToken)
     {
         var (started, length, failures) = (pool.Time.GetTimestamp(), written.Length, written.Failures);
@@ -99,7 +103,7 @@ internal sealed class PoolWriter(PoolContext pool)
         }
         catch (IOException)
         {
-            // The scans for unreferenced blobs and surplus shards find it later.
+            // A background scan for unreferenced blobs or surplus shards finds this shard later.
         }
     }
 

@@ -13,7 +13,10 @@ internal sealed class Rebalancer(PoolContext pool, BlobRepairer repairer)
 
     private (long Epoch, long At)? _lastPass;
 
-    /// <summary>Moves shards if a disk is nearly full and clearly fuller than the pool. Returns true if it moved any.</summary>
+    /// <summary>
+    /// Moves shards if a disk is nearly full and its usage is at least 5 percentage points above the pool's average. Returns true if any
+    /// shard was moved.
+    /// </summary>
     /// <param name="mayContinue">Returns false once this node should stop.</param>
     public async ValueTask<bool> RunPassAsync(Func<bool> mayContinue, CancellationToken cancellationToken)
     {

@@ -6,12 +6,13 @@ using System.Runtime.Intrinsics;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Computes a stripe's parity frames from its k data frames, or restores lost data frames from any k intact frames. Thread-safe.
+/// Computes a stripe's parity frames from its k data frames, or restores lost data frames from any k intact frames. A stripe consists of
+/// one block, called a frame, from each shard. Thread-safe.
 /// </summary>
 /// <remarks>
-/// The data shards are numbered from 0 to k - 1, and the parity shards from k upward. Parity shard r is the sum of
-/// <c>shard[c] / (r xor c)</c> over all data shards c, computed in <see cref="GaloisField"/>. The coefficients form a Cauchy matrix, which
-/// is part of the stored format, and equals that of ISA-L's <c>gf_gen_cauchy1_matrix</c>.
+/// The data shards are numbered from 0 to k - 1, and the parity shards from k upward. Parity shard r is the sum of <c>shard[c] / (r xor
+/// c)</c> over all data shards c, computed in <see cref="GaloisField"/>. The coefficients form the same Cauchy matrix that ISA-L's
+/// <c>gf_gen_cauchy1_matrix</c> generates. The stored format depends on this matrix.
 /// </remarks>
 internal sealed class ReedSolomon
 {

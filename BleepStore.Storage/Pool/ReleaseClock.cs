@@ -1,9 +1,10 @@
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Timestamps the releases (queued deletions) of moved shards. A release gets its timestamp before the move is committed. A metadata
-/// snapshot can start between these two steps, and then still refers to the old shard. This clock provides a cutoff time: the snapshot is
-/// certain to contain every move with an earlier timestamp. Thread-safe.
+/// Provides the timestamps for releases. A release is a queued request to delete the old copy of a moved shard. It gets its timestamp
+/// before the move is committed to the metadata. A metadata snapshot that starts in between is newer than the release, but still refers to
+/// the old copy. This clock therefore also provides a cutoff time: the snapshot is certain to contain every move whose timestamp is before
+/// the cutoff. Thread-safe.
 /// </summary>
 internal sealed class ReleaseClock(TimeProvider time)
 {
@@ -13,7 +14,7 @@ internal sealed class ReleaseClock(TimeProvider time)
     private readonly Lock _lock = new();
     private readonly List<DateTimeOffset> _uncommitted = [];
 
-    /// <summary>Runs the commit of a move, and passes it the time for its releases.</summary>
+    /// <summary>Calls <paramref name="commit"/>, which commits a move, with the timestamp for the move's releases.</summary>
     public async ValueTask<bool> CommitAsync(Func<DateTimeOffset, ValueTask<bool>> commit)
     {
         DateTimeOffset now;

@@ -8,9 +8,9 @@ internal sealed record Eviction(DiskId Source, HashSet<DiskId> Excluded);
 
 /// <summary>
 /// Describes which shards a repair keeps and which it writes, given the disks that are available now. The arrays are indexed by slot, which
-/// is the position of a shard in the blob's locator.
+/// is the position of a shard in the blob's <see cref="Placement"/>.
 /// </summary>
-/// <param name="Code">The blob's code after the repair.</param>
+/// <param name="Code">The blob's erasure code after the repair.</param>
 /// <param name="Existing">
 /// The blob's current slots. Empty if the repair changes the number of data shards, because no current shard can then be reused. The
 /// array's length can differ from the number of shards in <paramref name="Code"/>.
@@ -54,8 +54,8 @@ internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existin
     }
 
     /// <summary>
-    /// Returns the slots after the repair. An old shard is dropped if a new shard took its slot. Old shards in excess of the code's shard
-    /// count are also dropped, but only if every remaining shard is known to be intact.
+    /// Returns the slots after the repair. An old shard is dropped if a new shard took its slot. If the blob has more shards than
+    /// <see cref="Code"/> needs, the extra shards are also dropped, but only if every remaining shard is known to be intact.
     /// </summary>
     /// <param name="written">The new shards by slot. Empty if none were written.</param>
     /// <param name="areKeepersIntact">True if the keepers have just been verified.</param>

@@ -3,7 +3,10 @@ using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Works through the repair queue, starting with the blobs that can lose the fewest shards. The cost depends only on the queue's length.</summary>
+/// <summary>
+/// Works through the repair queue, starting with the blobs that have the least redundancy left. The cost of a pass depends on the queue's
+/// length, not on the number of blobs in the pool.
+/// </summary>
 internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repairer)
 {
     private const int MaxRememberedFailures = 100_000;

@@ -17,8 +17,8 @@ internal enum FrameState
 }
 
 /// <summary>
-/// Fetches the frames of one shard, one at a time and in ascending order. It reads into its own buffer, so that the reader can move on while a fetch
-/// is pending.
+/// Fetches the frames (checksummed blocks) of one shard, one at a time and in ascending order. Frame n of every shard belongs to stripe n
+/// of the blob. The cursor reads into its own buffer, so that the caller can continue with other shards while a fetch is pending.
 /// </summary>
 /// <param name="disk">The shard's disk, or null if the blob's locator names no disk or an unknown disk.</param>
 /// <param name="fetched">Signaled when a fetch ends.</param>
@@ -45,7 +45,7 @@ internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk
 
     public bool IsOffline { get; } = disk is { Status.IsOnline: false };
 
-    /// <summary>True if the shard was slow or failed repeatedly, so that it is used only if the other shards do not suffice.</summary>
+    /// <summary>True if the shard was slow or failed repeatedly. Such a shard is used only if the other shards do not suffice.</summary>
     public bool IsAvoided { get; set; } = disk is not null && SlowDisks.Contains(disk, time);
 
     /// <summary>True if another disk of the same node was slow.</summary>
@@ -86,7 +86,8 @@ internal sealed class ShardCursor(int index, Slot slot, Shard shard, IDisk? disk
 
     /// <summary>
     /// Reads whole frames from the open stream straight into the caller's buffer. Returns false if the read fails or times out. The caller
-    /// must then use <see cref="Fetch"/> instead. A read that times out is canceled and awaited, because it must not outlive the buffer.
+    /// must then use <see cref="Fetch"/> instead. A read that times out is canceled and awaited, so that it cannot write to the buffer
+    /// after this method has returned.
     /// </summary>
     public async ValueTask<bool> TryReadDirectlyAsync(Memory<byte> buffer, TimeSpan timeout, CancellationToken cancellationToken)
     {

@@ -38,7 +38,7 @@ internal sealed class ShardReader : ReadOnlyStream
     /// Opens a range and loads its first stripe. Returns null if every disk in the placement confirms that it lacks its shard. If a later
     /// stripe cannot be loaded, the stream throws the same exceptions as this method.
     /// </summary>
-    /// <param name="placement">The shards. If they are replicas, there may be any number of slots.</param>
+    /// <param name="placement">The locations of the shards. A replicated blob may list any number of replicas.</param>
     /// <param name="findDisk">Returns a disk, or null if it is unknown.</param>
     /// <param name="onDamage">
     /// Called once with the index of each shard that is found to be corrupt or absent. It is not called for shards that the placement
@@ -150,7 +150,7 @@ internal sealed class ShardReader : ReadOnlyStream
         int ShardAt(long position) => (int)Math.Clamp(position - start, 0, StripeSize - 1) / frameLength;
     }
 
-    /// <summary>Returns the number of bytes that a local replica can read into the caller's buffer without a copy.</summary>
+    /// <summary>Returns how many bytes can be read from a local replica straight into the caller's buffer.</summary>
     private int DirectLength(long stripe, int space)
         => _replica is not { IsLocal: true, IsAvoided: false } || !_replica.IsAt(stripe) ? 0
             : _position + space == _blobLength ? space

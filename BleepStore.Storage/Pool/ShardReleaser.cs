@@ -6,7 +6,9 @@ namespace BleepStore.Storage.Pool;
 /// Deletes unneeded shards from this node's disks. A release is a queued request to delete one shard. The shard is deleted only after the
 /// current metadata has confirmed that no blob needs it.
 /// </summary>
-/// <param name="mayDelete">Returns false if the metadata may be outdated or belong to another copy of the store.</param>
+/// <param name="mayDelete">
+/// Returns false if deleting shards is unsafe, because the metadata may be outdated or may belong to another copy of the store.
+/// </param>
 internal sealed class ShardReleaser(PoolContext pool, DamageReports damage, Func<CancellationToken, ValueTask<bool>> mayDelete)
 {
     private const int PageSize = 128;
@@ -47,14 +49,17 @@ internal sealed class ShardReleaser(PoolContext pool, DamageReports damage, Func
         return hasProgress;
     }
 
-    /// <summary>Queues releases for shards that an interrupted repair or a late write left behind. Lists all shards on this node.</summary>
+    /// <summary>
+    /// Scans all shards on this node, and queues a release for each one that its blob does not use. An interrupted repair or a write that
+    /// finishes late can leave such shards behind.
+    /// </summary>
     public async ValueTask FindSurplusAsync(CancellationToken cancellationToken)
     {
         foreach (var disk in OnlineDisks)
         {
             await Parallel.ForEachAsync(disk.ListAsync(cancellationToken), BlobRepairer.Concurrency(cancellationToken), async (shard, token) =>
             {
-                // Shards of blobs that the metadata does not know are left to the scan for unreferenced blobs, which quarantines them.
+                // Skip the shard if its blob is not in the metadata. A separate scan for unreferenced blobs quarantines such shards.
                 if ((await pool.Catalog.FindAsync(shard.Blob, token)).Blob is { Backend: Placement.BackendName } blob
                     && pool.Layout.PlacementOf(blob) is var placement && placement.IndexOf(disk.Id, shard) < 0 && await IsIntactAsync(blob, placement, token))
                 {
@@ -117,9 +122,9 @@ internal sealed class ShardReleaser(PoolContext pool, DamageReports damage, Func
                     return false;
                 }
 
-                // A repair may have written this shard and be about to commit it. Raise the revision of the blob's locator so that the
-                // repair's commit fails. A repair that starts later waits for the lock until the shard has been deleted, and then writes
-                // the shard again.
+                // A running repair may have just written this shard without recording it in the blob's locator yet. Increase the locator's
+                // revision, so that the repair's compare-and-swap of the locator fails. A repair that starts later waits for the lock until
+                // the shard has been deleted, and then writes the shard again.
                 var fenced = layout.Stamp(placement with { Revision = placement.Revision + 1 }, blob.Length);
                 if (!await pool.Catalog.RelocateAsync(blob, fenced.ToString(), [], cancellationToken))
                 {

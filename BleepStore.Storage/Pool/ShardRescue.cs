@@ -1,8 +1,9 @@
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Searches all disks for the shards of blobs that cannot be read from their recorded locations. After a metadata restore, this finds the
-/// blobs that moved after the backup was taken. It also finds old shards on a reattached disk.
+/// Searches all disks for the shards of blobs that cannot be read from their recorded locations. For example, metadata that is restored
+/// from a backup has outdated locations for the blobs that have moved since the backup. The search also finds old shards on a reattached
+/// disk.
 /// </summary>
 internal sealed class ShardRescue(PoolContext pool)
 {
@@ -60,7 +61,7 @@ internal sealed class ShardRescue(PoolContext pool)
                 && await BlobRepairer.TryVerifyAsync(layout.Find(place.Disk), place.Shard, token) == ShardState.Intact)
             .ToListAsync(cancellationToken);
 
-        // The old shards are not queued for deletion. The scan for surplus shards does that once the blob is complete.
+        // Do not queue the old shards for deletion here. ShardReleaser.FindSurplusAsync queues them once the blob has all its shards again.
         return intact.GroupBy(place => place.Shard.DataShards).SelectMany(code => PoolListing.Assemble(code.Key, [.. code])).MaxBy(layout.MarginOf) is { } best
             && layout.MarginOf(best) >= 0
             && await pool.Catalog.RelocateAsync(blob, (best with { Revision = before.Revision + 1 }).ToString(), [], cancellationToken);

@@ -1,17 +1,20 @@
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Writes one shard to one disk. It is also the stream from which the disk reads that shard.</summary>
+/// <summary>
+/// Writes one shard to one disk. This object is also the content stream that is passed to <see cref="IDisk.WriteAsync"/>. The stream copies
+/// the shard's data from a ring buffer, which <see cref="ShardWriter"/> fills. Positions are offsets in the shard.
+/// </summary>
 /// <param name="progress">Signaled when the upload reaches <see cref="Goal"/> or ends.</param>
 internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup progress, TimeProvider time) : ReadOnlyStream
 {
-    /// <summary>The position of an upload whose shard is durable.</summary>
+    /// <summary>A special position that means that the shard has been stored durably.</summary>
     public const long Stored = long.MaxValue;
 
     // Held while copying from the ring, so that no copy is in progress once Drop has returned.
     private readonly Lock _lock = new();
     private readonly Wakeup _readable = new(resumeInline: false);
     private readonly long[] _stripeReadAt = new long[ring.Depth];
-#pragma warning disable CA2213 // It has no timer, and the disk may use its token after disposing this stream.
+#pragma warning disable CA2213 // The token source has no timer, and the disk may use its token after disposing this stream.
     private readonly CancellationTokenSource _abort = new();
 #pragma warning restore CA2213
     private long _storedAt;
@@ -33,7 +36,7 @@ internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup
     /// <summary>The number of bytes that the disk has read, or <see cref="Stored"/>.</summary>
     public long Reached => Interlocked.Read(ref _reached);
 
-    /// <summary>The position that the producer waits for.</summary>
+    /// <summary>The position that <see cref="ShardUploads.WaitAsync"/> is waiting for this upload to reach.</summary>
     public long Goal
     {
         get => Interlocked.Read(ref _goal);
@@ -42,13 +45,16 @@ internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup
 
     public Slot Slot => Reached == Stored ? new Slot(disk.Id, _locator!) : Slot.Missing;
 
-    /// <summary>Returns the timestamp at which the upload reached a position, which is the end of a stripe in the ring or <see cref="Stored"/>.</summary>
+    /// <summary>
+    /// Returns the timestamp at which the upload reached a position. The position must be either <see cref="Stored"/> or the end of a
+    /// stripe that is still in the ring.
+    /// </summary>
     public long TimeOf(long position) => position == Stored ? _storedAt : _stripeReadAt[ring.PlaceOf(position - 1)];
 
     public void Start(BlobId shard, long? length, bool isRepair, bool mayBlock)
         => Completion = mayBlock ? WriteAsync(shard, length, isRepair) : Task.Run(() => WriteAsync(shard, length, isRepair), CancellationToken.None);
 
-    /// <summary>Resumes the disk's read after the ring has published more.</summary>
+    /// <summary>Wakes a waiting read after more data has become available in the ring.</summary>
     public void Resume() => _readable.Signal();
 
     /// <summary>Fails the upload if it is still running. After this call, the upload never reads from the ring again.</summary>
@@ -129,7 +135,7 @@ internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup
             {
                 if (!ring.IsComplete || _reached != ring.Published)
                 {
-                    _failure ??= new IOException($"Disk {disk.Id} confirmed a shard before reading all of it.");
+                    _failure ??= new IOException($"Disk {disk.Id} reported a shard as stored before it had received the whole shard.");
                 }
                 else if (_failure is null)
                 {

@@ -1,8 +1,8 @@
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Feeds the stripes of one blob to its target disks, and drops targets that lag behind the others. Only the producer, which encodes the stripes, calls this
-/// class.
+/// Feeds the stripes of one blob to its target disks, and drops targets that lag behind the others. A stripe consists of one block from
+/// each shard. The only caller is <see cref="ShardWriter"/>, which encodes the stripes.
 /// </summary>
 /// <remarks>Lag is measured between targets on the same stripe, so time spent waiting for the client never counts.</remarks>
 internal sealed class ShardUploads : IAsyncDisposable
@@ -27,7 +27,7 @@ internal sealed class ShardUploads : IAsyncDisposable
     private volatile bool _isCheckDue;
 
     /// <summary>Prepares one upload for each target.</summary>
-    /// <param name="start">Starts an upload. It is first called when there is something to read.</param>
+    /// <param name="start">Starts an upload. It is not called until the first <see cref="Publish"/>.</param>
     public ShardUploads(IReadOnlyList<IDisk?> targets, StripeRing ring, Action<ShardUpload> start, Func<IReadOnlyList<bool>, bool> isEnough, TimeProvider time)
     {
         (_ring, _width, _start, _isEnough, _time) = (ring, targets.Count, start, isEnough, time);
@@ -44,7 +44,7 @@ internal sealed class ShardUploads : IAsyncDisposable
 
     public bool HasTargets => _uploads.Exists(static upload => upload.Failure is null);
 
-    /// <summary>Lets the targets read up to a position.</summary>
+    /// <summary>Publishes the stripes up to a position (an offset in each shard), which allows the targets to read them.</summary>
     public void Publish(long position, bool isComplete)
     {
         _completedAt = _time.GetTimestamp();
@@ -62,7 +62,7 @@ internal sealed class ShardUploads : IAsyncDisposable
     public void ReleaseStripes() => _ring.Release(Slowest());
 
     /// <summary>
-    /// Waits until every target has reached <paramref name="goal"/>, has failed or was dropped. The goal is either the end of a published
+    /// Waits until every target has reached <paramref name="goal"/>, failed or been dropped. The goal is either the end of a published
     /// stripe or <see cref="ShardUpload.Stored"/>.
     /// </summary>
     public async ValueTask WaitAsync(long goal, CancellationToken cancellationToken)

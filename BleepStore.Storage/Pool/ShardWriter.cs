@@ -6,14 +6,20 @@ namespace BleepStore.Storage.Pool;
 
 /// <summary>The result of writing a blob's shards.</summary>
 /// <param name="Length">The blob's length. If all targets failed, this is only the number of bytes that were read before then.</param>
-/// <param name="Slots">The location of each target's shard. An entry is <see cref="Slot.Missing"/> if the target was null, failed or was dropped.</param>
+/// <param name="Slots">
+/// The location of the shard on each target disk. An entry is <see cref="Slot.Missing"/> if the target was null, failed, or was dropped for
+/// being too slow.
+/// </param>
 /// <param name="Failures">The errors of the targets that failed or were dropped.</param>
 internal sealed record ShardWrite(long Length, ImmutableArray<Slot> Slots, ImmutableArray<Exception> Failures);
 
 /// <summary>Encodes a blob while it is received, and streams its shards to disks.</summary>
 internal static class ShardWriter
 {
-    /// <summary>The limit on the stripe buffers of one write, for any code. It excludes the buffers of the disks themselves.</summary>
+    /// <summary>
+    /// The maximum total size of the encoding buffers for one write, with any erasure code. It excludes the buffers that the disks
+    /// allocate.
+    /// </summary>
     public const int MaxBufferBytes = 3 << 20;
 
     /// <summary>
@@ -103,8 +109,8 @@ internal static class ShardWriter
     }
 
     /// <summary>
-    /// Pads a stripe's data frames and computes its parity frames. The data frames hold <paramref name="count"/> bytes in total, and each
-    /// was filled with up to <paramref name="filledLength"/> bytes.
+    /// Pads a stripe's data frames and computes its parity frames. A stripe consists of one block, called a frame, from each shard. The
+    /// data frames hold <paramref name="count"/> bytes in total, and each was filled with up to <paramref name="filledLength"/> bytes.
     /// </summary>
     private static void Encode(ErasureCode code, ReadOnlySpan<byte[]> stripe, int filledLength, int count)
     {
@@ -128,7 +134,9 @@ internal static class ShardWriter
         ReedSolomon.Encoder(code).Compute(data, stripe[code.Data..], frameLength);
     }
 
-    /// <summary>Redistributes the last stripe of a blob whose length was not known in advance.</summary>
+    /// <summary>
+    /// Spreads the bytes of the last stripe evenly over its data frames. This is needed if the blob's length was not known in advance.
+    /// </summary>
     private static void SplitEvenly(ReadOnlySpan<byte[]> data, int filledLength, int frameLength, int count)
     {
         var joined = ArrayPool<byte>.Shared.Rent(count);

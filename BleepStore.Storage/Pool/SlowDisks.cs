@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Remembers the disks that a read recently had to bypass. Otherwise, a read of a multipart object would wait for an unresponsive disk once
-/// per part, until the disk is reported offline.
+/// Remembers the disks that were recently too slow for a read, so that later reads avoid them. Without this list, a read of a multipart
+/// object would wait for an unresponsive disk once per part, until the disk is reported offline.
 /// </summary>
 internal static class SlowDisks
 {

@@ -1,6 +1,9 @@
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Provides the needed data frames of a fetched stripe, and decodes those that were not fetched.</summary>
+/// <summary>
+/// Provides the data frames that a read needs from a stripe. A stripe consists of one block, called a frame, from each shard. If a needed
+/// frame was not fetched, it is reconstructed from the other frames.
+/// </summary>
 internal sealed class StripeDecoder(StripeFetcher fetcher, int dataShards) : IDisposable
 {
     private byte[]?[]? _decoded;
@@ -8,7 +11,7 @@ internal sealed class StripeDecoder(StripeFetcher fetcher, int dataShards) : IDi
     private int[] _intact = [];
     private int[] _lost = [];
 
-    /// <summary>Returns a needed data frame of the stripe that was decoded last.</summary>
+    /// <summary>Returns one of the data frames that were requested in the latest call to <see cref="Decode"/>.</summary>
     public byte[] FrameOf(int shard) => fetcher.FindIntact(shard)?.Frame ?? _decoded![shard]!;
 
     /// <summary>Restores the needed frames that the fetcher lacks, if any.</summary>
@@ -38,7 +41,7 @@ internal sealed class StripeDecoder(StripeFetcher fetcher, int dataShards) : IDi
             }
         }
 
-        // Consecutive stripes usually lack the same shards, so the matrix is inverted once.
+        // Consecutive stripes usually lack the same shards, so reuse the decoder instead of inverting its matrix again.
         if (_coder is null || !intact.SequenceEqual(_intact) || !lost[..lostCount].SequenceEqual(_lost))
         {
             (_intact, _lost) = (intact.ToArray(), lost[..lostCount].ToArray());

@@ -1,6 +1,6 @@
 namespace BleepStore.Storage.Pool;
 
-/// <summary>The data frames that a read needs from one stripe.</summary>
+/// <summary>The data frames that a read needs from one stripe. A stripe consists of one block, called a frame, from each shard.</summary>
 /// <param name="First">The index of the first data shard.</param>
 /// <param name="Last">The index of the last data shard, inclusive.</param>
 internal readonly record struct StripeRange(long Stripe, int First, int Last)
@@ -8,7 +8,9 @@ internal readonly record struct StripeRange(long Stripe, int First, int Last)
     public bool Contains(int shard) => shard >= First && shard <= Last;
 }
 
-/// <summary>Chooses the shards to read for each stripe of a range, and turns to other shards if a frame is damaged, unavailable or late.</summary>
+/// <summary>
+/// Chooses the shards to read for each stripe of a range, and falls back to other shards if a frame is damaged, unavailable or late.
+/// </summary>
 internal sealed class StripeFetcher : IAsyncDisposable
 {
     /// <summary>The time after which a pending frame counts as late, and other shards are fetched in parallel.</summary>
@@ -48,7 +50,7 @@ internal sealed class StripeFetcher : IAsyncDisposable
     /// <summary>True if the latest fetch found that no shard exists.</summary>
     public bool IsAbsent => Count(FrameState.Absent) == Width;
 
-    /// <summary>Returns a shard's cursor if the latest fetch got its frame.</summary>
+    /// <summary>Returns a shard's cursor if the latest fetch read an intact frame from that shard, and null otherwise.</summary>
     public ShardCursor? FindIntact(int shard) => _states[shard] == FrameState.Intact ? _cursors[shard] : null;
 
     /// <summary>Fetches either the needed frames or enough frames to decode the stripe. Returns false if neither is possible.</summary>
@@ -198,7 +200,7 @@ internal sealed class StripeFetcher : IAsyncDisposable
             }
         }
 
-        // Replicas are interchangeable, so they are chosen by rank.
+        // Return false for a replicated blob. Any replica will do, so StartAny chooses the best one.
         return _dataShards > 1;
     }
 

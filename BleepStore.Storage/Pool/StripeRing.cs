@@ -1,8 +1,9 @@
 namespace BleepStore.Storage.Pool;
 
 /// <summary>
-/// Holds the most recent stripes of a blob that is being written. One producer adds, publishes and releases stripes, and each target disk
-/// copies out its own frames. Replicas share a single frame per stripe. Positions are offsets in a shard.
+/// A ring buffer for the most recent stripes of a blob that is being written. A stripe consists of one block, called a frame, from each
+/// shard. A single producer adds each stripe, publishes it (makes it readable) and later releases it. Each target disk copies out the
+/// frames of its own shard. Replicas share a single frame per stripe. Positions are offsets in a shard.
 /// </summary>
 internal sealed class StripeRing : IDisposable
 {
@@ -26,10 +27,10 @@ internal sealed class StripeRing : IDisposable
         _frames = new byte[Depth * _columns][];
     }
 
-    /// <summary>The number of stripes that fit.</summary>
+    /// <summary>The capacity of the ring in stripes.</summary>
     public int Depth { get; }
 
-    /// <summary>The number of stripes to hand over at once, because waking a thread for every frame is expensive.</summary>
+    /// <summary>The number of stripes to publish at once. Batching avoids the cost of waking a thread for every frame.</summary>
     public int Batch { get; }
 
     /// <summary>The number of stripes added so far.</summary>

@@ -2,7 +2,10 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Pool;
 
-/// <summary>Reports the duration and the errors of every call to a <see cref="DiskHealth"/>, and rejects all calls once the disk has failed.</summary>
+/// <summary>
+/// Wraps a file system so that <see cref="DiskHealth"/> can track the duration and errors of every call. Rejects all calls once the disk
+/// has failed.
+/// </summary>
 /// <param name="root">The disk's directory.</param>
 internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, string root, DiskId id) : IFileSystem
 {
@@ -41,7 +44,8 @@ internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, st
         return new WatchedDirectory(inner.OpenDirectory(path), health);
     }
 
-    // Files are created in existing subdirectories, so this is the only call that could write to an empty mount point.
+    // If the disk is unmounted, this is the only call that could write to the empty mount point. Creating a file would fail, because files
+    // are created in subdirectories, which would be missing.
     public bool CreateDirectory(string path)
     {
         RequireMounted();

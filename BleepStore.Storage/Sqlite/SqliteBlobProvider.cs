@@ -5,10 +5,9 @@ using BleepStore.Storage.Gateways;
 namespace BleepStore.Storage.Sqlite;
 
 /// <summary>
-/// Stores objects in an exclusively locked SQLite database, split into 64 KiB blocks called frames. Each object name maps to a content
-/// number, which identifies the object's frames. A copy gets the same content number, so it shares the frames of its source. The
-/// <c>dead</c> table lists content that no name refers to: incomplete uploads, and deleted objects whose frames have not been purged
-/// yet.
+/// Stores objects in an exclusively locked SQLite database. Each object is split into 64 KiB blocks called frames. Each object name maps to
+/// a content number, which identifies the object's frames. A copy gets the same content number, so it shares the frames of its source. The
+/// <c>dead</c> table lists content that no name refers to: incomplete uploads, and deleted objects whose frames have not been purged yet.
 /// </summary>
 internal sealed class SqliteBlobProvider : IBlobProvider
 {
@@ -49,7 +48,9 @@ internal sealed class SqliteBlobProvider : IBlobProvider
 
     /// <summary>Opens the database, creating it if needed.</summary>
     /// <param name="path">The database file. The lock file and WAL are created in the same directory.</param>
-    /// <param name="mayRemove">False to preserve incomplete work from a crashed process for inspection.</param>
+    /// <param name="mayRemove">
+    /// False to keep the unreferenced data that an earlier process left behind, such as incomplete uploads, for inspection.
+    /// </param>
     /// <exception cref="StoreLockedException">Another process has locked the database.</exception>
     public SqliteBlobProvider(string path, bool mayRemove)
     {
@@ -120,7 +121,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
             _reads[found.Number] = _reads.GetValueOrDefault(found.Number) + 1;
         }
 
-#pragma warning disable CA2000 // The content disposes it.
+#pragma warning disable CA2000 // The returned ProviderContent disposes the stream.
         var stream = new SqliteFrameStream(this, found.Number, offset, Math.Min(offset + length, found.Length));
 #pragma warning restore CA2000
         return Task.FromResult(new ProviderContent(stream, found.Length, stream));

@@ -8,7 +8,7 @@ internal sealed class SqliteFrameStream(SqliteBlobProvider provider, long number
     private long _position = start;
     private bool _isDisposed;
 
-    // SQLite blocks on disk I/O.
+    // Read on the thread pool, because SQLite calls block the thread during disk I/O.
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         => new(Task.Run(() => ReadFrame(buffer), cancellationToken));
 

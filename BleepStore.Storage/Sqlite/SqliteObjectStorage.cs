@@ -7,10 +7,12 @@ public static class SqliteObjectStorage
 {
     /// <summary>Opens or creates the database, locks it and reads the identity of the store that owns it.</summary>
     /// <param name="path">The database file. The lock file and WAL are created in the same directory.</param>
-    /// <param name="mayRemove">False to preserve incomplete work from a crashed process for inspection.</param>
+    /// <param name="mayRemove">
+    /// False to keep the unreferenced data that an earlier process left behind, such as incomplete uploads, for inspection.
+    /// </param>
     /// <exception cref="FileSystem.StoreLockedException">Another process has locked the database.</exception>
     public static ValueTask<GatewayObjectStorage> OpenAsync(string path, bool mayRemove, TimeProvider time, CancellationToken cancellationToken)
-#pragma warning disable CA2000 // The storage disposes it.
+#pragma warning disable CA2000 // The returned storage disposes the provider.
         => GatewayObjectStorage.OpenAsync(new SqliteBlobProvider(path, mayRemove), cancellationToken, new ProviderTimeouts { InFlightGrace = TimeSpan.Zero }, time);
 #pragma warning restore CA2000
 }
