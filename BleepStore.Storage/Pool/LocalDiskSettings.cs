@@ -33,7 +33,7 @@ internal sealed record LocalDiskSettings(ImmutableArray<string> Directories, str
     public string? Zone { get; init; }
 
     /// <summary>
-    /// True if this node is known to have never stored a shard. In that case, every configured directory must be usable, and empty
+    /// True if the metadata refers to no shard on this node yet. In that case, every configured directory must be usable, and empty
     /// directories are initialized as disks.
     /// </summary>
     public bool IsFirstStart { get; init; }
