@@ -4,9 +4,10 @@ using BleepStore.Metadata.Files;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>
-/// Gradually fills the <see cref="SpaceReserve"/> file with random bytes on a background thread, so that the file occupies disk space.
-/// A copied file may share its blocks with the original and occupy no space of its own. To detect a copy, the filler writes the file's
-/// inode number at the start of the file, and <see cref="IsFilled"/> compares that number with the current inode number.
+/// Gradually fills the <see cref="SpaceReserve"/> file with random bytes on a background thread, so that the file occupies disk space. If
+/// the data directory is copied, the new reserve file may share its blocks with the original and occupy no space of its own. To detect such
+/// a copy, this class writes the file's inode number at the start of the file. <see cref="IsFilled"/> compares that number with the current
+/// inode number.
 /// </summary>
 internal sealed class SpaceFiller : IDisposable
 {
@@ -84,7 +85,8 @@ internal sealed class SpaceFiller : IDisposable
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException or MetadataUnavailableException)
         {
-            // Keep the partial file and retry at the next startup. Writers handle a full disk themselves.
+            // Keep the partly filled file and retry at the next startup. The error needs no report, because metadata writes detect a full
+            // disk on their own.
         }
     }
 }

@@ -3,9 +3,9 @@ using BleepStore.Metadata.Files;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>
-/// A file whose only purpose is to occupy disk space. It is deleted when the disk fills up, so that delete commands can still commit. The file is
-/// preallocated and then filled with random bytes in the background. Preallocation alone may reserve nothing on a file system with compression,
-/// sparse files or shared blocks.
+/// A file whose only purpose is to occupy disk space. When the disk fills up, this file is deleted, so that the database has enough space
+/// to commit deletions. The file is preallocated and then filled with random bytes in the background. Preallocation alone may reserve
+/// nothing on a file system with compression, sparse files or shared blocks.
 /// </summary>
 /// <param name="directory">Directory of the database.</param>
 /// <param name="sizeBytes">The reserve size, or 0 to disable it.</param>
@@ -21,13 +21,15 @@ internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>?
     /// </summary>
     public bool IsMissing => _isMissing;
 
-    /// <summary>The space needed to restore the reserve, or 0 if it exists.</summary>
+    /// <summary>The number of bytes needed to recreate the reserve file, or 0 if the file exists.</summary>
     public long DeficitBytes => _isMissing ? sizeBytes : 0;
 
     /// <summary>Bytes free on the file system.</summary>
     public long FreeBytes => measureFreeBytes?.Invoke() ?? new DriveInfo(directory).AvailableFreeSpace;
 
-    /// <summary>Validates the reserve at startup and recreates it, space permitting, if it is missing or not fully allocated.</summary>
+    /// <summary>
+    /// Checks the reserve file at startup. If the file is missing or not fully allocated, recreates it when space allows.
+    /// </summary>
     public void Initialize()
     {
         if (sizeBytes > 0 && File.Exists(_path) && !SpaceFiller.IsFilled(_path, sizeBytes))
@@ -47,7 +49,9 @@ internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>?
         TryRestore();
     }
 
-    /// <summary>Creates the reserve if it is missing and space allows. Returns whether it is in place.</summary>
+    /// <summary>
+    /// Creates the reserve file if it is missing and space allows. Returns true if the file exists afterward or the reserve is disabled.
+    /// </summary>
     public bool TryRestore()
     {
         if (sizeBytes == 0 || File.Exists(_path))
@@ -86,7 +90,7 @@ internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>?
 
     private bool TryCreate()
     {
-        // Rename after preallocating, so that a file with the final name always has its space.
+        // Preallocate under a temporary name and then rename, so that the file named "reserve" always has its space allocated.
         var temporary = _path + ".new";
         try
         {

@@ -4,8 +4,9 @@ using BleepStore.Metadata.Engines;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>
-/// The single writer thread. It group-commits queued commands and acknowledges them only after the commit. If a batch fails, it rolls back and
-/// retries each command individually to isolate the failure.
+/// The only thread that writes to the database. It applies a batch of queued commands in one transaction (group commit), and acknowledges
+/// them only after the commit. If a batch fails, the thread rolls it back and retries each command separately, so that only the faulty
+/// command fails.
 /// </summary>
 internal sealed class SqliteCommitter
 {
@@ -15,7 +16,7 @@ internal sealed class SqliteCommitter
     /// <summary>The maximum estimated size of a transaction.</summary>
     private const long BatchBytes = 4L << 20;
 
-    /// <summary>The maximum number of incremental vacuum rounds before commands resume.</summary>
+    /// <summary>The maximum number of incremental vacuums that <see cref="RecoverSpace"/> runs while commands wait.</summary>
     private const int RecoveryRounds = 16;
 
     private readonly SqliteWriter _writer;
@@ -92,7 +93,7 @@ internal sealed class SqliteCommitter
 
         if (_failure is { } failure)
         {
-            // The remaining commands will never run, so fail them as definitely not applied.
+            // The remaining commands will never run. Fail each with an error that tells the caller that the command was not applied.
             do
             {
                 _batch.ForEach(pending => pending.Fail(Unavailable(failure, outcomeUnknown: false)));
@@ -138,8 +139,8 @@ internal sealed class SqliteCommitter
         {
             if (!hadReserve)
             {
-                // The reserve file holds disk space for emergencies, but it was deleted earlier and that space is now used up. Resetting
-                // the WAL is the only way left to get space.
+                // The disk is full again, and the reserve file (emergency disk space) has already been deleted. The only remaining way to
+                // get space is to reset the WAL.
                 RecoverSpace();
             }
 
@@ -153,7 +154,10 @@ internal sealed class SqliteCommitter
         }
     }
 
-    /// <summary>Commits and completes commands in order until the batch time limit is reached. On failure, rolls back and returns the error.</summary>
+    /// <summary>
+    /// Applies commands in order until none are left or the batch time limit is reached. Then commits and acknowledges the applied
+    /// commands. On failure, rolls back and returns the error.
+    /// </summary>
     private Exception? TryCommit(ReadOnlySpan<PendingCommand> commands, out int applied)
     {
         var transaction = _writer.Transaction;

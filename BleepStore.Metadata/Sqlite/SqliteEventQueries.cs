@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>Per-connection prepared queries for the outbox and dead letters.</summary>
+/// <summary>Per-connection prepared queries for the outbox (events that await delivery) and dead letters (undeliverable events).</summary>
 internal sealed class SqliteEventQueries(SqliteDatabase database)
 {
     private readonly SqliteStatement _events =

@@ -19,7 +19,10 @@ internal static class SqliteExtensions
     /// <summary>Binds an object key as UTF-8 bytes.</summary>
     public static SqliteStatement BindKey(this SqliteStatement statement, string key) => statement.BindKey(KeyBound.At(key));
 
-    /// <summary>Binds the smallest byte string that satisfies a lower bound.</summary>
+    /// <summary>
+    /// Binds the smallest byte string that satisfies a lower bound on object keys. For example, the bound "after a" becomes "a" followed by
+    /// a zero byte.
+    /// </summary>
     public static SqliteStatement BindKey(this SqliteStatement statement, KeyBound bound)
     {
         var rented = ArrayPool<byte>.Shared.Rent(SqliteStatement.Utf8.GetMaxByteCount(bound.Key.Length) + 1);
@@ -52,7 +55,9 @@ internal static class SqliteExtensions
         return result == "ok" ? true : throw new SqliteException(raw.SQLITE_CORRUPT, result);
     }
 
-    /// <summary>Converts an error to the store's public exception for a command that was definitely not applied.</summary>
+    /// <summary>
+    /// Converts a SQLite error to a public exception type. The exception tells the caller that the operation was not applied.
+    /// </summary>
     public static Exception ToPublic(this SqliteException error)
         => error.IsFull
             ? new MetadataFullException("The metadata disk is full.", error)

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>Per-connection prepared queries for accounts and identities.</summary>
+/// <summary>Per-connection prepared queries for accounts and their IAM identities.</summary>
 internal sealed class SqliteIdentityQueries(SqliteDatabase database)
 {
     private readonly SqliteStatement _accounts =

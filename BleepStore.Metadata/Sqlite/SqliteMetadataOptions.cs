@@ -5,13 +5,17 @@ public sealed record SqliteMetadataOptions
 {
     internal const long DefaultReserveBytes = 64L << 20;
 
-    /// <summary>The directory for the database, WAL, lock file and space reserve. Created with mode 0700 if missing.</summary>
+    /// <summary>
+    /// The directory for the database, WAL, lock file and reserve file (see <see cref="ReserveBytes"/>). Created with mode 0700 if missing.
+    /// </summary>
     public required string Path { get; init; }
 
-    /// <summary>Name of the database file in that directory.</summary>
+    /// <summary>The name of the database file in <see cref="Path"/>.</summary>
     public string FileName { get; init; } = "metadata.db";
 
-    /// <summary>The id for a new store (32 hex digits), or null for a random id. A restore passes the original id.</summary>
+    /// <summary>
+    /// The id for a new store (32 hex digits), or null for a random id. When a backup is restored, this is the id of the original store.
+    /// </summary>
     public string? NewStoreId { get; init; }
 
     /// <summary>The maximum number of queued commands. Further commands fail with <see cref="MetadataBusyException"/>.</summary>
@@ -20,10 +24,16 @@ public sealed record SqliteMetadataOptions
     /// <summary>The maximum estimated size of all queued commands.</summary>
     public long QueueBytesLimit { get; init; } = 64L << 20;
 
-    /// <summary>The size of the reserve file, which is released when the disk fills up so that deletes can run. 0 disables it.</summary>
+    /// <summary>
+    /// The size of the reserve file, or 0 for no such file. The file only occupies disk space. It is removed when the disk fills up, so
+    /// that the database has enough space to commit deletions.
+    /// </summary>
     public long ReserveBytes { get; init; } = DefaultReserveBytes;
 
-    /// <summary>The WAL size that triggers a checkpoint, and the size that the WAL file retains between checkpoints.</summary>
+    /// <summary>
+    /// A checkpoint starts when the WAL reaches this size, or earlier if checkpoints are slow. The WAL file keeps up to this much disk
+    /// space between checkpoints.
+    /// </summary>
     public long JournalSoftLimitBytes { get; init; } = 8L << 20;
 
     /// <summary>The maximum time spent applying commands before a batch is committed. This limits the latency that batching adds.</summary>

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>The queries for the outbox and dead letters.</summary>
+/// <summary>The queries for the outbox (events that await delivery) and dead letters (undeliverable events).</summary>
 public sealed partial class SqliteMetadataStore
 {
     /// <inheritdoc/>

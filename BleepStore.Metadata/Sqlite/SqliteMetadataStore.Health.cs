@@ -8,7 +8,8 @@ namespace BleepStore.Metadata.Sqlite;
 /// </summary>
 public sealed partial class SqliteMetadataStore
 {
-    // Larger databases are not scanned, because a scan reads the whole file and prevents the WAL from being reset until it ends.
+    // The health check scans a database for corruption only up to this size. A scan reads the whole file, and the WAL cannot be reset while
+    // the scan runs.
     private const long MaxScanBytes = 256L << 20;
     private static readonly TimeSpan ScanInterval = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan ScanWait = TimeSpan.FromMilliseconds(250);
@@ -19,7 +20,7 @@ public sealed partial class SqliteMetadataStore
     private long? _scanStartedAt;
     private volatile SqliteException? _scanCorruption;
 
-    /// <summary>The reason why checksums could not be added to the database, or null.</summary>
+    /// <summary>The reason why page checksums could not be added to the database at startup, or null if there was no problem.</summary>
     internal string? ChecksumProblem { get; }
 
     /// <inheritdoc/>
@@ -44,14 +45,15 @@ public sealed partial class SqliteMetadataStore
 
     /// <inheritdoc/>
     /// <remarks>
-    /// Also verifies the key order and the indexes. If the file was already corrupt when page checksums were added to it, the checksums
-    /// cannot reveal that corruption.
+    /// Verifies the page checksums, the sort order of the rows, and the indexes. Checksums alone are not enough, because they cannot reveal
+    /// corruption that occurred before they were added to the file.
     /// </remarks>
     public ValueTask VerifyAsync(CancellationToken cancellationToken) => VerifyAsync("PRAGMA integrity_check(1)", cancellationToken);
 
     private async ValueTask VerifyAsync(string pragma, CancellationToken cancellationToken)
     {
-        // A snapshot has its own connection, so cached pages cannot hide corruption in the file.
+        // Use a snapshot, because it opens a new connection. An existing connection might read pages from its cache and miss corruption in
+        // the file.
         await using var snapshot = new SqliteMetadataStore(this);
         try
         {

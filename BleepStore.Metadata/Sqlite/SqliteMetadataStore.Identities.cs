@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>The queries for accounts and their identities.</summary>
+/// <summary>The queries for accounts and their IAM identities.</summary>
 public sealed partial class SqliteMetadataStore
 {
     /// <inheritdoc/>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>Queries for store properties.</summary>
+/// <summary>The queries for store properties, which are small named values that describe this database.</summary>
 public sealed partial class SqliteMetadataStore
 {
     /// <inheritdoc/>

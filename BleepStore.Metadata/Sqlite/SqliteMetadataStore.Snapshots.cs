@@ -24,7 +24,7 @@ public sealed partial class SqliteMetadataStore
         var snapshot = new SqliteMetadataStore(this);
         try
         {
-            // The first read fixes the transaction's point in time.
+            // Read immediately, because a SQLite transaction sees the database as it was at the time of its first read.
             snapshot._sequenceWhenOpened = await snapshot.ReadAsync(0, static (queries, _) => queries.Database.QueryInt64("SELECT sequence FROM meta WHERE id = 1"), cancellationToken);
             return snapshot;
         }

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>The query for store encryption keys.</summary>
+/// <summary>The query for store keys, which encrypt the data keys of objects.</summary>
 public sealed partial class SqliteMetadataStore
 {
     /// <inheritdoc/>

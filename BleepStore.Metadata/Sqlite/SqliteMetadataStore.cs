@@ -26,10 +26,15 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
     private int _disposed;
 
     /// <summary>Locks the directory, opens or creates the database and starts the committer (the writer thread).</summary>
-    /// <param name="crashPoint">Called at <c>commit.before</c> and <c>commit.after</c> of every transaction; for crash tests.</param>
-    /// <param name="fatal">Called once with an error message when durability is lost. By default, terminates the process immediately.</param>
+    /// <param name="crashPoint">
+    /// A hook for crash tests. Called with <c>commit.before</c> before every commit and with <c>commit.after</c> after it.
+    /// </param>
+    /// <param name="fatal">
+    /// Called once with an error message when the store cannot safely continue, for example after a failed fsync. The default handler
+    /// terminates the process immediately.
+    /// </param>
     /// <exception cref="MetadataFormatException">The file is not a BleepStore database or is from a newer release.</exception>
-    /// <exception cref="MetadataUnavailableException">Another process holds the directory, or the file cannot be read.</exception>
+    /// <exception cref="MetadataUnavailableException">Another process has locked the directory, or the file cannot be read.</exception>
     public SqliteMetadataStore(SqliteMetadataOptions options, Action<string>? crashPoint = null, Action<string>? fatal = null)
     {
         _time = options.Time;
@@ -104,7 +109,10 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
     /// <inheritdoc/>
     public int MaxInlineBytes => 64 << 10;
 
-    /// <summary>Whether the disk filled up and the reserve file was deleted to free space. In this state, only commands that free space can run.</summary>
+    /// <summary>
+    /// Whether the disk is full. In this state, only commands that free space can run. They use the space that was gained by deleting the
+    /// <see cref="SpaceReserve"/> file.
+    /// </summary>
     public bool IsOutOfSpace => _reserve.IsMissing;
 
     /// <inheritdoc/>

@@ -152,7 +152,7 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
                 query),
             _objectRows);
 
-    /// <summary>A version or delete marker by its id, current or not.</summary>
+    /// <summary>Finds a current or noncurrent version or delete marker by its version id.</summary>
     public ObjectRecord? FindVersion(long bucketId, string key, string versionId)
         => ReadConsistently(() => FindAnyVersion(bucketId, key, versionId));
 
@@ -164,7 +164,9 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
     private ObjectRecord? FindAnyVersion(long bucketId, string key, string versionId)
         => FindObject(bucketId, key) is { } current && current.VersionId == versionId ? current : Versions.Find(bucketId, key, versionId);
 
-    /// <summary>A version or delete marker by its <see cref="ObjectRecord.Order"/>, current or not.</summary>
+    /// <summary>
+    /// Finds a current or noncurrent version or delete marker by its unique write timestamp, <see cref="ObjectRecord.Order"/>.
+    /// </summary>
     public ObjectRecord? FindVersion(long bucketId, string key, long order)
         => ReadConsistently(() => FindObject(bucketId, key) is { } current && current.Order == order ? current : Versions.Find(bucketId, key, order));
 
@@ -196,7 +198,7 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
                 query),
             _uploadRows);
 
-    /// <summary>Lists the open uploads that follow the given one.</summary>
+    /// <summary>Lists a bucket's open multipart uploads, starting after the given object key and upload id.</summary>
     public List<UploadRecord> ListUploads(long bucketId, string afterKey, string afterUploadId, int limit)
         => _uploadRows.Bind(bucketId).BindKey(afterKey).Bind(afterUploadId).All(limit, row => UploadRecordEncoding.Decode(row.Bytes(1)));
 
@@ -259,7 +261,7 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
     public List<StoreKeyRecord> ListStoreKeys()
         => _storeKeys.All(int.MaxValue, row => new StoreKeyRecord((int)row.Int64(0), row.Bytes(1).ToArray()));
 
-    // A database opened read-only is not migrated, so the table may not exist.
+    // The properties table may not exist, because an older database is not migrated when it is opened read-only.
     public string? FindProperty(string name) => _hasProperties.First(_ => true) ? _property.Bind(name).First(row => row.Text(0)) : null;
 
     public List<KeyValuePair<string, string>> ListProperties(string prefix, string? after, int limit)
@@ -307,7 +309,7 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
     }
 }
 
-/// <summary>A cursor over a bucket's rows that seeks by rebinding a range query.</summary>
+/// <summary>A cursor over a bucket's rows. To seek, it runs its range query again with a new lower bound.</summary>
 internal sealed class SqliteCursor<TRecord>(
     SqliteStatement rows, long bucketId, bool hasUploadId, Func<SqliteStatement, string, TRecord> read)
     : IKeyCursor<TRecord>

@@ -27,7 +27,7 @@ internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, 
     /// <summary>The first corruption error that a query encountered, if any.</summary>
     public SqliteException? Corruption { get; private set; }
 
-    /// <summary>Runs a query on a pooled connection. Completes synchronously if one is available.</summary>
+    /// <summary>Runs a query on a pooled connection. Completes synchronously if a connection is available.</summary>
     public ValueTask<TResult> ReadAsync<TArgument, TResult>(
         TArgument argument, Func<TQueries, TArgument, TResult> read, CancellationToken cancellationToken)
     {
@@ -108,7 +108,7 @@ internal sealed class SqliteReaders<TQueries>(string path, Func<SqliteDatabase, 
             throw new MetadataUnavailableException("The metadata snapshot was lost after an error.", outcomeUnknown: false);
         }
 
-#pragma warning disable CA2000 // The queries own the connection, and Return or Dispose dispose of it.
+#pragma warning disable CA2000 // The prepared queries own the connection. It is closed in Return or Dispose.
         var database = isReadOnly ? SqliteDatabase.OpenReadOnly(path, BusyTimeout) : SqliteDatabase.OpenExisting(path, BusyTimeout);
 #pragma warning restore CA2000
         try

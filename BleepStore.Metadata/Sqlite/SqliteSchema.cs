@@ -7,7 +7,7 @@ namespace BleepStore.Metadata.Sqlite;
 /// <summary>Creates, validates and migrates the database schema.</summary>
 internal static class SqliteSchema
 {
-    /// <summary>The format that this release writes. It is stored in <c>user_version</c>.</summary>
+    /// <summary>The schema version that this release writes. It is stored in <c>PRAGMA user_version</c>.</summary>
     public static int Format => 1 + Migrations.Length;
 
     /// <summary>The ASCII code of "BLPS". It is stored in <c>application_id</c>.</summary>
@@ -16,7 +16,10 @@ internal static class SqliteSchema
     /// <summary>Settings that must be applied before the first table is created.</summary>
     private const string NewFilePragmas = "PRAGMA auto_vacuum=INCREMENTAL;";
 
-    /// <summary>The format 1 schema. A new database runs this and then every migration, so new and upgraded databases are identical.</summary>
+    /// <summary>
+    /// The schema of format 1. A new database is created with this script followed by every migration, so new and upgraded databases have
+    /// the same schema.
+    /// </summary>
     private const string Tables = """
         CREATE TABLE meta (
             id INTEGER PRIMARY KEY CHECK (id = 1), store_id TEXT NOT NULL, release TEXT NOT NULL,
@@ -61,7 +64,7 @@ internal static class SqliteSchema
         CREATE TABLE boots (node INTEGER NOT NULL, boot INTEGER NOT NULL, swept INTEGER NOT NULL, PRIMARY KEY (node, boot)) WITHOUT ROWID;
         """;
 
-    /// <summary>The migrations in order, starting with format 1 to 2. Append only.</summary>
+    /// <summary>The migrations in order. The first one upgrades format 1 to format 2. Add new migrations only at the end.</summary>
     private static readonly string[] Migrations =
     [
         """
@@ -80,8 +83,8 @@ internal static class SqliteSchema
         """,
         "CREATE TABLE properties (name TEXT PRIMARY KEY, value TEXT NOT NULL) WITHOUT ROWID;",
 
-        // Format 8 changes no table. Its only purpose is to stop older releases from opening the file, because they would not update the
-        // page checksums.
+        // Format 8 changes no table. Its only purpose is to stop older releases from opening the file. Those releases would write pages
+        // without updating the page checksums.
         "",
         "CREATE TABLE IF NOT EXISTS bucket_usage (bucket_id INTEGER PRIMARY KEY, record BLOB NOT NULL);",
     ];

@@ -5,7 +5,7 @@ using SQLitePCL;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>Row operations and counters for the outbox and dead letters.</summary>
+/// <summary>Row operations and counters for the outbox (events that await delivery) and dead letters (undeliverable events).</summary>
 internal sealed partial class SqliteTransaction
 {
     private const int EventsPerBatch = 64;
@@ -33,7 +33,9 @@ internal sealed partial class SqliteTransaction
         _meta = _meta with { Events = _meta.Events - ChangedRows };
     }
 
-    /// <summary>Deletes events, using one range delete when a batch is contiguous, as it usually is.</summary>
+    /// <summary>
+    /// Deletes events in batches. The events of a batch are usually adjacent in the outbox, and one range delete then removes them all.
+    /// </summary>
     public void DeleteEvents(ImmutableArray<(long Sequence, int Ordinal)> events)
     {
         foreach (var batch in events.Distinct().Order().Chunk(EventsPerBatch))

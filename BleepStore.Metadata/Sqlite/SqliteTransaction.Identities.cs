@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>Row operations for identities.</summary>
+/// <summary>Row operations for IAM identities.</summary>
 internal sealed partial class SqliteTransaction
 {
     /// <inheritdoc/>

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>Row operations for the lifecycle checkpoint.</summary>
+/// <summary>Row operations for the saved position of the scan that applies S3 lifecycle rules.</summary>
 internal sealed partial class SqliteTransaction
 {
     /// <inheritdoc/>

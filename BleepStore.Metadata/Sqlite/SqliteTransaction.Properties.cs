@@ -1,6 +1,6 @@
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>Row operations for store properties.</summary>
+/// <summary>Row operations for store properties, which are small named values that describe this database.</summary>
 internal sealed partial class SqliteTransaction
 {
     /// <inheritdoc/>

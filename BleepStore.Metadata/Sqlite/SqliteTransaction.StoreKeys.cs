@@ -1,6 +1,6 @@
 namespace BleepStore.Metadata.Sqlite;
 
-/// <summary>Row operations for store encryption keys.</summary>
+/// <summary>Row operations for store keys, which encrypt the data keys of objects.</summary>
 internal sealed partial class SqliteTransaction
 {
     /// <inheritdoc/>

@@ -6,8 +6,9 @@ using SQLitePCL;
 namespace BleepStore.Metadata.Sqlite;
 
 /// <summary>
-/// The write transaction for a batch of commands. Bucket counters and the meta row (store-wide counters) are buffered and written once per batch.
-/// Only the <see cref="SqliteCommitter"/> thread uses it: begin, apply commands, flush, then commit or roll back.
+/// The write transaction for a batch of commands. Bucket counters and the meta row (store-wide counters) are buffered and written once per
+/// batch. Only the <see cref="SqliteCommitter"/> thread uses this class. For each batch, that thread calls <see cref="Begin"/>, applies the
+/// commands, calls <see cref="Flush"/>, and then commits or rolls back.
 /// </summary>
 internal sealed partial class SqliteTransaction : IMetadataTransaction
 {
@@ -38,7 +39,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
         _meta = _committed;
     }
 
-    /// <summary>Sequence of the last command that was committed.</summary>
+    /// <summary>The sequence number of the last committed command.</summary>
     public long CommittedSequence => _committed.Sequence;
 
     /// <inheritdoc/>
@@ -53,7 +54,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
     /// <summary>Starts the next command of the batch.</summary>
     public void BeginCommand() => (_garbage, _events, _commandWrote) = (0, 0, false);
 
-    /// <summary>Ends a command. The sequence advances only if the command wrote something.</summary>
+    /// <summary>Ends a command. The sequence number advances only if the command wrote something.</summary>
     public void EndCommand()
     {
         if (_commandWrote)
@@ -281,7 +282,8 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
         Insert(owner);
         if (raw.sqlite3_changes(_database.Handle) == 0)
         {
-            // Blob ids are unique, so a conflict means a replayed command. Reassign the row to the new owner.
+            // The blob already has an owner row, which records the object or part that uses it. Blob ids are unique, so this happens only
+            // when a command is replayed. Replace the row.
             DeleteBlobOwner(owner.BlobId);
             Insert(owner);
         }

@@ -8,7 +8,8 @@ internal sealed class SqliteUsageQueries(SqliteDatabase database)
 {
     private const string WithDetails = "SELECT bucket_id, objects, bytes, record FROM bucket_counters LEFT JOIN bucket_usage USING (bucket_id)";
 
-    // For a file from an earlier release, which lacks the detailed counters. Such a file is not migrated if it is opened read-only.
+    // Used when the bucket_usage table is missing. That happens when a database from an earlier release is opened read-only, which skips
+    // migrations.
     private const string WithoutDetails = "SELECT bucket_id, objects, bytes, NULL FROM bucket_counters";
 
     private const string OfBucket = " WHERE bucket_id = ?";

@@ -40,7 +40,7 @@ internal sealed class SqliteVersionQueries(SqliteDatabase database)
     public int CountNewer(long bucketId, string key, long order, int limit)
         => _countNewer.Bind(bucketId).BindKey(key).Bind(order).Bind(limit).First(row => row.Int32(0));
 
-    /// <summary>Lists the versions that follow the given one.</summary>
+    /// <summary>Lists a bucket's versions, starting after the version with the given object key and write timestamp.</summary>
     public List<ObjectRecord> List(long bucketId, string afterKey, long afterOrder, int limit)
     {
         var versions = _olderRows.Bind(bucketId).BindKey(afterKey).Bind(afterOrder).All(limit, Read);
@@ -50,10 +50,13 @@ internal sealed class SqliteVersionQueries(SqliteDatabase database)
         static ObjectRecord Read(SqliteStatement row) => ObjectRecordEncoding.Decode(row.Bytes(1), row.Text(0));
     }
 
-    /// <summary>Opens a cursor over a bucket's versions. Only one can be active at a time.</summary>
+    /// <summary>Opens a cursor over a bucket's versions. Only one cursor per connection can be in use at a time.</summary>
     public IKeyCursor<ObjectRecord> OpenCursor(long bucketId) => new Cursor(_rows, _olderRows, bucketId);
 
-    /// <summary>Uses separate statements to seek to a key and to seek within a key's versions, so that no seek has to scan rows.</summary>
+    /// <summary>
+    /// Uses two statements, so that a seek never has to scan rows. One seeks to an object key, and the other seeks among that key's
+    /// versions.
+    /// </summary>
     private sealed class Cursor(SqliteStatement rows, SqliteStatement olderRows, long bucketId) : IKeyCursor<ObjectRecord>
     {
         private bool _isWithinKey;

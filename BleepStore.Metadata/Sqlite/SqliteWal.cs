@@ -12,8 +12,8 @@ namespace BleepStore.Metadata.Sqlite;
 /// </remarks>
 /// <param name="database">The writer connection.</param>
 /// <param name="isMarked">
-/// Whether the flag is set in the main file. If so, the writer must clear the flag again, because a crash may have lost the earlier commit
-/// that cleared it.
+/// Whether the flag is set in the main file. If it is, the writer must commit the cleared flag again, because a crash may have removed the
+/// earlier commit from the WAL.
 /// </param>
 internal sealed class SqliteWal(SqliteDatabase database, bool isMarked)
 {
@@ -37,13 +37,16 @@ internal sealed class SqliteWal(SqliteDatabase database, bool isMarked)
         }
         catch (SqliteException)
         {
-            // The file has an older format or is not a BleepStore database, or a checkpoint was interrupted. Opening the database normally
-            // handles each case.
+            // The flag is unreadable if the file has an older format, is not a BleepStore database, or was left by an interrupted
+            // checkpoint. Each case is handled later, when the database is opened normally.
             return false;
         }
     }
 
-    /// <summary>Clears the "WAL needed" flag in a complete copy of a database. The copy has the flag if it was made during a checkpoint.</summary>
+    /// <summary>
+    /// Clears the "WAL needed" flag in a copy of a database that already contains every commit and so needs no WAL. The flag is set in such
+    /// a copy if the copy was made during a checkpoint.
+    /// </summary>
     public static void Detach(string copy)
     {
         if (IsNeededBy(copy))
@@ -53,7 +56,7 @@ internal sealed class SqliteWal(SqliteDatabase database, bool isMarked)
         }
     }
 
-    /// <summary>Throws if the database would open without some of its commits.</summary>
+    /// <summary>Throws if opening the database would lose commits.</summary>
     /// <exception cref="MetadataFormatException">The WAL is missing or corrupt.</exception>
     public static void Verify(string path)
     {
@@ -70,8 +73,14 @@ internal sealed class SqliteWal(SqliteDatabase database, bool isMarked)
         }
     }
 
-    /// <summary>After an unclean shutdown, makes the WAL durable and evicts the main file from the page cache.</summary>
-    /// <remarks>The WAL still contains all pages from a failed or interrupted checkpoint, so the next checkpoint rewrites them.</remarks>
+    /// <summary>
+    /// After an unclean shutdown, the page cache may hold data that never reached the disk. This method makes the WAL durable and evicts
+    /// the main file from the page cache.
+    /// </summary>
+    /// <remarks>
+    /// The eviction may discard pages that a failed or interrupted checkpoint wrote. That is safe, because the WAL still contains those
+    /// pages and the next checkpoint writes them again.
+    /// </remarks>
     public static void Recover(string path)
     {
         if (!SqliteDatabase.HasWal(path))
@@ -86,7 +95,8 @@ internal sealed class SqliteWal(SqliteDatabase database, bool isMarked)
         }
         catch (IOException error) when (FileCalls.IsFull(error))
         {
-            // There is no space for a copy, so evict the WAL from the cache and use what is on disk. Commits that never reached the disk were never acknowledged.
+            // There is no space to copy the WAL. Evict it from the page cache instead, and use what is on disk. This is safe, because
+            // commits that never reached the disk were never acknowledged.
             InheritedFile.EvictFromPageCache(PathOf(path));
         }
     }
@@ -141,7 +151,7 @@ internal sealed class SqliteWal(SqliteDatabase database, bool isMarked)
         }
         catch (SqliteException)
         {
-            // The normal open handles a missing or unreadable file.
+            // A missing or unreadable file is handled later, when the database is opened normally.
             return false;
         }
     }

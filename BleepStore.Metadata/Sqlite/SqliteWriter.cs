@@ -22,7 +22,7 @@ internal sealed class SqliteWriter : IDisposable
     /// <summary>The minimum WAL size, in pages, that triggers a checkpoint.</summary>
     private const int MinCheckpointPages = 128;
 
-    /// <summary>The target checkpoint duration. The checkpoint threshold adapts to meet it.</summary>
+    /// <summary>The target duration of a checkpoint. If checkpoints take longer, the writer starts them at a smaller WAL size.</summary>
     private static readonly TimeSpan CheckpointTime = TimeSpan.FromMilliseconds(25);
 
     /// <summary>How long a checkpoint waits for readers of the WAL.</summary>
@@ -77,7 +77,8 @@ internal sealed class SqliteWriter : IDisposable
     public bool HasChecksums => ChecksumVfs.IsEnabled(_database);
 
     /// <summary>
-    /// Adjusts the count of open snapshots. While a snapshot is open, checkpoints do not wait for readers, because snapshots are long-lived.
+    /// Adjusts the count of open snapshots. While a snapshot is open, checkpoints do not wait for readers. A snapshot is a long-lived
+    /// reader, so the wait would only time out.
     /// </summary>
     public void CountSnapshots(int change) => Interlocked.Add(ref _snapshots, change);
 
@@ -88,7 +89,10 @@ internal sealed class SqliteWriter : IDisposable
         return statement.First(row => row.Text(0))!;
     }
 
-    /// <summary>Checkpoints when the WAL reaches the adaptive threshold. Never truncates the WAL, because its space is needed if the disk fills up.</summary>
+    /// <summary>
+    /// Runs a checkpoint if the WAL has grown large enough. Never truncates the WAL file, so that commits can reuse its space if the disk
+    /// fills up.
+    /// </summary>
     public void CheckpointWhenDue()
     {
         raw.sqlite3_db_status(_database.Handle, raw.SQLITE_DBSTATUS_CACHE_WRITE, out var pages, out _, 1);
@@ -107,7 +111,7 @@ internal sealed class SqliteWriter : IDisposable
         }
     }
 
-    /// <summary>Returns free pages to the file system. Returns true if more may remain.</summary>
+    /// <summary>Releases some of the database's free pages to the file system. Returns true if more free pages may remain.</summary>
     public bool ReleaseFreePages()
     {
         var free = FreePages();
@@ -160,7 +164,7 @@ internal sealed class SqliteWriter : IDisposable
         }
         catch (SqliteException error) when (error.IsFull)
         {
-            // A full disk must not prevent startup. The next checkpoint retries.
+            // A full disk must not prevent startup. The next checkpoint updates the flag.
         }
     }
 

@@ -14,8 +14,9 @@ internal static class WalFrames
 
     /// <summary>Returns true if an invalid frame precedes a commit that is known to have been synced.</summary>
     /// <remarks>
-    /// A commit is known to be synced if it has several frames and another valid frame follows it. A commit with only one frame may be
-    /// unsynced, because <see cref="SqliteWal.Mark"/> writes such commits without a sync.
+    /// A commit is known to be synced if it has several frames and another valid frame follows it, because the writer syncs such a commit
+    /// before it writes the next one. A commit with only one frame may be unsynced, because <see cref="SqliteWal.Mark"/> writes
+    /// single-frame commits without a sync.
     /// </remarks>
     public static bool HasCorruptCommit(string walPath, bool hasPageChecksums)
     {
@@ -38,9 +39,9 @@ internal static class WalFrames
 
             var isCommit = frame[4..8].ContainsAnyExcept((byte)0);
 
-            // A frame can pass SQLite's checksum even though the page's trailer (BleepStore's own checksum) never reached the disk. Such a
-            // frame counts as corrupt if its commit was synced. Every commit is synced except the one from SqliteWal.Mark. The rest of the
-            // page is intact, so IsWalFlagPage can still tell whether the frame belongs to that unsynced commit.
+            // BleepStore stores its own checksum in a trailer at the end of each page. A frame can pass SQLite's checksum even though this
+            // trailer never reached the disk. That counts as corruption only if the frame's commit was synced. The only unsynced commits
+            // are those in which SqliteWal.Mark writes its flag page. IsWalFlagPage recognizes that page without reading the trailer.
             var hasStaleTrailer = isValid && hasPageChecksums && !PageChecksum.IsValidFrame(frame);
             followsSync = isValid && isCommit && (isInTransaction || (hasStaleTrailer && !PageChecksum.IsWalFlagPage(frame[FrameHeaderBytes..])));
             (isInTransaction, hasInvalidFrame, previous) = (isValid && !isCommit, hasInvalidFrame || !isValid || hasStaleTrailer, stored);
