@@ -24,7 +24,8 @@ internal sealed partial class HealthCheckRunner(HealthCheckRegistration registra
         {
             if (_running is null or { IsCompleted: true })
             {
-                // A check that blocks its thread, such as on a failing disk, must not block the request.
+                // A check may block its thread, for example on a failing disk. Run it on the thread pool so that it cannot block the
+                // request. A passive check only reads memory, so it runs on this thread.
                 _running = _isPassive ? RunAsync() : Task.Run(RunAsync);
             }
 
@@ -47,7 +48,7 @@ internal sealed partial class HealthCheckRunner(HealthCheckRegistration registra
         return await registration.Factory(scope.ServiceProvider).CheckHealthAsync(new HealthCheckContext { Registration = registration }, timeout.Token);
     }
 
-    // Probes arrive every few seconds, so only changes are logged.
+    // Health probes arrive every few seconds, so log only when the result changes.
     private void LogChange(HealthCheckResult result)
     {
         var error = result.Exception?.Message ?? (result.Status == HealthStatus.Unhealthy ? nameof(HealthStatus.Unhealthy) : null);

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace BleepStore.ServiceDefaults;
 
 /// <summary>
-/// Serves <c>/health</c>, <c>/healthz</c> and <c>/readyz</c>. These endpoints are unauthenticated, so they show a check's name,
-/// status and description. Exceptions appear only in the log.
+/// Serves <c>/health</c>, <c>/healthz</c> and <c>/readyz</c>. These endpoints are unauthenticated, so a response reveals at most each
+/// check's name, status, latency and description. Exceptions appear only in the log.
 /// </summary>
 /// <param name="checks">Runs the registered checks.</param>
 /// <param name="isReady">Returns true between the end of startup and the beginning of shutdown.</param>
@@ -30,7 +30,7 @@ public sealed class HealthEndpoints(HealthMonitor checks, Func<bool> isReady, bo
     /// <summary>Responds with 200 even if a dependency is unavailable, because restarting the server would not help.</summary>
     public void WriteLiveness(HttpContext context) => WriteEmpty(context, isEnabled ? StatusCodes.Status200OK : StatusCodes.Status404NotFound);
 
-    /// <summary>Responds with 503 during shutdown and while a dependency is unavailable.</summary>
+    /// <summary>Responds with 503 during startup and shutdown, and while a dependency is unavailable.</summary>
     public async Task WriteReadinessAsync(HttpContext context)
     {
         if (!isEnabled)

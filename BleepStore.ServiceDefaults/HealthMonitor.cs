@@ -6,9 +6,9 @@ using Microsoft.Extensions.Options;
 namespace BleepStore.ServiceDefaults;
 
 /// <summary>
-/// Runs every registered <see cref="IHealthCheck"/> on behalf of unauthenticated probes. It differs from
-/// <see cref="HealthCheckService"/> in four ways. Concurrent callers share one run, and the report is cached for one second. A check
-/// times out even if it ignores cancellation, and only changes are logged.
+/// Runs every registered <see cref="IHealthCheck"/> for the unauthenticated health endpoints. Unlike <see cref="HealthCheckService"/>, this
+/// class lets concurrent callers share one run and caches the report for one second. It also times out a check that ignores cancellation,
+/// and logs a result only when it changes.
 /// </summary>
 public sealed class HealthMonitor(IOptions<HealthCheckServiceOptions> options, IServiceScopeFactory scopes, TimeProvider time, ILogger<HealthMonitor> logger)
 {

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Configuration;
 namespace BleepStore.ServiceDefaults;
 
 /// <summary>An OpenTelemetry signal (traces, metrics or logs) and its environment variables. Signal-specific variables override the general ones.</summary>
-/// <param name="Name">The name used in variables, such as TRACES in <c>OTEL_EXPORTER_OTLP_TRACES_ENDPOINT</c>.</param>
+/// <param name="Name">The signal's name in environment variables, such as TRACES in <c>OTEL_EXPORTER_OTLP_TRACES_ENDPOINT</c>.</param>
 internal sealed record OtlpSignal(string Name)
 {
     public static readonly OtlpSignal Traces = new("TRACES");

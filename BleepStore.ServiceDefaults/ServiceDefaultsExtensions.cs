@@ -18,8 +18,8 @@ public static class ServiceDefaultsExtensions
     {
         builder.Services.AddDefaultHealthChecks();
 
-        // Unlike Aspire's template, register OpenTelemetry only if a signal is enabled. It costs startup time and memory even without a
-        // collector.
+        // Register OpenTelemetry only if a signal is enabled, because it costs startup time and memory even without a collector. Aspire's
+        // template always registers it.
         OtlpSignal[] signals = [OtlpSignal.Traces, OtlpSignal.Metrics, OtlpSignal.Logs];
         if (Array.Exists(signals, signal => signal.IsEnabled(builder.Configuration)))
             Telemetry.Add(builder);
@@ -27,7 +27,10 @@ public static class ServiceDefaultsExtensions
         return builder;
     }
 
-    /// <summary>Adds the <see cref="HealthMonitor"/> behind <see cref="HealthEndpoints"/>. Add one check per dependency to the returned builder.</summary>
+    /// <summary>
+    /// Adds the <see cref="HealthMonitor"/> that <see cref="HealthEndpoints"/> uses. Register one check per dependency on the returned
+    /// builder.
+    /// </summary>
     public static IHealthChecksBuilder AddDefaultHealthChecks(this IServiceCollection services)
     {
         services.TryAddSingleton(TimeProvider.System);

@@ -69,7 +69,8 @@ internal static class Telemetry
         if (int.TryParse(signal.Find(configuration, "TIMEOUT"), CultureInfo.InvariantCulture, out var milliseconds))
             exporter.TimeoutMilliseconds = milliseconds;
 
-        // A signal-specific endpoint is used as is. The exporter appends the signal's path only to the general endpoint.
+        // A signal-specific endpoint is used unchanged. The exporter appends a path such as /v1/traces only to the general endpoint,
+        // OTEL_EXPORTER_OTLP_ENDPOINT.
         if (Uri.TryCreate(signal.Find(configuration, "ENDPOINT"), UriKind.Absolute, out var endpoint))
             exporter.Endpoint = endpoint;
     }
