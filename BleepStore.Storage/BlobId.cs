@@ -4,8 +4,8 @@ using System.Globalization;
 namespace BleepStore.Storage;
 
 /// <summary>
-/// A unique blob identifier: node (4 bytes), boot (4 bytes) and sequence (8 bytes), formatted as 32 hex digits. A boot is one run of a
-/// node, from start to exit. Ids are never reused.
+/// A unique blob identifier, formatted as 32 hex digits. It consists of a node number (4 bytes), a boot number (4 bytes) and a sequence
+/// number (8 bytes). A boot is one run of a server, from start to exit. Ids are never reused.
 /// </summary>
 /// <param name="Value">The 16 bytes as a big-endian number: node in the top 32 bits, then boot, then sequence.</param>
 public readonly record struct BlobId(UInt128 Value) : IComparable<BlobId>
@@ -20,10 +20,13 @@ public readonly record struct BlobId(UInt128 Value) : IComparable<BlobId>
     {
     }
 
-    /// <summary>The number of the node that created the id; 0 for an embedded store.</summary>
+    /// <summary>
+    /// The node number. All servers use 0, so ids from different servers differ in <see cref="Boot"/> instead. A storage pool uses some of
+    /// these bits to give each erasure-coded shard of a blob its own id.
+    /// </summary>
     public uint Node => (uint)(Value >> 96);
 
-    /// <summary>The boot number of that node, which increases each time the node starts.</summary>
+    /// <summary>The boot number of the server run that created the id. Each server start gets a higher number.</summary>
     public uint Boot => (uint)((Value >> 64) & uint.MaxValue);
 
     /// <summary>The sequence number within the boot.</summary>

@@ -1,6 +1,8 @@
 namespace BleepStore.Storage;
 
-/// <summary>A thread-safe bitmap of blob ids. Ids are sequential within one run of a server, so a million ids take about 130 KB.</summary>
+/// <summary>
+/// A thread-safe set of blob ids, stored as a bitmap. Ids are sequential within one run of a server, so a million ids take about 130 KB.
+/// </summary>
 internal sealed class BlobIdSet
 {
     private const int PageBits = 12;

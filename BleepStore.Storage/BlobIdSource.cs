@@ -1,7 +1,7 @@
 namespace BleepStore.Storage;
 
-/// <summary>Generates the blob ids of one boot (one run of a node, from start to exit). Thread safe.</summary>
-/// <param name="node">The node number; 0 for a single server.</param>
+/// <summary>Generates the blob ids of one boot (one run of a server, from start to exit). Thread safe.</summary>
+/// <param name="node">The node number. All servers use 0.</param>
 /// <param name="boot">The boot number, which must already be stored durably (see <see cref="Local.StorageRoot.Claim"/>).</param>
 public sealed class BlobIdSource(uint node, uint boot)
 {

@@ -55,7 +55,7 @@ public static class BlobCrashPoints
     /// <summary>The deletion marks are durable but not acknowledged.</summary>
     public const string PackDeleted = "pack.deleted";
 
-    /// <summary>A pack's live entries are copied to a temporary file and synced.</summary>
+    /// <summary>Compaction has copied a pack's remaining entries to a temporary file and synced that file.</summary>
     public const string PackCopied = "pack.copied";
 
     /// <summary>The compacted file is renamed over the pack, but the directory is not synced.</summary>

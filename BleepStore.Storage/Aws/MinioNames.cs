@@ -3,14 +3,14 @@ using System.Text;
 namespace BleepStore.Storage.Aws;
 
 /// <summary>
-/// Recognizes the keys that MinIO can store. MinIO maps each path segment to a directory. It reports an invalid key only when the
-/// upload completes, and sometimes does not report it at all, so keys must be checked in advance.
+/// Checks whether MinIO can store an object key. MinIO maps each path segment of a key to a directory, so some keys are invalid. Keys must
+/// be checked in advance, because MinIO reports an invalid key only at the end of the upload, or not at all.
 /// </summary>
 internal static class MinioNames
 {
     private const int MaxSegmentBytes = 255;
 
-    // MinIO's internal encoding of a trailing slash. Such objects are not versioned.
+    // MinIO's internal encoding of a trailing slash. MinIO keeps no versions of an object whose key has this suffix.
     private const string DirectorySuffix = "__XLDIR__";
 
     public static bool IsValid(string key) => key.Split('/').All(segment =>

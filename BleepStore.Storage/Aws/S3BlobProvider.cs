@@ -18,10 +18,10 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
 
     private const int MaxKeyBytes = 1024;
 
-    // Pages are small because aborting each upload takes a separate request.
+    // The page size for listing uploads. It is small because aborting each upload takes a separate request.
     private const int UploadsPerPage = 50;
 
-    // Each listed version may need a separate HEAD request.
+    // The page size for listing versions. It is limited because each version may need a separate HEAD request.
     private const int VersionsPerPage = 500;
     private const int MaxConcurrentRequests = 32;
 
@@ -107,7 +107,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
         var page = await client.ListVersionsAsync(
             new ListVersionsRequest { BucketName = bucket, Prefix = prefix, KeyMarker = key, VersionIdMarker = version, MaxKeys = VersionsPerPage }, cancellationToken);
         var found = new ConcurrentBag<(ObjectName, ProviderObject)>();
-        // If the name is not a blob id, read the id from the object's metadata.
+        // An object's name is either its blob id or the client's S3 key. In the second case, read the blob id from the object's metadata.
         await Parallel.ForEachAsync(
             (page.Versions ?? []).Where(item => item.IsDeleteMarker != true),
             new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentRequests, CancellationToken = cancellationToken },
@@ -177,7 +177,8 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
         "NoSuchBucket" => FaultKind.Rejected,
         "SlowDown" or "Throttling" or "ThrottlingException" or "RequestLimitExceeded" or "TooManyRequests" => FaultKind.Throttled,
         "InsufficientStorage" or "QuotaExceeded" or "XMinioStorageFull" or "EntityTooLarge" => FaultKind.Full,
-        // Retryable: data corrupted or lost in transit, or clock skew, which the SDK corrects from the response.
+        // These errors can succeed on a retry. They indicate data corrupted or lost in transit, a conflict with another request, or clock
+        // skew. The SDK corrects clock skew by using the time in the error response.
         "BadDigest" or "XAmzContentSHA256Mismatch" or "IncompleteBody" or "RequestTimeout" or "RequestTimeTooSkewed" or "ConditionalRequestConflict"
             or "OperationAborted" => FaultKind.Transient,
         _ => e.StatusCode switch
@@ -185,7 +186,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
             HttpStatusCode.NotFound => FaultKind.NotFound,
             HttpStatusCode.PreconditionFailed => FaultKind.Exists,
             HttpStatusCode.RequestedRangeNotSatisfiable => FaultKind.OutOfRange,
-            // Also covers SlowDown on a HEAD request, whose response has no error code.
+            // The response to a HEAD request has no error code, so a SlowDown error can be recognized only by its status.
             HttpStatusCode.TooManyRequests or HttpStatusCode.ServiceUnavailable => FaultKind.Throttled,
             HttpStatusCode.InsufficientStorage => FaultKind.Full,
             HttpStatusCode.RequestTimeout or >= HttpStatusCode.InternalServerError and not HttpStatusCode.NotImplemented => FaultKind.Transient,
@@ -213,8 +214,8 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
     }
 
     /// <summary>
-    /// Finds this store's uploads on MinIO. In ListMultipartUploads, MinIO treats the prefix as an exact key. Without a prefix, it
-    /// returns all uploads in one page, so this method omits the prefix and filters the result.
+    /// Finds this store's multipart uploads on MinIO. MinIO treats the prefix in ListMultipartUploads as an exact key, so this method sends
+    /// no prefix. MinIO then returns all uploads in one page, and this method filters them.
     /// </summary>
     private async Task<List<MultipartUpload>> ListUploadsWithoutPrefixAsync(CancellationToken cancellationToken)
     {

@@ -10,11 +10,11 @@ public static class S3ObjectStorage
     /// <param name="client">A client with retries disabled. The backend takes ownership of it.</param>
     /// <param name="bucket">The name of an existing bucket.</param>
     /// <param name="prefix">The key prefix for all objects. May be empty.</param>
-    /// <param name="naming">The object naming scheme.</param>
+    /// <param name="naming">Whether objects in the bucket are named after their blob id or after the client's bucket and key.</param>
     /// <exception cref="StorageUnavailableException">The server is unreachable or rejected the request.</exception>
     public static ValueTask<GatewayObjectStorage> OpenAsync(
         IAmazonS3 client, string bucket, string prefix, TimeProvider time, CancellationToken cancellationToken, ObjectNaming naming = ObjectNaming.Id)
-#pragma warning disable CA2000 // The storage disposes it.
+#pragma warning disable CA2000 // GatewayObjectStorage disposes the provider.
         => GatewayObjectStorage.OpenAsync(new S3BlobProvider(client, bucket, prefix), cancellationToken, time: time, naming: naming);
 #pragma warning restore CA2000
 }

@@ -4,8 +4,9 @@ using Amazon.S3;
 namespace BleepStore.Storage.Aws;
 
 /// <summary>
-/// Prevents overwrites with <c>If-None-Match</c>. If the server rejects that header, as Backblaze B2 does, a HEAD request precedes each
-/// write instead. The HEAD request is not atomic with the write. That is safe because every blob has a single writer.
+/// Prevents overwrites by sending <c>If-None-Match</c>. Some servers, such as Backblaze B2, reject that header. For those servers, a HEAD
+/// request checks that the object does not exist before the write is sent. The check and the write are not atomic. That is safe because
+/// every blob has a single writer.
 /// </summary>
 internal sealed class S3WriteConditions(IAmazonS3 client, string bucket)
 {

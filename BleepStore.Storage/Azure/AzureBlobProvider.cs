@@ -29,7 +29,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
     public int MaximumParts => 50_000;
 
     /// <summary>
-    /// False for Azure. Its uncommitted blocks belong to a blob name rather than to an upload, and any write to that name discards
+    /// Always false. Azure associates uncommitted blocks with a blob name rather than with an upload, and any write to that name discards
     /// them.
     /// </summary>
     public bool IsolatesUploads => false;
@@ -103,9 +103,9 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
     }
 
     /// <summary>
-    /// Deletes one version, or the blob and its snapshots if no version is given. Azure cannot delete the current version by id. In
-    /// that case, this method first deletes the blob by name, which makes the version noncurrent, and then deletes the version. The
-    /// first step is skipped if the blob has been overwritten in the meantime.
+    /// Deletes one version. If no version is given, deletes the blob and its snapshots. Azure cannot delete the current version by id, so
+    /// this method first deletes the blob by name, which makes that version noncurrent. It then deletes the version by id. The delete by
+    /// name is conditional, so it has no effect if the blob has been overwritten in the meantime.
     /// </summary>
     public async Task DeleteAsync(ObjectName name, CancellationToken cancellationToken)
     {
@@ -237,7 +237,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
             }
             catch (RequestFailedException e) when (e.Status is 404 or 409 or 412)
             {
-                // A committed blob already exists.
+                // Either a committed blob with this name exists and must be kept, or there is nothing left to delete.
             }
         }
     }

@@ -11,7 +11,7 @@ public static class AzureObjectStorage
     /// <param name="connectionString">The storage account connection string, including the account key.</param>
     /// <param name="container">The name of an existing container.</param>
     /// <param name="prefix">The name prefix for all blobs. May be empty.</param>
-    /// <param name="naming">The blob naming scheme.</param>
+    /// <param name="naming">Whether Azure blobs are named after BleepStore's blob id or after the client's bucket and key.</param>
     /// <exception cref="StorageUnavailableException">The account is unreachable or rejected the request.</exception>
     /// <exception cref="FormatException">The connection string is invalid.</exception>
     public static ValueTask<GatewayObjectStorage> OpenAsync(

@@ -6,8 +6,9 @@ using System.Runtime.InteropServices;
 namespace BleepStore.Storage.Checksums;
 
 /// <summary>
-/// Hardware-accelerated CRC-32C (Castagnoli). The CPU instruction has a three-cycle latency but can issue every cycle, so three adjacent blocks are
-/// processed in parallel and combined. This reaches 28 GB/s, compared with 15 GB/s for System.IO.Hashing 11.
+/// Hardware-accelerated CRC-32C (Castagnoli). The CPU's CRC instruction takes three cycles, but a new one can start every cycle. This class
+/// therefore computes the CRCs of three adjacent blocks in parallel and combines them. It reaches 28 GB/s, compared with 15 GB/s for
+/// version 11 of System.IO.Hashing.
 /// </summary>
 public static class Crc32C
 {
@@ -17,7 +18,8 @@ public static class Crc32C
     private const uint One = 1u << 31;
     private const uint XToTheEighth = 1u << 23;
 
-    // Large enough to amortize the combine step (8 lookups), and small enough that little of a 64 KiB input is left for the slower loops.
+    // LongBlock is large enough to amortize the 8 table lookups that combine three CRCs. It is also small enough that most of a 64 KiB
+    // input is processed in long blocks, which is the fastest path.
     private const int LongBlock = 4096;
     private const int ShortBlock = 256;
 
@@ -97,7 +99,9 @@ public static class Crc32C
         ^ table[512 + (byte)(register >> 16)]
         ^ table[768 + (register >> 24)];
 
-    /// <summary>Builds the lookup table that advances a register over <paramref name="zeroBytes"/> zero bytes.</summary>
+    /// <summary>
+    /// Builds a lookup table that updates a CRC register as if <paramref name="zeroBytes"/> zero bytes had been appended.
+    /// </summary>
     private static uint[] ShiftTable(int zeroBytes)
     {
         uint power = PowerOfX(zeroBytes);
@@ -110,7 +114,7 @@ public static class Crc32C
         return table;
     }
 
-    /// <summary>x to the power of 8 × <paramref name="bytes"/> modulo the polynomial, by repeated squaring.</summary>
+    /// <summary>Computes x^(8 × <paramref name="bytes"/>) modulo the CRC polynomial, by repeated squaring.</summary>
     private static uint PowerOfX(long bytes)
     {
         uint result = One;

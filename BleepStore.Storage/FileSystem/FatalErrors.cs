@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace BleepStore.Storage.FileSystem;
 
 /// <summary>
-/// Thrown when fsync fails. The kernel may have dropped the dirty pages and reports the error only once, so the process no longer knows what is
-/// durable. It must restart and recover from disk.
+/// Thrown when fsync fails. The kernel may have dropped the dirty pages, and a second fsync would not report the error again. The process
+/// therefore cannot tell which data is durable, and must restart and recover from disk.
 /// </summary>
 public sealed class DurabilityLostException(string path, Exception? innerException = null)
     : IOException($"Could not make {path} durable{(innerException is null ? "" : $" ({innerException.Message})")}", innerException);

@@ -6,8 +6,9 @@ namespace BleepStore.Storage.FileSystem;
 /// </summary>
 /// <remarks>
 /// Implementations throw <see cref="StorageFullException"/> when the disk is full, and <see cref="IOException"/> or
-/// <see cref="UnauthorizedAccessException"/> for other read and write failures. These fail only the current request. A failed sync is reported to
-/// <see cref="IFatalErrors"/>, which terminates the process; in tests, <see cref="DurabilityLostException"/> is thrown instead.
+/// <see cref="UnauthorizedAccessException"/> for other read and write failures. These exceptions affect only the current request. A failed
+/// sync is reported to <see cref="IFatalErrors"/>, which terminates the process; in tests, <see cref="DurabilityLostException"/> is thrown
+/// instead.
 /// </remarks>
 public interface IFileSystem
 {

@@ -24,7 +24,8 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
             return Wrap(File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.Read | FileShare.Delete), path);
         }
 
-        // Check first: an oversized fallocate consumes all free space before it fails, starving other writers.
+        // Check the free space first. If fallocate asks for too much, it takes all free space before it fails, and other writes fail in the
+        // meantime.
         if (preallocateBytes > 0 && preallocateBytes > FreeBytes(Path.GetDirectoryName(path)!))
         {
             throw FileErrors.FromError(LinuxCalls.NoSpace, "preallocate", path);

@@ -1,13 +1,15 @@
 namespace BleepStore.Storage.FileSystem;
 
 /// <summary>
-/// Dedicated threads for blocking disk calls. A sync can block indefinitely and the thread pool adds only one or two threads per second, so
-/// running a burst of syncs on the thread pool would stall all requests, including cached reads.
+/// Dedicated threads for blocking disk calls such as fsync. These calls can block indefinitely, and the .NET thread pool adds only one or
+/// two threads per second. A burst of them on the thread pool would therefore stall all requests, even reads of cached data.
 /// </summary>
 /// <remarks>Threads start on demand up to a limit. Additional jobs wait in FIFO order.</remarks>
 public sealed class SyncThreads : IDisposable
 {
-    /// <summary>Allows enough concurrent syncs for the file system journal to group them into one commit.</summary>
+    /// <summary>
+    /// The default thread limit. It allows enough concurrent syncs that the file system can combine them in one journal commit.
+    /// </summary>
     public const int DefaultMaximum = 32;
 
     private readonly int _maximum;

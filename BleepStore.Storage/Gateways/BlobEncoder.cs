@@ -54,7 +54,7 @@ internal sealed class PlainEncoder : BlobEncoder
         }
     }
 
-    // The chunk size is a multiple of the frame size, so a frame never spans two chunks.
+    // Each checksum covers one 1 MiB chunk. The chunk size is a multiple of the frame size, so a frame never spans two chunks.
     public override int Encode(byte[] frame, int length)
     {
         if (_length % PlainFormat.ChunkSize == 0)

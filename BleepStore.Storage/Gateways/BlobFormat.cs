@@ -24,7 +24,8 @@ internal abstract class BlobFormat
 
 /// <summary>A format in which each chunk, called a frame, ends with its own checksum. See <see cref="FrameLayout"/>.</summary>
 /// <param name="checksumSeed">
-/// The blob id that seeds the checksums. A server-side copy keeps the seed of the blob that it was copied from.
+/// The blob id that is included in every checksum. For a blob that the provider copied, this is the id of the original blob, because the
+/// copy contains the original checksums.
 /// </param>
 internal sealed class FramedFormat(BlobId checksumSeed) : BlobFormat
 {
@@ -37,7 +38,10 @@ internal sealed class FramedFormat(BlobId checksumSeed) : BlobFormat
     public override bool IsValid(long chunk, ReadOnlySpan<byte> stored) => FrameLayout.IsValid(checksumSeed, chunk, stored);
 }
 
-/// <summary>Unmodified data that other programs can read. BleepStore's metadata holds a little-endian CRC-32C for each MiB.</summary>
+/// <summary>
+/// A format that stores the data unmodified, so that other programs can read it. The checksums are kept in BleepStore's metadata, as one
+/// little-endian CRC-32C for each MiB.
+/// </summary>
 internal sealed class PlainFormat(ReadOnlyMemory<byte> checksums) : BlobFormat
 {
     /// <summary>The number of bytes covered by each checksum.</summary>

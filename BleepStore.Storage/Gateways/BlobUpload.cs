@@ -1,13 +1,13 @@
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>
-/// Uploads one blob to a storage provider such as S3, sending each part while the next is buffered. The last part is held back until the
-/// source ends successfully. A blob that fits in one part is sent in a single request.
+/// Uploads one blob to a storage provider such as S3. Each part is sent while the next part is being buffered. The last part is sent only
+/// after the source stream has ended without an error. A blob that fits in one part is sent in a single request.
 /// </summary>
 /// <param name="target">The object to create.</param>
 /// <param name="encoder">Encodes the data for storage.</param>
-/// <param name="declaredLength">The declared length, or null if unknown.</param>
-#pragma warning disable CA1001 // A part owns only pooled memory, which must not be returned while an SDK may still read it.
+/// <param name="declaredLength">The expected length of the source stream, or null if unknown.</param>
+#pragma warning disable CA1001 // Part needs no disposal. Its pooled buffers are recycled only when the SDK has finished reading them.
 internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy calls, NewObject target, BlobEncoder encoder, long? declaredLength)
 #pragma warning restore CA1001
 {
@@ -16,8 +16,8 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy cal
 
     private readonly long _partSize = PartSizeOf(provider.MaximumParts, declaredLength);
 
-    // On some providers, concurrent uploads to the same name interfere with each other. On those providers, upload the parts to a
-    // staging object that is named after the unique blob id.
+    // On some providers, concurrent uploads to the same name interfere with each other. For those providers, upload the parts to a staging
+    // object whose name is the unique blob id. MoveToTargetAsync then copies that object to the target.
     private readonly NewObject _partsTarget = target.Blob is { } blob && !provider.IsolatesUploads ? new NewObject(blob.ToString()) : target;
     private Part _part = new();
     private IProviderUpload? _upload;
@@ -28,7 +28,9 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy cal
 
     private NewObject UploadTarget => _upload is null ? target : _partsTarget;
 
-    /// <summary>Uploads the source and returns the blob's length and its provider object. A failed upload is cleaned up.</summary>
+    /// <summary>
+    /// Uploads the source stream. Returns the blob's length and the name of the object that holds it. A failed upload is cleaned up.
+    /// </summary>
     public async Task<(long Length, ObjectName Object)> RunAsync(Stream content, CancellationToken cancellationToken)
     {
         using var failure = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -166,8 +168,8 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy cal
     }
 
     /// <summary>
-    /// Wraps a request that creates the target object. If the object is named after its S3 key, repeating the request could create a
-    /// duplicate version. A retry therefore first checks whether the previous attempt succeeded.
+    /// Wraps a request that creates the target object, so that the request is safe to retry. If the object is named after the client's S3
+    /// key, repeating the request could create a duplicate version. A retry therefore first checks whether the previous attempt succeeded.
     /// </summary>
     private Func<CancellationToken, Task<string>> WithoutDuplicates(Func<CancellationToken, Task<string>> create)
     {
@@ -176,8 +178,8 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy cal
     }
 
     /// <summary>
-    /// Looks for the object after the response to an attempt was lost. Returns its version if the attempt succeeded, or null otherwise.
-    /// This upload is the blob's only writer, so a matching object must come from one of its attempts.
+    /// Checks whether a write succeeded even though its response was lost. Returns the object's version if it did, or null otherwise. Only
+    /// this upload writes this blob, so a matching object must be the result of an earlier attempt.
     /// </summary>
     private async Task<string?> FindUploadedVersionAsync(NewObject expected, CancellationToken cancellationToken)
     {

@@ -10,7 +10,8 @@ namespace BleepStore.Storage.Gateways;
 /// <remarks>
 /// A blob consists of 65,536-byte frames; the last may be shorter. A frame holds up to 65,532 data bytes, followed by a little-endian
 /// CRC-32C. The CRC covers the blob id (16 bytes, big-endian), the frame number (u64, little-endian) and the data. An empty blob has no
-/// frames. Any other format must be identified in the blob's locator, the string in the metadata that says how the blob is stored.
+/// frames. This format is the default. A blob in any other format must name that format in its locator, which is the string in the metadata
+/// that says how the blob is stored.
 /// </remarks>
 internal static class FrameLayout
 {

@@ -4,10 +4,11 @@ using BleepStore.Storage.Local;
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>
-/// Stores each blob at a storage provider as the object <c>{prefix}{blob id}</c>, in the <see cref="FrameLayout"/> format.
-/// <c>{prefix}store.json</c> identifies the owning store. With <see cref="ObjectNaming.Key"/>, an unencrypted S3 object that consists of
-/// one blob is instead stored unmodified as <c>{prefix}{bucket}/{key}</c>, so that other programs can read it. The provider's version ids
-/// then distinguish blobs written to the same key. <see cref="ObjectLocator"/> maps a blob to its provider object.
+/// A storage backend that keeps blobs at a storage provider such as S3 or Azure. By default, each blob becomes the provider object
+/// <c>{prefix}{blob id}</c>, in the <see cref="FrameLayout"/> format. With <see cref="ObjectNaming.Key"/>, a client's object is instead
+/// stored unmodified as <c>{prefix}{bucket}/{key}</c>, so that other programs can read it. This applies only to unencrypted objects that
+/// consist of one blob. The provider's version ids distinguish blobs written to the same key. <see cref="ObjectLocator"/> maps a blob to
+/// its provider object. <c>{prefix}store.json</c> identifies the store that owns the blobs.
 /// </summary>
 public sealed class GatewayObjectStorage : IObjectStorage
 {
@@ -49,16 +50,19 @@ public sealed class GatewayObjectStorage : IObjectStorage
     public string? StoreId => _identity?.StoreId;
 
     /// <summary>
-    /// The highest boot number recorded in <c>store.json</c>, or 0 if no store owns this location yet. Each server start gets a higher
-    /// boot number. Before a server writes any blobs, it ensures that the recorded number is at least as high as its own boot number.
+    /// The highest boot number recorded in <c>store.json</c>, or 0 if no store owns this location yet. A boot number identifies one run of
+    /// a server and increases with every start. Before a server writes any blobs, it raises the recorded number to at least its own.
     /// </summary>
     public uint HighestBoot => _identity?.HighestBoot ?? 0;
 
     internal IOwnerFile OwnerFile { get; }
 
-    /// <summary>Opens the backend and reads its store identity. Takes ownership of the provider.</summary>
+    /// <summary>Opens the backend and reads <c>store.json</c>. Takes ownership of the provider.</summary>
     /// <exception cref="StorageUnavailableException">The provider is unreachable or rejected the request.</exception>
-    /// <exception cref="InvalidDataException">The identity is corrupt or from a newer release, or key naming is used without versioning.</exception>
+    /// <exception cref="InvalidDataException">
+    /// <c>store.json</c> is corrupt or from a newer release, or <see cref="ObjectNaming.Key"/> is used while versioning is disabled at the
+    /// provider.
+    /// </exception>
     internal static async ValueTask<GatewayObjectStorage> OpenAsync(
         IBlobProvider provider,
         CancellationToken cancellationToken,
@@ -114,7 +118,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
             }
             catch (ProviderFaultException) when (existing is null)
             {
-                // Either another server created the identity first, or this write succeeded and its response was lost.
+                // Either another server created store.json first, or this write succeeded and its response was lost.
                 existing = await ReadIdentityAsync(cancellationToken);
             }
         }
@@ -152,8 +156,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
 
     /// <inheritdoc/>
     /// <remarks>
-    /// A copy of a whole blob is made by the provider, so the checksums are not verified. Any corruption is copied too, and is detected
-    /// when the copy is read.
+    /// When a whole blob is copied, the provider makes the copy and BleepStore does not verify the checksums. Any corruption is copied too,
+    /// and is detected when the copy is read.
     /// </remarks>
     public async ValueTask<StoredBlob> CopyAsync(
         StoredBlob source, long offset, long length, BlobAddress address, CancellationToken cancellationToken)
@@ -229,8 +233,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
             return;
         }
 
-        // With "naming: key", an upload is named after its S3 key, so its name does not show which server run started it. Such an upload
-        // counts as abandoned once it is older than MaxUploadAge.
+        // A blob id shows which server run started an upload. With ObjectNaming.Key, an upload may be named after the client's S3 key
+        // instead. Such an upload counts as abandoned when it is older than MaxUploadAge.
         var cutoff = _time.GetUtcNow() - MaxUploadAge;
         await _calls.WaitForInFlightRequestsAsync(cancellationToken);
         string? next = null;
@@ -254,15 +258,16 @@ public sealed class GatewayObjectStorage : IObjectStorage
     private static FileNotFoundException NotFound(StoredBlob blob) => new($"Blob {blob.Id} does not exist.");
 
     /// <summary>
-    /// Chooses the provider object for a blob. If the name is the S3 key, the write turns any existing object with that name into a noncurrent
-    /// version.
+    /// Chooses the name of a blob at the provider: the client's S3 key if possible with <see cref="ObjectNaming.Key"/>, and otherwise the
+    /// blob id. A write to an S3 key turns any existing object with that name into a noncurrent version.
     /// </summary>
     private NewObject TargetOf(BlobAddress address)
         => Naming == ObjectNaming.Key && KeyNames.Of(address) is { } name && _provider.CanStore(name)
             ? new NewObject(name, MustBeNew: false, address.Id)
             : new NewObject(address.Id.ToString());
 
-    // The version id is recorded only with the "naming: key" setting. Otherwise, each blob has a unique name and is deleted by that name.
+    // The provider's version id is recorded only with ObjectNaming.Key. With ObjectNaming.Id, each blob has a unique name, which is enough
+    // to delete it.
     private StoredBlob Describe(BlobId id, long length, ObjectName written, BlobFormat form)
     {
         if (written.Name != id.ToString() && written.Version is "" or "null")
@@ -278,8 +283,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
 
     private async Task<StoredBlob> CopyWholeAsync(StoredBlob source, BlobAddress address, CancellationToken cancellationToken)
     {
-        // The copy keeps the source's format. Only plain data is stored under its S3 key. Data with embedded checksums is stored under its
-        // blob id, because other programs cannot read that format.
+        // The copy keeps the source's format. Only a copy in PlainFormat (unmodified data) can be named after the client's S3 key. Data
+        // with embedded checksums is named after its blob id, because other programs cannot read that format.
         var locator = ObjectLocator.Of(source);
         var target = locator.Format is PlainFormat ? TargetOf(address) : new NewObject(address.Id.ToString());
         try

@@ -1,8 +1,8 @@
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>
-/// The operations of a storage provider, such as S3, on which <see cref="GatewayObjectStorage"/> builds a storage backend. Implementations
-/// are thread-safe and do not retry. They throw the provider SDK's exceptions, which <see cref="Classify"/> maps to a fault kind.
+/// The operations that <see cref="GatewayObjectStorage"/> needs from a storage provider such as S3. Implementations are thread-safe and do
+/// not retry. They throw the provider SDK's exceptions, which <see cref="Classify"/> maps to a fault kind.
 /// </summary>
 internal interface IBlobProvider : IAsyncDisposable
 {
@@ -21,7 +21,10 @@ internal interface IBlobProvider : IAsyncDisposable
     /// <summary>Whether a multipart upload is unaffected by other writes to the same object name.</summary>
     bool IsolatesUploads => true;
 
-    /// <summary>Returns false for an object name that <see cref="KeyNames"/> allows but this provider may be unable to store.</summary>
+    /// <summary>
+    /// Returns false if this provider may be unable to store an object with this name. The name has already passed the general checks in
+    /// <see cref="KeyNames"/>.
+    /// </summary>
     bool CanStore(string name) => true;
 
     /// <summary>Returns whether object versioning is enabled.</summary>
@@ -53,7 +56,9 @@ internal interface IBlobProvider : IAsyncDisposable
     /// <param name="next">The continuation token, or null for the first page.</param>
     Task<ProviderVersions> ListVersionsAsync(string? next, CancellationToken cancellationToken) => throw new NotSupportedException($"{Location} does not support versioning.");
 
-    /// <summary>Aborts one page of abandoned uploads. Returns the continuation token, or null after the last page.</summary>
+    /// <summary>
+    /// Lists one page of multipart uploads and aborts the abandoned ones. Returns the continuation token, or null after the last page.
+    /// </summary>
     /// <param name="isAbandoned">Decides whether an upload is abandoned, given its object name and its start time if known.</param>
     /// <param name="next">The continuation token, or null for the first page.</param>
     Task<string?> AbortUploadsAsync(Func<string, DateTimeOffset?, bool> isAbandoned, string? next, CancellationToken cancellationToken);
@@ -67,11 +72,14 @@ internal interface IProviderUpload
 {
     /// <summary>Uploads a part. Part numbers start at 1. Safe to retry.</summary>
     /// <param name="isLast">
-    /// True for the final part. All of the blob's data has been read and verified by then, so the provider may publish the object.
+    /// True for the final part. All of the blob's data has been read and verified by then, so the provider may make the object visible.
     /// </param>
     Task AddAsync(int number, Part part, bool isLast, CancellationToken cancellationToken);
 
-    /// <summary>Publishes the object if the final part did not. Returns its version id, which is empty without versioning.</summary>
+    /// <summary>
+    /// Makes the object visible, unless uploading the final part has already done so. Returns the version id, which is empty without
+    /// versioning.
+    /// </summary>
     Task<string> CompleteAsync(CancellationToken cancellationToken);
 
     /// <summary>Discards all uploaded parts.</summary>
