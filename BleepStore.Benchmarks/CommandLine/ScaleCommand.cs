@@ -8,8 +8,6 @@ namespace BleepStore.Benchmarks.CommandLine;
 /// <summary><c>scale</c>: checks the targets for writes on several servers.</summary>
 internal sealed class ScaleCommand : Command
 {
-    private const int ConnectionsPerServer = 16;
-
     private static readonly (string Name, Func<ScaleRun, Task> RunAsync)[] Scenarios =
     [
         ("servers", ThroughputScenarios.ServersAsync),
@@ -31,6 +29,7 @@ internal sealed class ScaleCommand : Command
     };
 
     private readonly ByteSizeOption _size = new("--size", "0") { Description = "Object size, or 0 for both 1KiB and 64KiB" };
+    private readonly PositiveOption<int> _connections = new("--connections", "Connections per server", 16);
     private readonly PositiveOption<double> _seconds = new("--seconds", "Seconds per round", 4.0);
     private readonly PositiveOption<double> _longSeconds = new("--long-seconds", "Seconds that a server is paused, and that the backlog scenario runs", 45.0);
     private readonly PositiveOption<double> _warmup = new("--warmup", "Seconds of warmup before the first round", 5.0);
@@ -41,7 +40,7 @@ internal sealed class ScaleCommand : Command
     public ScaleCommand()
         : base("scale", "Start PostgreSQL and several servers, and check the targets for scaling writes. Exits 1 if a request fails or an update is lost.")
     {
-        foreach (var option in (Option[])[_server.AcceptExistingOnly(), _baseline.AcceptExistingOnly(), _only, _size, _seconds, _longSeconds, _warmup, _jitSeconds, _delay, _rounds])
+        foreach (var option in (Option[])[_server.AcceptExistingOnly(), _baseline.AcceptExistingOnly(), _only, _size, _connections, _seconds, _longSeconds, _warmup, _jitSeconds, _delay, _rounds])
         {
             Options.Add(option);
         }
@@ -61,7 +60,7 @@ internal sealed class ScaleCommand : Command
             parsed.GetValue(_server)?.FullName ?? Path.Combine(AppContext.BaseDirectory, "bleepstore"),
             parsed.GetValue(_baseline)?.FullName,
             TimeSpan.FromMilliseconds(parsed.GetValue(_delay)),
-            new LoadSettings { Connections = ConnectionsPerServer, Warmup = TimeSpan.FromSeconds(parsed.GetValue(_warmup)), Duration = TimeSpan.FromSeconds(parsed.GetValue(_seconds)) },
+            new LoadSettings { Connections = parsed.GetValue(_connections), Warmup = TimeSpan.FromSeconds(parsed.GetValue(_warmup)), Duration = TimeSpan.FromSeconds(parsed.GetValue(_seconds)) },
             parsed.GetValue(_rounds),
             TimeSpan.FromSeconds(parsed.GetValue(_longSeconds)),
             TimeSpan.FromSeconds(parsed.GetValue(_jitSeconds)));
@@ -73,7 +72,7 @@ internal sealed class ScaleCommand : Command
         {
             foreach (var sizeBytes in sizes)
             {
-                await output.WriteLineAsync(FormattableString.Invariant($"\n{name}, {sizeBytes / 1024.0:0.###} KiB objects, {ConnectionsPerServer} connections per server"));
+                await output.WriteLineAsync(FormattableString.Invariant($"\n{name}, {sizeBytes / 1024.0:0.###} KiB objects, {settings.Load.Connections} connections per server"));
                 var run = new ScaleRun(settings, sizeBytes, output, cancellationToken);
                 try
                 {

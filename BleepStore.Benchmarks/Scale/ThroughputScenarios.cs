@@ -62,6 +62,21 @@ internal static class ThroughputScenarios
         // The etcd leader may be faster than the followers, so run the full load against one node at a time and use the median result.
         var results = await run.CompareAsync([("all nodes", nodes), .. nodes.Select((node, index) => ($"only node {index + 1}", new[] { node, node, node }))]);
         run.CheckRate("Throughput with clients on all nodes", results[0], "on one node", LoadResult.MedianOf(results[1..]), atLeast: 0.9);
+        var spread = await MeasureBusiestNodeAsync(run, "CPU measurement, all nodes", nodes, nodes);
+        var single = await MeasureBusiestNodeAsync(run, "CPU measurement, only node 1", nodes, [nodes[0], nodes[0], nodes[0]]);
+        run.Note($"CPU time of the busiest node per PUT: {spread:n0} µs with clients on all nodes, {single:n0} µs with clients on one node");
+    }
+
+    /// <summary>
+    /// Returns the CPU time per PUT, in microseconds, of the node that uses the most, including its etcd member. In this benchmark, the nodes
+    /// share their CPUs. If each node has its own host, only the CPU time of the busiest node limits the throughput.
+    /// </summary>
+    private static async Task<double> MeasureBusiestNodeAsync(ScaleRun run, string name, ScaleServer[] nodes, ScaleServer[] targets)
+    {
+        int[][] processIds = [.. nodes.Select(node => ProcessUsage.WithChildren(node.Process.ProcessId).ToArray())];
+        TimeSpan[] before = [.. processIds.Select(ProcessUsage.Cpu)];
+        var result = run.Show(name, await run.PutAsync(targets, run.Settings.Load with { Warmup = TimeSpan.Zero, Duration = run.Settings.Rounds * run.Settings.Load.Duration }));
+        return processIds.Zip(before, static (ids, used) => ProcessUsage.Cpu(ids) - used).Max().TotalMicroseconds / Math.Max(1, result.Operations);
     }
 
     private static async Task<(LoadResult Before, LoadResult During)> MeasurePauseAsync(ScaleRun run, ScaleServer paused, ScaleServer[] others)
