@@ -26,7 +26,7 @@ internal static class MinioStartup
 
         if (MinioDataDirectory.Find(options) is { } directory && MinioDataDirectory.HasStore(options))
         {
-            warnings.Add($"{directory} also holds MinIO's data (.minio.sys), which is not served. To copy it, run bleepstore import (see docs/minio.md).");
+            warnings.Add($"{directory} also holds MinIO's data (.minio.sys). BleepStore does not serve that data. To copy it, run bleepstore import (see docs/minio.md).");
         }
 
         return warnings;

@@ -30,7 +30,7 @@ internal sealed class ServerCommand(CommandBuilder cli)
     {
         var command = cli.Create(
             "server",
-            "Run the server in place of 'minio server'. "
+            "Start BleepStore as a replacement for 'minio server'. "
                 + "Accepts MinIO's flags and environment variables, and sets server.compatibility to minio.",
             [_directories, _address, _console, _certificates, _quiet, _json, _anonymous, _fileTransfer, .. _serve.All.Where(option => option.Name is "--config" or "--ready-file")],
             RunAsync);

@@ -165,7 +165,7 @@ internal sealed partial class ShardInventory(string node, PoolObjectStorage pool
         [LoggerMessage(EventId = 4932, Message = "Failed to {Action}; retrying: {Reason}")]
         public static partial void Failed(ILogger logger, LogLevel level, string action, string reason);
 
-        [LoggerMessage(4980, LogLevel.Warning, "Searching the metadata of all blobs for shards missing from disk {Path}: {Evidence}")]
+        [LoggerMessage(4980, LogLevel.Warning, "Checking all blobs for shards that are missing from disk {Path}, because {Evidence}")]
         public static partial void Searching(ILogger logger, string path, string evidence);
     }
 }

@@ -11,7 +11,7 @@ internal static partial class ReplicaLog
     [LoggerMessage(2351, LogLevel.Warning, "Cluster recovery created a new commit log, with this node's metadata as the starting state")]
     public static partial void LogRestarted(ILogger logger);
 
-    [LoggerMessage(EventId = 2352, Message = "{Reason}; copying all metadata from another node")]
+    [LoggerMessage(EventId = 2352, Message = "Copying all metadata from another node. {Reason}")]
     public static partial void CopyingSnapshot(ILogger logger, LogLevel level, string reason);
 
     [LoggerMessage(2353, LogLevel.Error, "Failed to replicate metadata. {Reason}")]

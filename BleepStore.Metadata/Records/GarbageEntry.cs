@@ -47,7 +47,7 @@ public sealed record BlobOwner(UInt128 BlobId, long BucketId, string? Key, long 
 }
 
 /// <summary>A record of one node startup.</summary>
-/// <param name="Node">The node number; 0 for an embedded store.</param>
+/// <param name="Node">The node number. Every server uses 0; see <c>BlobId.Node</c>.</param>
 /// <param name="Boot">The number of this startup. Later startups have higher numbers.</param>
 /// <param name="Swept">True once cleanup has handled any blobs that the node wrote during this run but left unreferenced.</param>
 public readonly record struct BootRecord(uint Node, uint Boot, bool Swept);

@@ -76,7 +76,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
             if (naming == ObjectNaming.Key && !await storage._calls.RunAsync(provider.IsVersioningEnabledAsync, cancellationToken))
             {
                 throw new InvalidDataException(
-                    $"Naming objects by key requires versioning on {provider.Location}; without it, a rejected PUT would destroy the existing object. Enable versioning, or name objects by id.");
+                    $"Naming objects by key requires versioning on {provider.Location}. Without versioning, a PUT would overwrite the existing object even if BleepStore then rejects the PUT. Enable versioning, or name objects by id.");
             }
 
             storage._identity = await storage.ReadIdentityAsync(cancellationToken);

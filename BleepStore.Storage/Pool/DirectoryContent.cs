@@ -36,7 +36,7 @@ internal sealed record DirectoryContent(string RealPath)
         }
         catch (DirectoryNotFoundException)
         {
-            return content with { IsMissing = true, Problem = "The directory does not exist. Check the path, and that the disk is mounted." };
+            return content with { IsMissing = true, Problem = "The directory does not exist. Check that the path is correct and that the disk is mounted." };
         }
         catch (UnauthorizedAccessException e)
         {
@@ -66,7 +66,7 @@ internal sealed record DirectoryContent(string RealPath)
         var names = fileSystem.List(path).Where(entry => !IsIgnorable(entry)).Select(entry => entry.Name).Take(MaxExamined).Order(StringComparer.Ordinal).ToList();
         return names.Count == 0 ? null
             : names.Contains("metadata.db", StringComparer.Ordinal)
-                ? $"The directory is a data directory. Pass it with --data, and list {Path.Join(path, "objects")} as the disk."
+                ? $"The directory is a data directory (it contains metadata.db), not a disk. Pass it with --data, and list {Path.Join(path, "objects")} as the disk."
             : $"The directory contains other files, such as '{names[0].ReplaceLineEndings(" ")}'. A new disk must be empty; use an empty subdirectory instead.";
 
         // A new file system has lost+found. The other names below can be left over from an interrupted first start of the server.

@@ -108,7 +108,7 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
         {
             Change(() => directory.Disk = null);
-            Explain(directory, e is UnauthorizedAccessException ? $"The directory is read-only, or the server's user may not write to it. {e.Message}" : e.Message);
+            Explain(directory, e is UnauthorizedAccessException ? $"The directory is read-only, or the user that runs the server lacks write permission. {e.Message}" : e.Message);
             return e;
         }
     }
@@ -132,7 +132,7 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
             }
             else if (root.HighestBoot >= Boot)
             {
-                session.Health.Fail("The disk was used by a server start that the metadata does not know. Restart the server.", hasIoErrors: true);
+                session.Health.Fail("The disk was last used by a server run that is not recorded in the metadata. Restart the server.", hasIoErrors: true);
             }
             else
             {

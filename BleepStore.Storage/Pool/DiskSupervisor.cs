@@ -124,9 +124,9 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
     [LoggerMessage(4894, LogLevel.Information, "Disk {Disk} is online")]
     private static partial void LogOnline(ILogger logger, DiskEntry disk);
 
-    [LoggerMessage(4895, LogLevel.Warning, "Disk {Disk} has been offline for longer than storage.disk_timeout; rebuilding its shards on other disks")]
+    [LoggerMessage(4895, LogLevel.Warning, "Disk {Disk} has been offline for longer than storage.disk_timeout; rebuilding its shards on other disks. Reconnect or replace the disk")]
     private static partial void LogFailed(ILogger logger, DiskEntry disk);
 
-    [LoggerMessage(4896, LogLevel.Information, "Disk {Disk} {Change}")]
+    [LoggerMessage(4896, LogLevel.Information, "Drain status changed: disk {Disk} {Change}")]
     private static partial void LogDrainState(ILogger logger, DiskEntry disk, string change);
 }

@@ -156,7 +156,7 @@ internal sealed class LocalDiskSet : IDiskSet
         }
         catch (UnauthorizedAccessException e)
         {
-            throw Rejection(directory, $"The directory is read-only, or the server's user may not write to it. {e.Message}");
+            throw Rejection(directory, $"The directory is read-only, or the user that runs the server lacks write permission. {e.Message}");
         }
         catch (IOException e)
         {

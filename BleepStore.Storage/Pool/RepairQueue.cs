@@ -94,7 +94,7 @@ internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repaire
         return false;
     }
 
-    [LoggerMessage(4891, LogLevel.Information, "Repaired, moved or converted {Count} blobs")]
+    [LoggerMessage(4891, LogLevel.Information, "Repaired, moved or re-encoded {Count} blobs")]
     private static partial void LogRepaired(ILogger logger, int count);
 
     [LoggerMessage(EventId = 4892, Message = "Failed to repair blob {Blob}; the repair will be retried")]

@@ -62,11 +62,11 @@ public sealed class ConfigurationFileTests
     [InlineData("auth:\n  secret_key: *secret12", "P:2: invalid YAML: a value that begins with * is a reference; put it in quotes.")]
     [InlineData("auth:\n  secret_key: @secret12", "P:2: invalid YAML: the value starts with a reserved character; put it in quotes.")]
     [InlineData("auth:\n  access_key: ann\n    secret_key secret12", "auth.access_key (F:3): secret_key needs a colon and a space after it, as in 'secret_key: value'.")]
-    [InlineData("server:\n : port: 1\n  host: a", "P:1: invalid YAML: found a stray colon, question mark or bracket; a value that contains one needs quotes.")]
+    [InlineData("server:\n : port: 1\n  host: a", "P:1: invalid YAML: found a stray colon, question mark or bracket; put a value in quotes if it contains any of these characters.")]
     [InlineData("auth:\n  secret_key: #secret12", "auth.secret_key (F:2): a value that begins with # is a comment in YAML; put it in quotes.")]
     [InlineData("auth:\n  secret_key: {secret12}", "auth.secret_key (F:2) takes one value; quote strings that begin with a bracket.")]
     [InlineData("auth:\n  secret_key: [secret12]", "auth.secret_key (F:2) takes one value; quote strings that begin with a bracket.")]
-    [InlineData("auth:\n  secret_key: [secret12\n  access_key: ann", "P:2: invalid YAML: a bracket is not closed; a value that begins with one needs quotes.")]
+    [InlineData("auth:\n  secret_key: [secret12\n  access_key: ann", "P:2: invalid YAML: a bracket is not closed; put a value in quotes if it begins with a bracket.")]
     [InlineData("auth:\n  access_key: ann\n  secret_key: se: cret12",
         "P:3: invalid YAML: quote values that contain a colon and a space, and indent all keys of a section equally.")]
     public void What_YAML_reads_otherwise_than_its_writer_is_told_with_its_line_and_without_its_value(string yaml, string line)

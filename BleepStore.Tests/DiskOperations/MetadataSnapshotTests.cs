@@ -140,7 +140,7 @@ public sealed class MetadataSnapshotTests
 
         (await CollectAsync(store)).ShouldBe(0);
         store.SnapshotDirectories.ShouldBe(copies);
-        (await store.RunAsync(ExitCodes.Failure, "disk", "list", "--check")).ShouldContain("deleted data is no longer kept");
+        (await store.RunAsync(ExitCodes.Failure, "disk", "list", "--check")).ShouldContain("the data of deleted objects is being removed");
         (await store.GetAsync("/health")).ShouldContain("The last metadata snapshot failed");
     }
 

@@ -94,7 +94,7 @@ public sealed class FailedWriteTests
 
         faults.Fail("write", "/objects/packs/");
         await bed.DeleteAsync("gone", Token);
-        await BecomesAsync(() => bed.Server.Log.StandardOutput.Any(line => line.Contains("deleted items; they will be retried", StringComparison.Ordinal)), "it is tried");
+        await BecomesAsync(() => bed.Server.Log.StandardOutput.Any(line => line.Contains("deleted items and will retry", StringComparison.Ordinal)), "it is tried");
         CountOfDead(pack).ShouldBe(0);
 
         faults.Heal("write");

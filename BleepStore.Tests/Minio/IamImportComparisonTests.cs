@@ -48,7 +48,7 @@ public sealed class IamImportComparisonTests
         var (exitCode, output, errors) = await TestIamArchive.ImportAsync(server, Path.Join(mc.Directory, "export.zip"), "--root-user", MinioServer.AccessKey);
 
         (exitCode, errors).ShouldBe((0, ""));
-        output.ShouldContain("translated policy objects-only: Statement 1: Bucket actions use the Resource [arn:aws:s3:::data]");
+        output.ShouldContain("translated policy objects-only: Statement 1: Set Resource to [arn:aws:s3:::data] for bucket actions");
         var bucketPolicy = TestIamArchive.Document(
             "{'Effect':'Allow','Principal':'*','Action':['s3:GetObject','s3:GetBucketLocation'],'Resource':['~app-logs','~app-logs/*'],'Condition':{'StringEquals':{'aws:Referer':['']}}},"
             + "{'Effect':'Deny','Principal':'*','Action':['s3:GetObject'],'Resource':['~app-logs/private/*']}");

@@ -68,7 +68,7 @@ public sealed class IamImportTests
         var (exitCode, _, errors) = await new TestIamArchive().User("ann").ImportAsync(server, "--delete");
 
         exitCode.ShouldBe(1);
-        errors.ShouldContain("key ann-app: Imported earlier, but not by this run. It was kept");
+        errors.ShouldContain("key ann-app: An earlier import created this key, but this import does not include it. It was kept");
         (await root.IamAsync("ListAccessKeys", ("UserName", "ann"))).All("AccessKeyId").ShouldBe(["ann", "ann-app"], ignoreOrder: true);
     }
 

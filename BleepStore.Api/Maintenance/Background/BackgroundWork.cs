@@ -23,10 +23,10 @@ internal sealed partial class BackgroundWork(
     private static readonly TimeSpan PauseBetweenBatches = TimeSpan.FromMilliseconds(5);
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.WhenAll(
-        RunAsync("sweep", async () => await sweeper.SweepAsync(stoppingToken) < 0, SweepInterval, stoppingToken),
-        RunAsync("collection", () => CollectAsync(stoppingToken), deletion.CollectionInterval, stoppingToken),
-        RunAsync("reaping", async () => await reaper.ReapBatchAsync(stoppingToken) || await reaper.ForgetResultsAsync(stoppingToken), ReapInterval, stoppingToken),
-        RunAsync("lifecycle", () => lifecycle.RunBatchAsync(stoppingToken), lifecycle.Interval, stoppingToken));
+        RunAsync("orphan cleanup", async () => await sweeper.SweepAsync(stoppingToken) < 0, SweepInterval, stoppingToken),
+        RunAsync("garbage collection", () => CollectAsync(stoppingToken), deletion.CollectionInterval, stoppingToken),
+        RunAsync("upload expiration", async () => await reaper.ReapBatchAsync(stoppingToken) || await reaper.ForgetResultsAsync(stoppingToken), ReapInterval, stoppingToken),
+        RunAsync("lifecycle processing", () => lifecycle.RunBatchAsync(stoppingToken), lifecycle.Interval, stoppingToken));
 
     private async ValueTask<bool> CollectAsync(CancellationToken cancellationToken)
     {

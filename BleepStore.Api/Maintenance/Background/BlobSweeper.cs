@@ -145,7 +145,7 @@ internal sealed partial class BlobSweeper(
 
     private static partial class Log
     {
-        [LoggerMessage(EventId = 1211, Message = "Swept the storage for unreferenced blobs: {Seen} blobs listed, {Quarantined} quarantined for later deletion, {Deleted} deleted after quarantine")]
+        [LoggerMessage(EventId = 1211, Message = "Scanned the storage for unreferenced blobs: {Seen} blobs listed, {Quarantined} quarantined for later deletion, {Deleted} deleted after quarantine")]
         public static partial void Swept(ILogger logger, LogLevel level, int seen, int quarantined, int deleted);
 
         [LoggerMessage(1213, LogLevel.Error, "Failed to delete unreferenced blob {Blob}; the next storage scan will retry")]

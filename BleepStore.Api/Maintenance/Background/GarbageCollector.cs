@@ -275,7 +275,7 @@ internal sealed partial class GarbageCollector(
 
     private static partial class Log
     {
-        [LoggerMessage(1201, LogLevel.Warning, "Garbage collection failed to free the storage of {Count} deleted items; they will be retried")]
+        [LoggerMessage(1201, LogLevel.Warning, "Garbage collection failed to free the storage of {Count} deleted items and will retry")]
         public static partial void NotDeleted(ILogger logger, int count, Exception? exception);
     }
 }

@@ -95,7 +95,7 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
 
         if (bucket.IsRestricted && version.Acl.Grants.Any(grant => grant.Kind == GranteeKind.Group))
         {
-            losses.Add("The ACL's public grants were dropped, because a source setting that restricts public access was not preserved.");
+            losses.Add("The ACL's public grants were dropped to keep the object private. The source restricts public access with a setting that could not be imported.");
             version = version with { Acl = version.Acl with { Grants = version.Acl.Grants.RemoveAll(grant => grant.Kind == GranteeKind.Group) } };
         }
 

@@ -70,7 +70,7 @@ internal sealed class MetadataImport
 
         if (state.Pending is { } pending && ((export.ExportedAt ?? default) < pending.ExportedAt || !export.Sections.IsSupersetOf(pending.Sections)))
         {
-            throw new InvalidDataException("An earlier import was interrupted, and this export is older or has fewer tables. Finish that import first, or use a new, complete export.");
+            throw new InvalidDataException("An earlier import was interrupted, and this export is older or has fewer tables than the export used then. Run the import again with that export, or with a new, complete export.");
         }
 
         var bucket = "";

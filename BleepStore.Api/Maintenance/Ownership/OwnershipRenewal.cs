@@ -123,7 +123,7 @@ internal sealed partial class OwnershipRenewal(StorageOwnership ownership, BlobI
 
     private static partial class Log
     {
-        [LoggerMessage(1212, LogLevel.Warning, "Storage ownership mismatch: {Reason}")]
+        [LoggerMessage(1212, LogLevel.Warning, "Storage ownership mismatch; garbage collection is paused. Run 'bleepstore storage status'. {Reason}")]
         public static partial void Mismatch(ILogger logger, string reason);
 
         [LoggerMessage(1214, LogLevel.Information, "Storage ownership confirmed; garbage collection has resumed")]

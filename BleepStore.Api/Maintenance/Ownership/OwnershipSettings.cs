@@ -42,7 +42,7 @@ internal sealed record OwnershipSettings(DatabaseIdentity Database, string Stora
 
         if (!Accepts(marker.Token, accepted))
         {
-            return !IsOlder(marker.Token, accepted) ? "The metadata is older than the storage, or is a copy of the database that owns it."
+            return !IsOlder(marker.Token, accepted) ? "The metadata is older than the storage, or is a copy of the database that owns the storage."
                 : marker.Token == OwnershipToken.None ? "The storage has no owner.json file: it may be unmounted or an incomplete copy."
                 : "The storage has an outdated ownership token. Either the storage is an older copy, or another database has claimed it.";
         }

@@ -218,7 +218,7 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
         public static partial void LeadershipChanged(ILogger logger, string leads);
 
         [LoggerMessage(1252, LogLevel.Warning,
-            "Evicted server {Name} (process {ProcessId}, started at {StartedAt:u}, startup number {Boot}) from the list of running servers after {Seconds} s without a heartbeat")]
+            "Evicted server {Name} (process {ProcessId}, started at {StartedAt:u}, boot {Boot}) because it sent no heartbeat for {Seconds} s. Check whether it is still running")]
         public static partial void PeerEvicted(ILogger logger, string name, int processId, DateTimeOffset startedAt, uint boot, double seconds);
 
         [LoggerMessage(1253, LogLevel.Warning, "Failed to send heartbeat to the metadata database: {Reason}")]

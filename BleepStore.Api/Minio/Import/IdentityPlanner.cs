@@ -86,11 +86,11 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
             var subject = SubjectOf(identity);
             if (!ImportMark.IsUnmodified(identity) || (await identities.ListKeysAsync(identity, cancellationToken)).Exists(key => !key.IsImported))
             {
-                plan.Problems.Add($"{subject}: Deleted at the source, but kept because it was changed here.");
+                plan.Problems.Add($"{subject}: Deleted at the source, but kept because it was changed on this server.");
             }
             else if (!delete)
             {
-                plan.Problems.Add($"{subject}: Deleted at the source. Add --delete to delete it here.");
+                plan.Problems.Add($"{subject}: Deleted at the source. Add --delete to delete it from this server.");
             }
             else
             {
@@ -190,7 +190,7 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
         }
         else
         {
-            plan.Problems.Add($"{SubjectOf(wanted)}: Differs from the source, but was kept because it was changed here.");
+            plan.Problems.Add($"{SubjectOf(wanted)}: Differs from the source, but was kept because it was changed on this server.");
         }
     }
 

@@ -56,7 +56,7 @@ internal sealed class KeyPlanner(IMetadataStore metadata, MinioKeys keys, IamArc
 
             if (!key.IsImported)
             {
-                plan.Problems.Add($"key {key.AccessKey}: Imported earlier, but not by this run. It was kept because it was changed here.");
+                plan.Problems.Add($"key {key.AccessKey}: An earlier import created this key, but this import does not include it. It was kept because it was changed on this server.");
             }
             else if (delete)
             {
@@ -64,7 +64,7 @@ internal sealed class KeyPlanner(IMetadataStore metadata, MinioKeys keys, IamArc
             }
             else
             {
-                plan.Problems.Add($"key {key.AccessKey}: Imported earlier, but not by this run. Add --delete to delete it here.");
+                plan.Problems.Add($"key {key.AccessKey}: An earlier import created this key, but this import does not include it. Add --delete to delete it from this server.");
             }
         }
     }
@@ -131,7 +131,7 @@ internal sealed class KeyPlanner(IMetadataStore metadata, MinioKeys keys, IamArc
         }
         else
         {
-            plan.Problems.Add($"{subject}: Differs from the source, but was kept because it was created or changed here.");
+            plan.Problems.Add($"{subject}: Differs from the source, but was kept because it was created or changed on this server.");
         }
     }
 }

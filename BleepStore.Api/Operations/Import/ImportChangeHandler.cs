@@ -94,7 +94,7 @@ internal sealed class ImportChangeHandler(IMetadataStore metadata, TimeProvider 
                 return digest(wanted);
             }
 
-            losses.Add($"The source's change to the {name} was not applied, because the local value was changed or is in compliance mode.");
+            losses.Add($"The source's change to the {name} was not applied, because the value was also changed on this server, or compliance-mode retention forbids the change.");
             return before ?? "";
         }
     }

@@ -105,7 +105,7 @@ internal sealed class ImportSettingsHandler(
             && BucketAccess.ForBucket(bucket) is { Policy: { } local, Block.RestrictPublicBuckets: false } && PublicPolicy.IsPublic(local) && !IsPublic(policy, bucket))
         {
             throw ImportProtocol.Invalid(
-                "The target bucket's policy is public, but the source bucket's is not. Import into another bucket, or remove the policy for the first import.");
+                "The target bucket's policy is public, but the source bucket's is not. Import into another bucket, or remove the target bucket's policy until the first import has finished.");
         }
 
         var hasData = state is null && bucket is not null
@@ -169,7 +169,7 @@ internal sealed class ImportSettingsHandler(
     /// </summary>
     private async ValueTask<string?> ConvertAsync(Merge merge, ImportedSetting setting, string document, List<string> losses, CancellationToken cancellationToken)
     {
-        const string unrestricted = "It grants public access, and a source setting that restricts public access was not preserved.";
+        const string unrestricted = "This setting grants public access. It was skipped because a source setting that restricts public access could not be imported.";
         var bucket = merge.Bucket;
         var value = setting.Name switch
         {
@@ -190,7 +190,7 @@ internal sealed class ImportSettingsHandler(
                 return merge.IsRestricted && AclRules.IsPublic(acl) ? throw ImportProtocol.Invalid(unrestricted) : ImportedAcl.Format(acl, bucket.OwnerId);
             case ImportedSetting.Encryption when EncryptionConfiguration.Document.Find(setting.Write(bucket, value)) is { KeyId: { } keyId } configuration
                 && encryption.KmsKeys.Find(keyId) is null && !ObjectKeys.IsManagedKey(keyId):
-                losses.Add($"This server has no KMS key {keyId}, so the default KMS key takes its place.");
+                losses.Add($"This server has no KMS key {keyId}, so the bucket uses the default KMS key instead.");
                 return EncryptionConfiguration.Document.Format(configuration with { KeyId = null });
             case ImportedSetting.Notification when NotificationConfiguration.Document.Find(setting.Write(bucket, value)) is { } notification:
                 return FormatDeliverable(notification, bucket, losses);

@@ -41,7 +41,7 @@ internal sealed record ImportedSetting(string Name, string Title, Func<string, s
         {
             Read = bucket => bucket.Versioning == VersioningState.Unversioned ? null : bucket.Versioning.ToString(),
             Write = (bucket, value) => value is null || (bucket.ObjectLockEnabled && value != "Enabled")
-                ? throw ImportProtocol.Invalid("Versioning cannot be turned off, and Object Lock prevents suspending it.")
+                ? throw ImportProtocol.Invalid("Versioning cannot be turned off. In a bucket with Object Lock, it cannot be suspended either.")
                 : bucket with { Versioning = Enum.Parse<VersioningState>(value) },
         },
         new(Lock, "Object Lock", text => IsLockEnabled(text) ? "Enabled" : null)

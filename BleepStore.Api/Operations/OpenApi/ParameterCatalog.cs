@@ -13,7 +13,7 @@ internal sealed record ParameterDescription(string Description, string Type = "s
 /// <summary>Descriptions of the query parameters and headers shared by S3 operations.</summary>
 internal static class ParameterCatalog
 {
-    private const string HttpDate = "RFC 1123 date.";
+    private const string HttpDate = "The value is an RFC 1123 date.";
     private static readonly string[] ChecksumNames = [.. ChecksumAlgorithms.All.Select(info => info.Name)];
 
     private static readonly FrozenDictionary<string, ParameterDescription> Query = new Dictionary<string, ParameterDescription>(StringComparer.Ordinal)
@@ -23,7 +23,7 @@ internal static class ParameterCatalog
         ["delimiter"] = new("Groups keys that are identical up to this delimiter into a common prefix."),
         ["encoding-type"] = new("The encoding of keys in the response.", Values: "url"),
         ["fetch-owner"] = new("Whether to include each object's owner.", "boolean"),
-        ["key-marker"] = new("List uploads or versions of keys after this one."),
+        ["key-marker"] = new("List uploads or versions starting after this key."),
         ["list-type"] = new("The ListObjects API version."),
         ["marker"] = new("List keys after this one."),
         ["max-buckets"] = new("Maximum number of buckets to return.", "integer"),
@@ -42,7 +42,7 @@ internal static class ParameterCatalog
         ["start-after"] = new("List keys after this one."),
         ["uploadId"] = new("The multipart upload ID."),
         ["upload-id-marker"] = new("List uploads after this upload ID. Requires key-marker."),
-        ["versionId"] = new("The version ID. Use null for an object written while versioning was not enabled."),
+        ["versionId"] = new("The version ID. Use the string \"null\" for an object written while versioning was not enabled."),
         ["version-id-marker"] = new("List versions older than this version. Requires key-marker."),
     }.ToFrozenDictionary(StringComparer.Ordinal);
 
@@ -50,14 +50,14 @@ internal static class ParameterCatalog
     {
         ["Cache-Control"] = new("Stored with the object and returned on reads."),
         ["Content-Disposition"] = new("Stored with the object and returned on reads."),
-        ["Content-Encoding"] = new("Stored with the object and returned on reads, without aws-chunked."),
+        ["Content-Encoding"] = new("Stored with the object and returned on reads. The aws-chunked value is removed."),
         ["Content-Language"] = new("Stored with the object and returned on reads."),
         ["Content-MD5"] = new("Base64-encoded MD5 of the body. The request is rejected if it does not match.", Format: "byte"),
         ["Expires"] = new("Stored with the object and returned on reads."),
-        ["If-Match"] = new("Only if the object has this ETag."),
-        ["If-Modified-Since"] = new("Only if the object changed after this time. " + HttpDate),
-        ["If-None-Match"] = new("Only if the object does not have this ETag. On writes, * requires that the object does not exist."),
-        ["If-Unmodified-Since"] = new("Only if the object did not change after this time. " + HttpDate),
+        ["If-Match"] = new("Perform the request only if the object has this ETag."),
+        ["If-Modified-Since"] = new("Perform the request only if the object changed after this time. " + HttpDate),
+        ["If-None-Match"] = new("Perform the request only if the object does not have this ETag. On writes, * requires that the object does not exist."),
+        ["If-Unmodified-Since"] = new("Perform the request only if the object did not change after this time. " + HttpDate),
         ["Range"] = new("A single byte range: bytes=a-b, bytes=a- or bytes=-n."),
         ["x-amz-acl"] = new(
             "The canned ACL to apply.",
@@ -78,13 +78,13 @@ internal static class ParameterCatalog
         ["x-amz-checksum-xxhash128"] = new("128-bit XXH3 of the body, Base64.", Format: "byte"),
         ["x-amz-checksum-xxhash3"] = new("64-bit XXH3 of the body, Base64.", Format: "byte"),
         ["x-amz-checksum-xxhash64"] = new("XXH64 of the body, Base64.", Format: "byte"),
-        ["x-amz-confirm-remove-self-bucket-access"] = new("Allows a policy that prevents the caller from changing it again.", "boolean"),
+        ["x-amz-confirm-remove-self-bucket-access"] = new("Confirms that the new bucket policy may prevent the caller from changing the policy later.", "boolean"),
         ["x-amz-content-sha256"] = new("SHA-256 of the body in hex, or UNSIGNED-PAYLOAD or one of the STREAMING-… forms."),
         ["x-amz-copy-source"] = new("The source object as /bucket/key, percent-encoded."),
-        ["x-amz-copy-source-if-match"] = new("Only if the source has this ETag."),
-        ["x-amz-copy-source-if-modified-since"] = new("Only if the source changed after this time. " + HttpDate),
-        ["x-amz-copy-source-if-none-match"] = new("Only if the source does not have this ETag."),
-        ["x-amz-copy-source-if-unmodified-since"] = new("Only if the source did not change after this time. " + HttpDate),
+        ["x-amz-copy-source-if-match"] = new("Copy only if the source has this ETag."),
+        ["x-amz-copy-source-if-modified-since"] = new("Copy only if the source changed after this time. " + HttpDate),
+        ["x-amz-copy-source-if-none-match"] = new("Copy only if the source does not have this ETag."),
+        ["x-amz-copy-source-if-unmodified-since"] = new("Copy only if the source did not change after this time. " + HttpDate),
         ["x-amz-copy-source-range"] = new("Range of the source to copy: bytes=a-b."),
         ["x-amz-decoded-content-length"] = new("The decoded length of an aws-chunked body, in bytes.", "integer", "int64"),
         ["x-amz-expected-bucket-owner"] = new("The canonical ID or account ID of the expected bucket owner."),
@@ -93,7 +93,7 @@ internal static class ParameterCatalog
         ["x-amz-grant-read-acp"] = new("Grantees that can read the ACL."),
         ["x-amz-grant-write"] = new("Grantees that receive WRITE permission."),
         ["x-amz-grant-write-acp"] = new("Grantees that can change the ACL."),
-        ["x-amz-meta-*"] = new("User metadata. All headers with this prefix are limited to 2 KB in total."),
+        ["x-amz-meta-*"] = new("User metadata. The combined size of these headers is limited to 2 KB."),
         ["x-amz-metadata-directive"] = new("Whether metadata comes from the source or the request.", Values: ["COPY", "REPLACE"]),
         ["x-amz-mp-object-size"] = new("The expected size of the completed object, in bytes.", "integer", "int64"),
         ["x-amz-object-ownership"] = new("The bucket's Object Ownership setting.", Values: ["ObjectWriter", "BucketOwnerPreferred", "BucketOwnerEnforced"]),

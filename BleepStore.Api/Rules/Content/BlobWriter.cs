@@ -223,7 +223,7 @@ internal sealed partial class BlobWriter(
 
     private static partial class Log
     {
-        [LoggerMessage(1101, LogLevel.Warning, "Failed to delete blob {Blob} after its request was rejected; a later storage scan will find it")]
+        [LoggerMessage(1101, LogLevel.Warning, "Failed to delete blob {Blob}, which a rejected write left behind; a later storage scan will clean it up")]
         public static partial void DiscardFailed(ILogger logger, BlobId blob, Exception exception);
     }
 }

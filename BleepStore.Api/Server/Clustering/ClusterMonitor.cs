@@ -75,7 +75,7 @@ internal sealed partial class ClusterMonitor(ClusterNode node, TimeProvider time
         [LoggerMessage(2411, LogLevel.Information, "Cluster is healthy again")]
         public static partial void Recovered(ILogger logger);
 
-        [LoggerMessage(2412, LogLevel.Warning, "Lost contact with cluster node {Node}")]
+        [LoggerMessage(2412, LogLevel.Warning, "Lost contact with cluster node {Node}. Check that the node is running and reachable")]
         public static partial void ContactLost(ILogger logger, string node);
 
         [LoggerMessage(2413, LogLevel.Information, "Raft leader is node {Node} in term {Term}")]

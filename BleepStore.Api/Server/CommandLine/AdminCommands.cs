@@ -86,12 +86,12 @@ internal sealed class AdminCommands(CommandBuilder cli)
     {
         var force = new Option<bool>("--force")
         {
-            Description = "Rotate even if other servers, now stopped, also use this store. "
+            Description = "Rotate even if this store is shared with other servers that are currently stopped. "
                 + "Copy the new key file to those servers before you start them",
         };
         return new Command("key", "Manage the root key, which encrypts all secrets at rest.")
         {
-            Request("show", "Show which root key is in use, without revealing the key.", HttpMethods.Get, _ => "/admin/root-key"),
+            Request("show", "Show the ID of the root key in use. Does not reveal the key.", HttpMethods.Get, _ => "/admin/root-key"),
             Request("rotate", "Generate a new root key and re-encrypt all secrets while the server runs.", HttpMethods.Post,
                 parsed => parsed.GetValue(force) ? "/admin/root-key/rotate?force=true" : "/admin/root-key/rotate", body: null, force),
         };
@@ -123,7 +123,7 @@ internal sealed class AdminCommands(CommandBuilder cli)
     {
         var yes = new Option<bool>("--yes")
         {
-            Description = "Skip the confirmation prompt that a terminal shows before all dead letters are deleted",
+            Description = "Do not ask for confirmation before deleting all dead letters",
         };
         return cli.CreateAdmin(
             "drop", "Permanently delete one dead letter, or all dead letters if LETTER is omitted.", [letter, yes, _account], async (parsed, client, cancellationToken) =>

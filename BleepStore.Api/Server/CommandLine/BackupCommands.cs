@@ -30,7 +30,7 @@ internal sealed class BackupCommands(CommandBuilder cli)
     private readonly Option<string?> _data = new("--data") { Description = "Data directory (default: ./data)", HelpName = "DIR" };
     private readonly Option<string?> _url = new("--url") { Description = "Admin API URL (default: from the configuration)", HelpName = "URL" };
     private readonly Option<bool> _json = new("--json") { Description = "Print one JSON object per line" };
-    private readonly Option<int?> _keep = new("--keep") { Description = "Keep this many complete snapshots and remove older ones", HelpName = "N" };
+    private readonly Option<int?> _keep = new("--keep") { Description = "Number of complete backup snapshots to keep; older snapshots are removed", HelpName = "N" };
     private readonly Option<bool> _withRootKey = new("--with-root-key") { Description = "Include the root key; anyone who can read the backup can then decrypt it" };
     private readonly Option<string?> _rate = new("--rate") { Description = "Maximum bytes to read per second, such as 50MiB (default: unlimited)", HelpName = "BYTES" };
     private readonly Option<string?> _endpoint = new("--endpoint-url") { Description = "Endpoint of an S3 target (default: from the AWS configuration)", HelpName = "URL" };
@@ -43,10 +43,10 @@ internal sealed class BackupCommands(CommandBuilder cli)
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Report what would change without changing anything" };
     private readonly Option<bool> _mergeTimelines = new("--merge-timelines")
     {
-        Description = "Apply --keep to all snapshots together. "
-            + "By default, the snapshots of each cloned, restored or moved copy of the store are counted separately",
+        Description = "Apply --keep across all timelines. "
+            + "Cloning, restoring or moving a store starts a new timeline of snapshots. By default, --keep applies to each timeline separately",
     };
-    private readonly Option<string?> _snapshot = new("--snapshot") { Description = "Snapshot name, name prefix or point in time (default: the latest)", HelpName = "NAME" };
+    private readonly Option<string?> _snapshot = new("--snapshot") { Description = "Snapshot to restore: its name, the start of its name, or a point in time (default: the latest)", HelpName = "NAME" };
     private readonly Option<string?> _bucket = new("--bucket") { Description = "Restore only this bucket, into a running server", HelpName = "BUCKET" };
     private readonly Option<string?> _prefix = new("--prefix") { Description = "Restore only keys with this prefix", HelpName = "PREFIX" };
     private readonly Option<string?> _toBucket = new("--to-bucket") { Description = "Restore into this bucket instead of the original one", HelpName = "BUCKET" };

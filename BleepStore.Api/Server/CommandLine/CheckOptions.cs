@@ -23,7 +23,7 @@ internal sealed class CheckOptions
 
     private readonly Option<bool> _repair = new("--repair")
     {
-        Description = "Correct each bucket's object count and size, and recreate missing records that link stored data to its object. "
+        Description = "Correct each bucket's object count and size, and rebuild missing index entries that map stored data to objects. "
             + "Never deletes data",
     };
 
@@ -33,7 +33,7 @@ internal sealed class CheckOptions
 
     private readonly Option<bool> _checksums = new("--checksums")
     {
-        Description = "Also verify each object's MD5 and S3 checksum, to detect objects whose data has been swapped",
+        Description = "Also verify each object's MD5 and S3 checksum, to detect data that is intact but belongs to another object",
     };
 
     public IEnumerable<Option> FsckOptions => [.. _common.All, _repair, _deep, _json];

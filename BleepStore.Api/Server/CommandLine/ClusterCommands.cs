@@ -22,7 +22,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
     {
         new ClusterStatusCommand(cli).Create(),
         Request("add", "Add a node. Run this command before you start the new node.", [_address], AddAsync),
-        Request("remove", "Remove a node once its object data is replicated to the remaining nodes.", [_node, _force], RemoveAsync),
+        Request("remove", "Move a node's object data to the remaining nodes, then remove the node.", [_node, _force], RemoveAsync),
         Request(
             "replace",
             "Remove a node and add its replacement. Run this command before you start the new node.",

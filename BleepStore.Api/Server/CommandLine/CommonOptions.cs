@@ -20,8 +20,8 @@ internal sealed class CommonOptions
 
     private readonly Argument<string[]> _folders = new("DIR")
     {
-        Description = "Data directory, as with --data. "
-            + "If you give several directories, each is used as a disk for object data instead (setting: storage.disks)",
+        Description = "One directory is the data directory (same as --data). "
+            + "Several directories are used as disks for object data (setting: storage.disks)",
         Arity = ArgumentArity.ZeroOrMore,
     };
 

@@ -16,7 +16,7 @@ internal sealed class DevCommand(CommandBuilder cli)
 
     private readonly Option<int> _nodes = new("--nodes") { Description = "Number of nodes: 1, 3, 5 or 7", HelpName = "N", DefaultValueFactory = _ => 3 };
     private readonly Option<string> _data = new("--data") { Description = "Parent directory for the nodes' data directories", HelpName = "DIR", DefaultValueFactory = _ => "./data-dev" };
-    private readonly Option<int> _port = new("--port") { Description = "S3 port of the first node; each further node's port is 10 higher", HelpName = "PORT", DefaultValueFactory = _ => 9000 };
+    private readonly Option<int> _port = new("--port") { Description = "S3 port of the first node; the port increases by 10 for each additional node", HelpName = "PORT", DefaultValueFactory = _ => 9000 };
 
     public Command Create() => cli.Create(
         "dev",

@@ -41,7 +41,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
                 => RebuildAsync("replace", disk => $"Disk {disk.Id} is now in use at {disk.Location}.", parsed, client, token)),
         cli.CreateAdmin(
             "fail",
-            "Treat an offline disk as failed without waiting for storage.disk_timeout, and rebuild its data on the other disks.",
+            "Mark an offline disk as failed and rebuild its data on the other disks. Does not wait for storage.disk_timeout.",
             [_disk, _wait, _timeout, _json],
             (parsed, client, token)
                 => RebuildAsync("fail", disk => $"Disk {disk.Id} ({disk.Location}) is {disk.State}.", parsed, client, token)),

@@ -29,13 +29,13 @@ internal sealed class ImportCommand(CommandBuilder cli)
     private readonly Option<bool> _managedIdentity = new("--use-managed-identity") { Description = "Read the source with the AWS role of this pod, task or instance" };
     private readonly Option<string?> _url = ServerConnection.CreateUrlOption();
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Report what would be copied, and what cannot be preserved, without writing anything" };
-    private readonly Option<bool> _verify = new("--verify") { Description = "Compare the data and properties on both sides instead of copying" };
-    private readonly Option<bool> _delete = new("--delete") { Description = "Remove imported versions that were deleted at the source" };
+    private readonly Option<bool> _verify = new("--verify") { Description = "Compare the data and properties of the source and target objects without copying" };
+    private readonly Option<bool> _delete = new("--delete") { Description = "Delete previously imported versions that no longer exist at the source" };
     private readonly Option<bool> _recopy = new("--recopy-deleted")
     {
         Description = "Also copy versions that were imported earlier and then deleted from this store",
     };
-    private readonly Option<int?> _parallel = new("--parallel") { Description = "Number of keys to process at once (default: 32)", HelpName = "COUNT" };
+    private readonly Option<int?> _parallel = new("--parallel") { Description = "Number of object keys to process in parallel (default: 32)", HelpName = "COUNT" };
 
     public Command Create() => cli.CreateConfigured(
         "import",

@@ -25,7 +25,7 @@ internal sealed class ImportIamCommand(CommandBuilder cli)
     public Command AddTo(Command import)
     {
         import.Subcommands.Add(cli.CreateAdmin(
-            "iam", "Import MinIO's users, groups, service accounts and policies, with their keys.", [_archive, _rootUser, _account, _delete, _dryRun], RunAsync));
+            "iam", "Import MinIO's users, groups, service accounts, access keys and policies.", [_archive, _rootUser, _account, _delete, _dryRun], RunAsync));
         return import;
     }
 

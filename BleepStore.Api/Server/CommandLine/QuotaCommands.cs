@@ -21,8 +21,8 @@ internal sealed class QuotaCommands(CommandBuilder cli)
 
     private Command Set()
     {
-        var bytes = new Option<string?>("--max-bytes") { Description = "Size limit, such as 10GiB, or none", HelpName = "SIZE" };
-        var objects = new Option<string?>("--max-objects") { Description = "Limit on objects, versions and open uploads, or none", HelpName = "N" };
+        var bytes = new Option<string?>("--max-bytes") { Description = "Limit on the bucket's total size, such as 10GiB, or 'none' for no limit", HelpName = "SIZE" };
+        var objects = new Option<string?>("--max-objects") { Description = "Limit on the total number of objects, versions and open uploads, or 'none' for no limit", HelpName = "N" };
         return Request("set", "Set a bucket's limits. A limit that you omit is unchanged.", [_bucket, bytes, objects], async (parsed, client, token) =>
         {
             var (hasBytes, hasObjects) = (TryRead(parsed, bytes, QuotaSettings.Bytes, out var maxBytes), TryRead(parsed, objects, QuotaSettings.Objects, out var maxObjects));

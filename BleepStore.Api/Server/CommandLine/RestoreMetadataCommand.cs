@@ -16,7 +16,7 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
 
     public Command Create()
     {
-        var command = cli.Create("restore-metadata", "Restore lost metadata and the root key from the newest snapshot on the disks (offline).", [_json, .. _common.All], RunAsync);
+        var command = cli.Create("restore-metadata", "Restore lost metadata and the root key from the newest metadata snapshot on the object data disks (offline).", [_json, .. _common.All], RunAsync);
         _common.AddDirectoryArgument(command);
         return command;
     }

@@ -26,15 +26,15 @@ internal sealed class StorageCommands(CommandBuilder cli)
     [
         new Command(
             "storage",
-            "Show or change which metadata database owns the object data. Only servers that use that database can delete the data.")
+            "Show or change which metadata database owns the storage backend. Ownership stops a server with the wrong database from deleting object data.")
         {
-            cli.CreateAdmin("status", "Show whether a running server's metadata matches its storage. Exits 1 if it does not.", [], PrintStatusAsync),
-            cli.CreateConfigured("claim", "Make this metadata database the owner of the storage, so that deleting objects frees space again.", [_offline, _force, cli.AdminUrl], ClaimAsync),
+            cli.CreateAdmin("status", "Check whether a running server's metadata database owns its storage backend. Exits 1 if it does not.", [], PrintStatusAsync),
+            cli.CreateConfigured("claim", "Make this server's metadata database the owner of the storage backend. Until then, deleting objects does not free space.", [_offline, _force, cli.AdminUrl], ClaimAsync),
         },
         new Command("orphans", "Manage orphans: stored data (blobs) that no object refers to.")
         {
             cli.CreateAdmin("list", "List a running server's orphans as JSON lines.", [], (_, client, token) => PrintOrphansAsync(client, "GET", "", token)),
-            cli.CreateAdmin("purge", "Permanently delete orphans left by interrupted writes, without waiting for storage.orphan_quarantine to pass.", [_foreign, _dryRun], (parsed, client, token)
+            cli.CreateAdmin("purge", "Permanently delete orphans left by interrupted writes. Does not wait for the storage.orphan_quarantine period.", [_foreign, _dryRun], (parsed, client, token)
                 => PrintOrphansAsync(client, "DELETE", $"?dry_run={Flag(parsed, _dryRun)}&include_foreign={Flag(parsed, _foreign)}", token)),
         },
     ];

@@ -72,8 +72,8 @@ internal sealed class YamlDiagnostics(string text)
     /// <summary>Locates the last unclosed bracket, for parser failures that give no useful position.</summary>
     public (long Line, string Reason) ExplainBracket(int last = int.MaxValue)
         => LineOfOpenBracket(Math.Min(last, _lines.Length)) is > 0 and var line
-            ? (line, "a bracket is not closed; a value that begins with one needs quotes.")
-            : (1, "found a stray colon, question mark or bracket; a value that contains one needs quotes.");
+            ? (line, "a bracket is not closed; put a value in quotes if it begins with a bracket.")
+            : (1, "found a stray colon, question mark or bracket; put a value in quotes if it contains any of these characters.");
 
     /// <summary>Detects a value that is valid YAML but probably a mistake. Returns null if the value looks correct.</summary>
     public (long Line, string Reason)? FindError(YamlScalarNode scalar)

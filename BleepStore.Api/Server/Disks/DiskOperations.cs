@@ -48,6 +48,6 @@ internal static partial class DiskOperations
         }
     }
 
-    [LoggerMessage(4954, LogLevel.Information, "Object data: {ObjectData} Metadata: {Metadata}")]
+    [LoggerMessage(4954, LogLevel.Information, "Redundancy at startup. Object data: {ObjectData} Metadata: {Metadata}")]
     private static partial void LogRedundancy(ILogger logger, string objectData, string metadata);
 }

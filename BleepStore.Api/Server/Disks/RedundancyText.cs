@@ -58,8 +58,8 @@ internal static class RedundancyText
         var text = $"It is stored in {location}, with snapshots on {Count(devices.Length, "disk")}. "
             + $"If the metadata is lost, 'bleepstore disk restore-metadata' recovers it, except for about the last {age} of changes.{(devices.Length > 1 ? $" This works even if you also lose any {Count(devices.Length - 1, "snapshot disk")}." : "")}";
         return others == devices.Length ? text
-            : others == 0 ? $"{text} All snapshots are on the same device as the metadata, so it does not survive the loss of that device."
-            : $"{text} Some copies share a device, so it {Survives(others, "device")}.";
+            : others == 0 ? $"{text} All snapshots are on the same device as the metadata, so losing that device loses both."
+            : $"{text} Some copies share a device, so the metadata {Survives(others, "device")}.";
     }
 
     /// <summary>Describes the failures that a cluster's metadata survives.</summary>

@@ -335,7 +335,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         [LoggerMessage(
             1302,
             LogLevel.Information,
-            "Using the well-known default credentials (access key {AccessKey}, secret {SecretKey}). Anyone who can connect has full access")]
+            "Using the well-known default credentials (access key {AccessKey}, secret {SecretKey}). Anyone who can connect has full access. Set auth.access_key and auth.secret_key")]
         public static partial void DefaultCredentials(ILogger logger, string accessKey, string secretKey);
 
         [LoggerMessage(

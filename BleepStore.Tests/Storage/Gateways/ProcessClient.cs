@@ -53,8 +53,8 @@ internal static class ProcessClient
         await TestTimeout.UntilAsync(() =>
         {
             server.HasExited.ShouldBeFalse();
-            server.Log.Tail(200).ShouldNotContain("Background sweep failed");
-            return server.Log.Tail(200).Contains("Swept ", StringComparison.Ordinal);
+            server.Log.Tail(200).ShouldNotContain("Background orphan cleanup failed");
+            return server.Log.Tail(200).Contains("Scanned the storage ", StringComparison.Ordinal);
         });
     }
 }

@@ -66,7 +66,7 @@ public sealed class LocalDiskTests : DiskContract
     {
         Rig.FilesOf("d").Intercept = operation => operation == FileOperation.Create ? new UnauthorizedAccessException("Read-only file system") : null;
 
-        await Rig.ProbeUntilAsync(() => Disk.Status.Problem?.Contains("may not write", StringComparison.Ordinal) == true);
+        await Rig.ProbeUntilAsync(() => Disk.Status.Problem?.Contains("lacks write permission", StringComparison.Ordinal) == true);
 
         Rig.FilesOf("d").Intercept = null;
         await Rig.ProbeUntilAsync(() => Disk.Status.IsOnline);

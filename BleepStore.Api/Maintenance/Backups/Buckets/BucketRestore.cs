@@ -87,7 +87,7 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
         var foreign = snapshots.Where(snapshot => snapshot.Timeline != own).Select(snapshot => snapshot.Name);
         return BackupRepository.FindSnapshot((await repository.ListSnapshotsAsync(cancellationToken)).RemoveRange(foreign), selector)
             ?? throw new BackupTargetException(
-                $"{repository.Target.Name} has snapshots from several copies of the store, and the matching ones are from another copy. Pass a full name from 'bleepstore backup list' to --snapshot.");
+                $"{repository.Target.Name} has snapshots from several copies of the store, and this server's copy wrote none of the matching snapshots. Pass a full name from 'bleepstore backup list' to --snapshot.");
     }
 
     private async ValueTask RestoreKeyAsync(Context context, IEnumerable<SnapshotVersion> versions, CancellationToken cancellationToken)

@@ -196,7 +196,7 @@ internal sealed class MinioPolicyTranslator
         var onBuckets = actions.Render(ActionTarget.Bucket);
         if (onBuckets.Count > 0 && resources.DiffersForBuckets)
         {
-            Changed($"Bucket actions use the {element} [{string.Join(", ", resources.Buckets)}], as they do on MinIO.");
+            Changed($"Set {element} to [{string.Join(", ", resources.Buckets)}] for bucket actions, so that they apply to the same buckets as on MinIO.");
         }
 
         if (onBuckets.Count == 0 || resources.CanShareStatement)

@@ -248,7 +248,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
 
     private void Fail(Exception error, bool isFull)
     {
-        var reason = isFull ? $"{error.Message} To free space, deleted data is no longer kept for the previous snapshot." : error.Message;
+        var reason = isFull ? $"{error.Message} To free space, the data of deleted objects is being removed, even if the previous snapshot refers to it." : error.Message;
         if (reason != _error)
         {
             Log.Failed(_logger, reason);
@@ -280,7 +280,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         [LoggerMessage(4951, LogLevel.Warning, "Failed to save a metadata snapshot; retrying: {Reason}")]
         public static partial void Failed(ILogger logger, string reason);
 
-        [LoggerMessage(4952, LogLevel.Warning, "Stopped without a final metadata snapshot, because the shutdown grace period ended")]
+        [LoggerMessage(4952, LogLevel.Warning, "Stopped without a final metadata snapshot, because the shutdown grace period ended. To allow more time, increase server.shutdown_timeout")]
         public static partial void Skipped(ILogger logger);
     }
 }
