@@ -9,8 +9,8 @@ public enum ObjectNaming
     Id,
 
     /// <summary>
-    /// Objects are named by bucket and key where possible, so that other programs can read them. Versioning must be enabled at the
-    /// provider.
+    /// Where possible, a blob is stored under its object's bucket name and key, so that other programs can read it. Versioning must be
+    /// enabled at the provider.
     /// </summary>
     Key,
 }

@@ -54,8 +54,8 @@ internal sealed class PoolSurvey(PoolContext pool)
             return;
         }
 
-        // A failed compare-and-swap needs no retry. It means that the blob was deleted or received a new locator. If that new locator was
-        // made for an outdated pool map, its commit has already queued a repair.
+        // A failed compare-and-swap needs no retry. It means that another operation deleted the blob or changed its placement. If that
+        // operation used an outdated pool map, it queued a repair when it committed.
         await pool.Catalog.RelocateAsync(blob, layout.Stamp(placement with { Revision = placement.Revision + 1 }, blob.Length).ToString(), [], cancellationToken);
     }
 

@@ -6,7 +6,9 @@ namespace BleepStore.Api.Maintenance.Backups;
 /// Checks the parent snapshot, which is the snapshot that an incremental backup builds on. Reports any of the parent's data that has since
 /// become missing or corrupt in the backup target.
 /// </summary>
-/// <param name="manifest">The previous snapshot of this copy of the store (see <see cref="Timelines"/>), or null if there is none.</param>
+/// <param name="manifest">
+/// The latest snapshot of this store, or null if there is none. Snapshots of its clones do not count (see <see cref="Timelines"/>).
+/// </param>
 internal sealed class ParentSnapshot(PackCatalog catalog, SnapshotManifest? manifest)
 {
     private long _lost;
@@ -32,7 +34,10 @@ internal sealed class ParentSnapshot(PackCatalog catalog, SnapshotManifest? mani
         }
     }
 
-    /// <summary>Reports data that the target lost. Call after the backup has recopied the data that is still in the store.</summary>
+    /// <summary>
+    /// Reports data that is missing or corrupt in the backup target. Call this method after the backup has replaced what it could from the
+    /// live store.
+    /// </summary>
     public async Task ReportAsync(CheckRun progress, CancellationToken cancellationToken)
     {
         if (manifest is null || _lost <= manifest.Damaged)

@@ -51,7 +51,7 @@ internal sealed partial class InaccessibleBucketWarning(IMetadataStore metadata,
             "Account {Account} owns buckets, such as {Bucket}, but has no active access key of its own. To move the buckets to the root account, run 'bleepstore bucket reassign'")]
         public static partial void NoActiveKey(ILogger logger, string account, string bucket);
 
-        [LoggerMessage(1372, LogLevel.Warning, "Failed to check for buckets whose owning account has no active access key: {Reason}")]
+        [LoggerMessage(1372, LogLevel.Warning, "Failed to check whether every bucket owner still has an active access key: {Reason}")]
         public static partial void CheckFailed(ILogger logger, string reason);
     }
 }

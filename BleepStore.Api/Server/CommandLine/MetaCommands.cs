@@ -81,7 +81,7 @@ internal sealed class MetaCommands(CommandBuilder cli)
         {
             await cli.Errors.WriteLineAsync(
                 $"bleepstore: warning: {metadata.Engine} does not support snapshots. "
-                + "If clients write during the export, the file may contain only part of their changes.");
+                + "If clients write during the export, the file may include some of their changes and miss others.");
             return metadata;
         }
     }

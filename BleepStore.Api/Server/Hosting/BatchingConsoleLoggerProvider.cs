@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging.Console;
 namespace BleepStore.Api.Server.Hosting;
 
 /// <summary>
-/// Writes log lines in batches, because waking a thread and writing for each line would cost as much as serving the logged request. Callers
-/// block when the buffer is full, so no line is dropped. Warnings and errors are flushed immediately.
+/// Writes log lines in batches. One thread wakeup and one write call per line would cost as much as serving the request being logged.
+/// Callers block when the buffer is full, so no line is dropped. Warnings and errors are flushed immediately.
 /// </summary>
 [ProviderAlias("Console")]
 internal sealed class BatchingConsoleLoggerProvider : ILoggerProvider, ISupportExternalScope

@@ -342,7 +342,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
             1306,
             LogLevel.Warning,
             "Either metadata.engine or storage.backend is set to memory, but the other is persistent. "
-                + "Objects will be lost on exit, and the persistent data will not be cleaned up. Set both to memory, or neither")]
+                + "Objects will be lost on exit, but their metadata or data will stay behind and use space. Set both to memory, or neither")]
         public static partial void MixedDurability(ILogger logger);
 
         [LoggerMessage(

@@ -32,8 +32,8 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
             throw new StartException(ExitCodes.Usage, "Cannot restore to an in-memory store. Configure a persistent metadata engine and storage backend.");
         }
 
-        // Check the storage first. Opening the metadata creates a database with the backup's store ID. If the restore were rejected after
-        // that, the empty database could be mistaken for the metadata of the data already in the storage.
+        // Check the storage first. Opening the metadata creates a database with the backup's store ID. If the storage then turned out to
+        // hold data, that empty database would be left behind, and a server could pair it with the existing data.
         await RequireEmptyStorageAsync(options, environment, cancellationToken);
         var metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, environment, isReadOnly: false, cancellationToken, storeId);
         StorageFactory? storageFactory = null;
