@@ -107,8 +107,8 @@ internal sealed class ConsoleArchive(Authorizer authorizer, ObjectReadHandler re
             return response.Error;
         }
 
-        // So far, the reader registration blocks garbage collection of all newly deleted data. The download may be slow, so narrow the
-        // registration to this object's data.
+        // Up to this point, the reader prevents garbage collection of any data deleted since readers.Enter. The download may be slow, so
+        // narrow the registration to this object's data.
         await using var content = response.Content ?? Stream.Null;
         reader.KeepOnly(response.Reads);
         var entry = archive.CreateEntry(names.Add(path), CompressionLevel.Fastest);

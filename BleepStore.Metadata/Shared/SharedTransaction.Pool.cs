@@ -8,8 +8,8 @@ namespace BleepStore.Metadata.Shared;
 /// Row operations for the disk pool. The pool's epoch is a counter that increases with every pool change that may require moving blobs.
 /// Every command that stores a blob in the pool reads the epoch, so an optimistic lock on that read would serialize all writers. The epoch
 /// is therefore treated like the settings of a bucket: it is cached and read without a lock. Before a process changes a bucket's settings,
-/// it closes the bucket to other writers (see <see cref="BucketCloser"/>). A process changes the epoch in the same way, using a reserved
-/// bucket ID that stands for the pool.
+/// it closes the bucket to other writers (see <see cref="BucketCloser"/>). The pool has a reserved bucket ID, and a process closes that
+/// bucket before it changes the epoch.
 /// </summary>
 internal sealed partial class SharedTransaction
 {

@@ -29,7 +29,7 @@ internal sealed class LocalDiskSet : IDiskSet
     /// <summary>The directories that are in use although the configuration does not list them.</summary>
     public ImmutableArray<string> Unconfigured => [.. _mounts.Directories.Where(directory => !directory.IsConfigured).Select(directory => directory.Path)];
 
-    /// <summary>The paths of all directories, without symbolic links.</summary>
+    /// <summary>The paths of all directories, with symbolic links resolved.</summary>
     public ImmutableArray<string> RealPaths => [.. _mounts.Directories.Select(directory => directory.Content.RealPath)];
 
     /// <summary>
@@ -46,7 +46,7 @@ internal sealed class LocalDiskSet : IDiskSet
 
     /// <summary>Locks and opens the node's disks. Call <see cref="ClaimAsync"/> before the first write.</summary>
     /// <exception cref="PoolChangeException">
-    /// The directories overlap, or no directory is usable. At the first start, a single unusable directory also causes this exception.
+    /// The directories overlap, or no directory is usable. At the first start, every directory must be usable.
     /// </exception>
     /// <exception cref="IOException">Another process uses a disk, or the disks belong to another store.</exception>
     public static async ValueTask<LocalDiskSet> OpenAsync(LocalDiskSettings settings, CancellationToken cancellationToken)

@@ -14,7 +14,7 @@ internal sealed class ShardReader : ReadOnlyStream
     private long _position;
     private long _loadedStripe = -1;
 
-    // The replica that supplied the loaded stripe. Null for codes with several data shards.
+    // For a replicated blob, the copy that supplied the loaded stripe. Null for an erasure-coded blob.
     private ShardCursor? _replica;
     private bool _isDisposed;
 

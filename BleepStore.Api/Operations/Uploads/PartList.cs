@@ -152,9 +152,9 @@ internal sealed class PartList
     }
 
     /// <summary>
-    /// Combines the part checksums into the object's checksum, using the upload's checksum algorithm. If the upload has none, the default
-    /// is CRC64NVME, but SSE-KMS and SSE-C uploads have no default and yield null. Also returns null if a part lacks the required checksum,
-    /// which is possible for parts written by earlier releases.
+    /// Combines the part checksums into the object's checksum, using the upload's checksum algorithm. If the upload has no algorithm,
+    /// returns null for SSE-KMS and SSE-C uploads, and uses CRC64NVME for all others. Also returns null if a part lacks the required
+    /// checksum, which is possible for parts written by earlier releases.
     /// </summary>
     public static ChecksumRecord? ComputeChecksum(UploadRecord upload, ImmutableArray<PartRecord> parts)
         => upload.ChecksumAlgorithm != 0

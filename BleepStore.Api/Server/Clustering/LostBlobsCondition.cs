@@ -4,8 +4,8 @@ using BleepStore.Storage.Pool;
 namespace BleepStore.Api.Server.Clustering;
 
 /// <summary>
-/// Reports a health problem if the cluster cannot rebuild some blobs (stored object data). Such a loss does not stop a node from starting:
-/// a node starts even with an empty disk, because it expects background repair to refill the disk.
+/// Reports a health problem if the cluster cannot rebuild some blobs (stored object data). Startup does not detect such a loss. A node
+/// starts even with an empty disk, on the assumption that repair will refill the disk.
 /// </summary>
 internal sealed class LostBlobsCondition(PoolObjectStorage pool) : IHealthCondition
 {

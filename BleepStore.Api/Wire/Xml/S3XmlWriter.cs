@@ -6,8 +6,9 @@ namespace BleepStore.Api.Wire.Xml;
 
 /// <summary>
 /// A minimal UTF-8 XML writer. .NET's XmlWriter is too slow: for a list response of 10,000 elements, writing the XML would take as long as
-/// reading the entries from the metadata store. Output uses small pooled buffers so that the pool does not retain large arrays. Dispose
-/// returns the buffers to the pool. Element names are not escaped, so the caller must validate any name that comes from a user.
+/// reading the entries from the metadata store. The output is split across small buffers instead of one growing buffer, so that the array
+/// pool does not retain large arrays. Dispose returns the buffers to the pool. Element names are not escaped, so the caller must validate
+/// any name that comes from a user.
 /// </summary>
 internal sealed class S3XmlWriter : IDisposable
 {

@@ -280,7 +280,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         [LoggerMessage(4951, LogLevel.Warning, "Failed to save a metadata snapshot; retrying: {Reason}")]
         public static partial void Failed(ILogger logger, string reason);
 
-        [LoggerMessage(4952, LogLevel.Warning, "Stopped without a final metadata snapshot, because the shutdown grace period ended. To allow more time, increase server.shutdown_timeout")]
+        [LoggerMessage(4952, LogLevel.Warning, "Stopped without a final metadata snapshot, because server.shutdown_timeout expired. Increase it to allow more time")]
         public static partial void Skipped(ILogger logger);
     }
 }
