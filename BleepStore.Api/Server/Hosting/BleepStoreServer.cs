@@ -335,14 +335,14 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         [LoggerMessage(
             1302,
             LogLevel.Information,
-            "Using the well-known default credentials (access key {AccessKey}, secret {SecretKey}). Anyone who can connect has full access")]
+            "Using the well-known default credentials (access key {AccessKey}, secret {SecretKey}). Anyone who can connect has full access. Set auth.access_key and auth.secret_key")]
         public static partial void DefaultCredentials(ILogger logger, string accessKey, string secretKey);
 
         [LoggerMessage(
             1306,
             LogLevel.Warning,
             "Either metadata.engine or storage.backend is set to memory, but the other is persistent. "
-                + "Objects will be lost on exit, and the persistent data will not be cleaned up. Set both to memory, or neither")]
+                + "Objects will be lost on exit, but their metadata or data will stay behind and use space. Set both to memory, or neither")]
         public static partial void MixedDurability(ILogger logger);
 
         [LoggerMessage(
