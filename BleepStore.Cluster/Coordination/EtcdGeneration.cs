@@ -67,7 +67,7 @@ internal sealed class EtcdGeneration
             using (var file = MetadataFiles.CreatePrivate(_path + ".new", FileShare.None))
             {
                 file.Write(Encoding.ASCII.GetBytes(next.ToString()));
-                file.Flush(flushToDisk: true);
+                FileCalls.SyncFile(file);
             }
 
             File.Move(_path + ".new", _path, overwrite: true);

@@ -45,8 +45,19 @@ internal static partial class FileCalls
         }
         else if (SyncData(file) != 0)
         {
-            throw new IOException($"Failed to sync {path} (error {Marshal.GetLastPInvokeError()}).");
+            var error = Marshal.GetLastPInvokeError();
+            throw new IOException($"Failed to sync {path} (error {error}).", error);
         }
+    }
+
+    /// <summary>Writes a stream's buffer to its file and syncs the file.</summary>
+    public static void SyncFile(FileStream file)
+    {
+        // On macOS, only .NET's flush also empties the drive's cache.
+#pragma warning disable RS0030 // The next call reports the errors that this one ignores.
+        file.Flush(flushToDisk: OperatingSystem.IsMacOS());
+#pragma warning restore RS0030
+        SyncFile(file.SafeFileHandle, file.Name);
     }
 
     /// <summary>Syncs a directory. Returns false if it cannot be opened, for example because another user owns it.</summary>

@@ -24,7 +24,7 @@ internal static class InheritedFile
             using (var target = MetadataFiles.CreatePrivate(renewed, FileShare.None))
             {
                 source.CopyTo(target, CopyBufferSize);
-                target.Flush(flushToDisk: true);
+                FileCalls.SyncFile(target);
             }
 
             File.Move(renewed, path, overwrite: true);
@@ -49,14 +49,14 @@ internal static class InheritedFile
         try
         {
             // Flush first, because only clean pages can be evicted.
-            file.Flush(flushToDisk: true);
+            FileCalls.SyncFile(file);
         }
         catch (IOException)
         {
             // The error may be left over from the earlier process, and the kernel reports it only once. Evict the affected pages and retry.
             // A second failure aborts startup.
             FileCalls.DropCached(file.SafeFileHandle);
-            file.Flush(flushToDisk: true);
+            FileCalls.SyncFile(file);
         }
 
         FileCalls.DropCached(file.SafeFileHandle);

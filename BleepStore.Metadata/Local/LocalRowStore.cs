@@ -45,9 +45,11 @@ internal sealed class LocalRowStore : IRowStore
             }
 
             _journal = Compact();
+            FileCalls.SyncDirectory(Path.GetDirectoryName(_path)!);
         }
         catch
         {
+            _journal?.Dispose();
             _lock.Dispose();
             throw;
         }
@@ -192,10 +194,21 @@ internal sealed class LocalRowStore : IRowStore
         {
             // Keep the existing journal and retry after it grows further.
             _lengthAfterCompaction = _journal.Length;
+            return;
+        }
+
+        try
+        {
+            FileCalls.SyncDirectory(Path.GetDirectoryName(_path)!);
+        }
+        catch (IOException e)
+        {
+            // After a power loss, the directory could hold either the old or the new journal, so neither can take further commits.
+            throw Fail(e);
         }
     }
 
-    /// <summary>Replaces the journal with a new file that contains all current rows.</summary>
+    /// <summary>Replaces the journal with a new file that contains all current rows. The caller must then sync the directory.</summary>
     private FileStream Compact()
     {
         var path = _path + ".new";
@@ -218,7 +231,6 @@ internal sealed class LocalRowStore : IRowStore
 
             FileCalls.SyncFile(file.SafeFileHandle, path);
             File.Move(path, _path, overwrite: true);
-            FileCalls.SyncDirectory(Path.GetDirectoryName(_path)!);
             _lengthAfterCompaction = file.Length;
             return file;
         }

@@ -1,5 +1,6 @@
 using BleepStore.Api.Server.CommandLine;
 using BleepStore.Tests.Crash;
+using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Faults;
 
@@ -39,6 +40,69 @@ public sealed class FailedSyncTests(ITestOutputHelper output)
         (await bed.TryPutAsync("after", 70_000, Token)).ShouldBeTrue();
         await bed.VerifyAsync(unknown, Token);
         await bed.AuditAsync(Token);
+    }
+
+    [Fact]
+    public async Task A_new_root_key_that_cannot_be_synced_is_not_used()
+    {
+        using var faults = await FaultLibrary.CompileAsync(Token);
+        faults.Fail("sync", "root.key.new");
+
+        await using var server = ServerProcess.Launch(new ServerProcessOptions { Environment = faults.Environment });
+
+        (await Should.ThrowAsync<InvalidOperationException>(() => server.WaitUntilReadyAsync(Token))).Message.ShouldContain("Failed to sync");
+        server.ExitCode.ShouldBe(ExitCodes.StoreUnavailable);
+        Directory.GetFiles(server.DataDirectory, "root.key", SearchOption.AllDirectories).ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData("metadata.db-wal.new")]
+    [InlineData("metadata.db$")]
+    public async Task The_server_does_not_start_if_WAL_recovery_cannot_sync(string file)
+    {
+        using var directory = new TemporaryDirectory();
+        using var faults = await FaultLibrary.CompileAsync(Token);
+        await using var fixture = await FaultFixture.StartAsync(directory.Path, faults.Environment, Token);
+        (await fixture.TryPutAsync("before", 100, Token)).ShouldBeTrue();
+        await fixture.Server.KillAsync(Token);
+        faults.Fail("sync", file);
+
+        (await Should.ThrowAsync<InvalidOperationException>(() => fixture.RestartAsync(Token))).Message.ShouldContain("Failed to sync");
+
+        fixture.Server.ExitCode.ShouldBe(ExitCodes.StoreUnavailable);
+        faults.Heal("sync");
+        await fixture.RestartAsync(Token);
+        await fixture.VerifyAsync(Token);
+    }
+
+    [Fact]
+    public async Task The_local_engine_stops_if_the_directory_cannot_be_synced_after_a_compaction()
+    {
+        // The journal is first compacted at 64 MiB.
+        const int ObjectBytes = 32_000;
+        const int MaxObjects = 2200;
+        using var directory = new TemporaryDirectory();
+        using var faults = await FaultLibrary.CompileAsync(Token);
+        var environment = new Dictionary<string, string?>(faults.Environment)
+        {
+            ["BLEEPSTORE__METADATA__ENGINE"] = "local",
+            ["BLEEPSTORE__METADATA__LOCAL__ROOT_DIR"] = directory.Join("metadata"),
+            ["BLEEPSTORE__STORAGE__INLINE_THRESHOLD"] = "32KiB",
+        };
+        await using var fixture = await FaultFixture.StartAsync(directory.Path, environment, Token);
+        faults.Fail("sync", "/metadata$");
+
+        var stored = 0;
+        while (stored < MaxObjects && await IsStoredAsync(fixture, $"key-{stored}", ObjectBytes))
+        {
+            stored++;
+        }
+
+        stored.ShouldBeInRange(1, MaxObjects - 1);
+        (await fixture.Server.WaitForExitAsync(TestTimeout.Limit, Token)).ShouldBe(ExitCodes.DurabilityLost);
+        await fixture.RestartAsync(Token, "LD_PRELOAD");
+        var last = $"key-{stored - 1}";
+        (await fixture.Client.GetAsync(last, Token)).ShouldBe(FaultFixture.BodyOf(last, ObjectBytes));
     }
 
     private static async Task<bool> IsStoredAsync(FaultFixture bed, string key, int length)

@@ -57,10 +57,11 @@ internal sealed class FaultLibrary : IDisposable
             ssize_t length;
             int saved = errno;
             snprintf(link, sizeof link, "/proc/self/fd/%d", file);
-            length = readlink(link, path, sizeof path - 1);
+            length = readlink(link, path, sizeof path - 2);
             errno = saved;
             if (length < 0) return 0;
-            path[length] = 0;
+            path[length] = '$';
+            path[length + 1] = 0;
             return rule(call, path);
         }
 
@@ -115,7 +116,7 @@ internal sealed class FaultLibrary : IDisposable
 
     /// <summary>From now on that call fails on files whose path contains <paramref name="pathPart"/>.</summary>
     /// <param name="call"><c>sync</c>, <c>write</c>, <c>read</c>, <c>create</c> or <c>unlink</c>.</param>
-    /// <param name="pathPart">A part of the path.</param>
+    /// <param name="pathPart">A part of the path. For <c>sync</c>, <c>write</c> and <c>read</c>, a final <c>$</c> matches the end of the path.</param>
     /// <param name="error">The system's error number.</param>
     public void Fail(string call, string pathPart, int error = InputOutputError)
     {

@@ -104,7 +104,7 @@ internal sealed class ClusterConversion : IAsyncDisposable
         using (var marker = File.Create(MarkerPathOf(cluster)))
         {
             marker.Write(Encoding.UTF8.GetBytes($"The standalone database of store {storeId} supersedes the metadata in this directory.\n"));
-            marker.Flush(flushToDisk: true);
+            FileCalls.SyncFile(marker);
         }
 
         FileCalls.SyncDirectory(cluster.Directory);

@@ -4,6 +4,7 @@ using BleepStore.Api.Server.Configuration;
 using BleepStore.Api.Server.Hosting;
 using BleepStore.Cluster;
 using BleepStore.Metadata;
+using BleepStore.Metadata.Files;
 using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Api.Server.RootKeys;
@@ -223,7 +224,7 @@ internal static class RootKeyFile
             using (var file = new FileStream(unfinished, options))
             {
                 file.Write(Encoding.ASCII.GetBytes(hex + "\n"));
-                file.Flush(flushToDisk: true);
+                FileCalls.SyncFile(file);
             }
 
             File.Move(unfinished, path, overwrite: path.EndsWith(PreviousSuffix, StringComparison.Ordinal));
