@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using BleepStore.Api.Authentication.Identities;
+using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Api.Authorization;
 using BleepStore.Api.Operations.Buckets;
 using BleepStore.Api.Operations.Objects;
@@ -89,6 +90,20 @@ public sealed class RequestConditionKeysTests
     [InlineData("s3:existingobjecttag/old", "yes")]
     public async Task Of_the_source_of_a_copy_the_headers_say_nothing(string key, string? expected)
         => Join(await AskAsync(Write(), PutObject.Definition, s_put with { IsCopySource = true, VersionId = "v1" }, key)).ShouldBe(Number(expected));
+
+    [Theory]
+    [InlineData("Fri, 24 May 2013 00:00:00 GMT")]
+    [InlineData("Fri, 24 May 2013 00:00:00 UTC")]
+    [InlineData("Fri, 24 May 2013 02:00:00 +0200")]
+    [InlineData("Friday, 24-May-13 00:00:00 GMT")]
+    [InlineData("Fri May 24 00:00:00 2013")]
+    public async Task The_signature_age_is_known_for_every_accepted_date_format(string date)
+    {
+        var request = new TestRequest("GET", "/b/k").With("Date", date).With("x-amz-content-sha256", TestSigner.UnsignedPayload);
+        _fixture.Signer.SignHeaderWith(request, VerifierFixture.Now, "date;host;x-amz-content-sha256");
+
+        SignatureConditionKeys.Age(await _fixture.VerifyAsync(request), VerifierFixture.Now.AddSeconds(10)).ShouldBe(TimeSpan.FromSeconds(10));
+    }
 
     [Fact]
     public async Task Without_a_bucket_nobody_owns_what_is_asked_for()

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace BleepStore.Api.Authentication.Signatures;
 
 /// <summary>Values of the signature condition keys: https://docs.aws.amazon.com/AmazonS3/latest/API/bucket-policy-s3-sigv4-conditions.html</summary>
@@ -22,10 +20,7 @@ internal static class SignatureConditionKeys
         }
 
         var date = request.IsPresigned ? request.Query["X-Amz-Date"] : request.Incoming.Header("x-amz-date") ?? request.Incoming.Header("Date");
-        return DateTimeOffset.TryParseExact(
-            date, ["yyyyMMdd'T'HHmmss'Z'", "r"], CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var signed)
-            ? now - signed
-            : null;
+        return RequestTime.TryParseHttp(date, out var signed) ? now - signed : null;
     }
 
     private static bool IsV4(VerifiedRequest request)
