@@ -182,6 +182,22 @@ public sealed class StsTests(TestServerFixture fixture) : IClassFixture<TestServ
             .ShouldRefuse(403, "AccessDenied");
     }
 
+    [Fact]
+    public async Task A_chained_session_keeps_its_source_identity()
+    {
+        var trust = QueryClient.Trust("*").Replace("sts:AssumeRole", "sts:*", StringComparison.Ordinal);
+        var arn = (await _root.IamAsync("CreateRole", ("RoleName", "chained"), ("AssumeRolePolicyDocument", trust))).Ok()["Arn"]!;
+        (await _root.IamAsync("PutRolePolicy", ("RoleName", "chained"), ("PolicyName", "sts"), ("PolicyDocument", QueryClient.Allow("sts:*")))).Ok();
+        var session = ClientOf((await AssumeAsync(_root, ("SourceIdentity", "ann"))).Ok());
+
+        (await AssumeAsync(session)).Ok()["SourceIdentity"].ShouldBe("ann");
+        (await AssumeAsync(session, ("SourceIdentity", "ann"))).Ok()["SourceIdentity"].ShouldBe("ann");
+        (await AssumeAsync(session, ("SourceIdentity", "bob"))).ShouldRefuse(403, "AccessDenied");
+
+        Task<QueryResult> AssumeAsync(QueryClient caller, params (string Name, string Value)[] parameters)
+            => caller.StsAsync("AssumeRole", [("RoleArn", arn), ("RoleSessionName", "session"), .. parameters]);
+    }
+
     [Theory]
     [InlineData("RoleArn", "arn:aws:iam::1:user/x")]
     [InlineData("RoleArn", "role")]

@@ -32,6 +32,11 @@ internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirecto
 
         var tags = request.Tags(StsLimits.MaxSessionTags);
         var sourceIdentity = request.FindName("SourceIdentity", StsLimits.MaxSessionName) ?? request.Caller.Session?.SourceIdentity;
+        if (request.Caller.Session?.SourceIdentity is { } inherited && inherited != sourceIdentity)
+        {
+            return QueryErrors.AccessDenied.WithMessage("The source identity of a session cannot be changed after it is set.");
+        }
+
         var role = await accounts.FindIdAsync(parsed.Account, cancellationToken) is { } accountId
             ? await metadata.FindIdentityAsync(accountId, IdentityKind.Role, parsed.Name, cancellationToken)
             : null;
