@@ -32,7 +32,7 @@ internal sealed class AwsCredentials
 
         if (name is not null && _profile is null)
         {
-            throw new CloudCredentialsException($"The profile {name} from AWS_PROFILE was not found in the AWS configuration files.");
+            throw new CloudCredentialsException($"The profile {name} from AWS_PROFILE or AWS_DEFAULT_PROFILE was not found in the AWS configuration files.");
         }
 
         Region = region ?? environment.FindVariable("AWS_REGION") ?? environment.FindVariable("AWS_DEFAULT_REGION") ?? _profile?.Region?.SystemName;

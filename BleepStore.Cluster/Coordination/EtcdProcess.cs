@@ -13,6 +13,10 @@ namespace BleepStore.Cluster.Coordination;
 internal sealed class EtcdProcess : IDisposable
 {
     private const string Program = "etcd";
+
+    // On Linux, etcd is started through setpriv, which exits with this code if etcd is not installed.
+    private const int ProgramNotFound = 127;
+
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LeaderPollInterval = TimeSpan.FromSeconds(2);
@@ -98,6 +102,11 @@ internal sealed class EtcdProcess : IDisposable
                 WaitForExit(process);
                 _process = null;
                 _crashes.OnExit();
+                if (process.ExitCode == ProgramNotFound)
+                {
+                    MembershipLog.EtcdMissing(_logger);
+                }
+
                 if (!_shutdown.IsCancellationRequested && !Blocking.Wait(HandleExitAsync(_shutdown.Token)))
                 {
                     _fatal(IMembership.RemovedMessage(_settings.Self));
