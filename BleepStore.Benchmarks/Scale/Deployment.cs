@@ -2,10 +2,12 @@ using System.Globalization;
 using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using BleepStore.Benchmarks.Baselines;
 using BleepStore.Benchmarks.Load;
 using BleepStore.Benchmarks.Targets;
 using BleepStore.Benchmarks.Wire;
 using BleepStore.Benchmarks.Workloads;
+using Microsoft.AspNetCore.Builder;
 
 namespace BleepStore.Benchmarks.Scale;
 
@@ -33,15 +35,18 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
     private readonly List<ChildServer> _processes = [];
     private TemporaryPostgres? _postgres;
     private DelayProxy? _proxy;
-    private ScaleServer? _provider;
+    private WebApplication? _provider;
     private int _started;
+
+    /// <summary>True if the scenario reads objects back. Otherwise, the <see cref="StubProvider"/> discards their data.</summary>
+    public bool ReadsObjects { get; init; }
 
     /// <summary>A connection string that bypasses the delay proxy.</summary>
     public string Database => TemporaryPostgres.ConnectionString(_postgres!.Port);
 
     /// <summary>
-    /// Starts several servers, one after another. They share a new metadata store in PostgreSQL, and keep their object data in an
-    /// additional, in-memory BleepStore server.
+    /// Starts several servers, one after another. They share a new metadata store in PostgreSQL, and send their object data to a
+    /// <see cref="StubProvider"/>.
     /// </summary>
     /// <param name="schema">The name of the store.</param>
     /// <param name="count">The number of servers.</param>
@@ -53,9 +58,8 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
     {
         _postgres ??= await TemporaryPostgres.StartAsync(cancellationToken);
         _proxy ??= new DelayProxy(_postgres.Port, delay);
-        _provider ??= await StartAsync(tested, new { metadata = new { engine = "memory" }, storage = new { backend = "memory" } }, cancellationToken);
-        _provider.CreateBucket();
-        var aws = new { bucket = Bucket, prefix = schema + "/", region = Region, endpoint_url = _provider.Endpoint.Url, access_key_id = AccessKey, secret_access_key = SecretKey };
+        _provider ??= await BaselineServer.StartAsync(new StubProvider(ReadsObjects).HandleAsync, cancellationToken);
+        var aws = new { bucket = Bucket, prefix = schema + "/", region = Region, endpoint_url = _provider.Urls.First(), access_key_id = AccessKey, secret_access_key = SecretKey };
         var metadata = new { engine = "postgres", postgres = new { schema, connection_string = TemporaryPostgres.ConnectionString(isDelayed ? _proxy.Port : _postgres.Port) } };
         object configuration = webhook is null
             ? new { metadata, storage = new { backend = "aws", aws } }
@@ -109,6 +113,11 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
         foreach (var process in _processes)
         {
             await process.DisposeAsync();
+        }
+
+        if (_provider is not null)
+        {
+            await _provider.DisposeAsync();
         }
 
         _proxy?.Dispose();

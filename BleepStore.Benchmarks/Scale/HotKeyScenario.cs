@@ -18,7 +18,7 @@ internal static class HotKeyScenario
 
     public static async Task RunAsync(ScaleRun run)
     {
-        await using var deployment = new Deployment(run.Settings.Program, run.Settings.Delay);
+        await using var deployment = new Deployment(run.Settings.Program, run.Settings.Delay) { ReadsObjects = true };
         var servers = await deployment.StartSharedAsync("hot", 3, run.Cancellation);
         var duration = run.Settings.Load.Duration * run.Settings.Rounds;
         var overwrites = await Task.WhenAll(servers.Select(server => run.PutAsync([server], run.Settings.Load with { Duration = duration }, static _ => "overwritten")));

@@ -60,6 +60,21 @@ public sealed class BenchmarkRunTests
     }
 
     [Fact]
+    public async Task The_hot_key_scenario_reads_its_counter_back_from_the_provider()
+    {
+        if (!Directory.Exists("/usr/lib/postgresql"))
+        {
+            TestRequirement.Missing("/usr/lib/postgresql was not found. Install the postgresql package.");
+        }
+
+        var result = await ToolProcess.RunAsync(
+            Command("scale", "--only", "hot-key", "--size", "64KiB", "--connections", "2", "--seconds", "0.5", "--rounds", "1", "--warmup", "0.1", "--delay", "1"), Token);
+
+        result.ExitCode.ShouldBe(0, result.Describe());
+        result.StandardOutput.ShouldMatch("met +Lost updates");
+    }
+
+    [Fact]
     public async Task The_peer_comparison_names_a_missing_program()
     {
         using var directory = new TemporaryDirectory();
