@@ -157,8 +157,9 @@ internal static unsafe partial class ChecksumVfs
         }
         else if (state->HasChecksums && count == PageBytes)
         {
-            // A large transaction can overwrite the page of an earlier frame without rewriting the frame's header. In that case, read the page number
-            // from the header on disk.
+            // The checksum covers the page number, which normally comes from the frame header that was just written. A large transaction
+            // can overwrite the page of an earlier frame without rewriting the frame's header. In that case, read the page number from the
+            // header on disk.
             var framePage = state->FramePage;
             if (state->IsWal && offset != state->FramePageOffset && state->Inner->Read(file, (byte*)&framePage, sizeof(uint), offset - WalFrameHeaderBytes) != raw.SQLITE_OK)
             {

@@ -9,9 +9,9 @@ using Grpc.Core;
 namespace BleepStore.Cluster.Log;
 
 /// <summary>
-/// Stores the commit log as the revision history of one etcd key. A log position is an etcd revision. Every commit also writes a second
-/// key, whose small value holds only the head (the store's ID and format). Reading the second key is a cheap way to find the latest
-/// position. A third key holds the epoch, a random number that changes whenever the log is created, migrated or recovered.
+/// Stores the commit log as the revision history of one etcd key. A log position is an etcd revision. Every commit also rewrites a small
+/// second key, which holds only the store's ID and format (<see cref="HeadRow"/>). That key is cheap to read, and its revision is the
+/// latest log position. A third key holds the epoch, a random number that changes whenever the log is created, migrated or recovered.
 /// </summary>
 internal sealed class EtcdLog : ICommitLog
 {
@@ -83,8 +83,8 @@ internal sealed class EtcdLog : ICommitLog
         }
         catch (RowStoreException e) when (e.InnerException is RpcException { StatusCode: StatusCode.OutOfRange } error)
         {
-            // The error may have come from the wrong etcd cluster. Only successful responses carry a cluster ID, so send a second read,
-            // which throws if the ID is wrong.
+            // The endpoint may now belong to a different etcd cluster, in which case the error says nothing about this log. Only successful
+            // responses carry a cluster ID, so send a second read, which throws if the ID is wrong.
             await _members.RangeAsync(new RangeRequest { Key = _head }, cancellationToken);
             return error.Status.Detail.Contains("compacted", StringComparison.Ordinal) ? throw new LogCompactedException() : null;
         }

@@ -9,7 +9,9 @@ namespace BleepStore.Cluster.Log;
 /// </summary>
 internal sealed class SnapshotDownloader(ICommitLog log, IPeerReplicas peers, ReplicaDirectory directory, ILogger logger)
 {
-    /// <summary>Writes a snapshot that is newer than a log position to a temporary file, and returns the file's path.</summary>
+    /// <summary>
+    /// Downloads a snapshot to a temporary file and returns the path. The snapshot is newer than <paramref name="position"/>.
+    /// </summary>
     /// <param name="reason">Why the snapshot is needed. The text appears in log messages and errors.</param>
     /// <exception cref="IOException">No peer could send a snapshot.</exception>
     public async Task<string> DownloadAsync(long position, string reason, LogLevel level, CancellationToken cancellationToken)

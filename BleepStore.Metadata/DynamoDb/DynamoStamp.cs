@@ -4,9 +4,9 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Metadata.DynamoDb;
 
 /// <summary>
-/// The attributes that link a row to the transaction that wrote it. A transaction adds a stamp only to the rows on which it has a
-/// condition. One stamped row, the anchor, lists all other rows of the transaction. The other stamps only refer to the anchor, so they stay
-/// small.
+/// The attributes that link a row to the transaction that wrote it. A transaction stamps only the rows that it writes with a condition
+/// expression. One of these, the anchor, lists every other row of the transaction, stamped or not. The other stamps only refer to the
+/// anchor, so they stay small.
 /// </summary>
 /// <param name="Version">The number of times that this row has been written.</param>
 /// <param name="Anchor">The key of the anchor.</param>

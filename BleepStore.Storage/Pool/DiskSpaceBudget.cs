@@ -2,8 +2,8 @@ namespace BleepStore.Storage.Pool;
 
 /// <summary>
 /// Keeps a disk's free space above a minimum (the reserve). A write must first be admitted (<see cref="TryAdmit"/>), which deducts its size
-/// from the last measured free space. The write is later settled (<see cref="Settle"/>), after which new measurements include it.
-/// Thread-safe.
+/// from the last measured free space. Call <see cref="Settle"/> once the write has taken up its space or has been abandoned. The next
+/// measurement then replaces the deduction. Thread-safe.
 /// </summary>
 /// <param name="device">The counters of the disk's device, which all directories on that device share.</param>
 /// <param name="minFree">The reserve in bytes, or null for the larger of 1 GiB and 2% of the disk.</param>

@@ -5,9 +5,9 @@ using BleepStore.Storage.Checksums;
 namespace BleepStore.Api.Rules.Content;
 
 /// <summary>
-/// The storage format of inline data, which is a small object or part kept in a metadata row. The row holds the data (encrypted or
-/// plaintext), followed by a 4-byte little-endian CRC-32C of the blob ID and data. The blob ID identifies the row. The checksum detects a
-/// row that is corrupt or stored under the wrong ID, regardless of which database holds the metadata.
+/// The storage format of inline data, which is a small object or part kept in a metadata row. Each row is identified by a blob ID. The row
+/// holds the data (encrypted or plaintext) and then a 4-byte little-endian CRC-32C, which covers both the ID and the data. The checksum
+/// detects a row that is corrupt or stored under the wrong ID, regardless of which database holds the metadata.
 /// </summary>
 internal static class InlineBody
 {

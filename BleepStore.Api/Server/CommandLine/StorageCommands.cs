@@ -26,7 +26,7 @@ internal sealed class StorageCommands(CommandBuilder cli)
     [
         new Command(
             "storage",
-            "Show or change which metadata database owns the storage backend. Ownership stops a server with the wrong database from deleting object data.")
+            "Show or change which metadata database owns the storage backend. Servers that use any other database cannot delete object data.")
         {
             cli.CreateAdmin("status", "Check whether a running server's metadata database owns its storage backend. Exits 1 if it does not.", [], PrintStatusAsync),
             cli.CreateConfigured("claim", "Make this server's metadata database the owner of the storage backend. Until then, deleting objects does not free space.", [_offline, _force, cli.AdminUrl], ClaimAsync),

@@ -342,7 +342,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
             1306,
             LogLevel.Warning,
             "Either metadata.engine or storage.backend is set to memory, but the other is persistent. "
-                + "Objects will be lost on exit, but their metadata or data will stay behind and use space. Set both to memory, or neither")]
+                + "After a restart, objects will be unreadable but will still use space. Set both to memory, or neither")]
         public static partial void MixedDurability(ILogger logger);
 
         [LoggerMessage(
