@@ -23,7 +23,7 @@ internal static class LifecycleTranslation
         document.RemoveAll();
         document.Name = "LifecycleConfiguration";
 
-        // AWS requires all rules to have a Prefix, or all to have a Filter.
+        // AWS does not allow a mix of rules with a top-level Prefix and rules with a Filter.
         var usesFilters = rules.Exists(rule => rule.Element("Filter") is not null || rule.Element("Prefix") is null);
         foreach (var (index, rule) in rules.Index())
         {
