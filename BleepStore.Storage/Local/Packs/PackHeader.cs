@@ -9,7 +9,7 @@ namespace BleepStore.Storage.Local.Packs;
 /// <summary>The header at the start of a pack (a file that holds many small blobs). The header is stored twice.</summary>
 /// <param name="Id">
 /// A random id that is unique to this file. It is part of every entry header's checksum and is never shown to clients, so uploaded data
-/// cannot imitate an entry.
+/// cannot be mistaken for an entry.
 /// </param>
 /// <param name="Number">The pack number, which matches the file name.</param>
 /// <param name="IsCompacted">Whether compaction wrote this file, in which case entries may have moved from their original offsets.</param>

@@ -30,9 +30,9 @@ namespace BleepStore.Storage.Local.Packs;
 ///   blob    data and trailer, as defined by BlobLayout
 ///   zero    up to the next multiple of 512
 /// </code>
-/// The pack id is part of every entry header's checksum and is never shown to clients, so uploaded data cannot imitate an entry. An entry
-/// is corrupt if its state field holds anything other than zero or "BleepDel". When an entry is deleted, the whole 4 KiB pages after its
-/// header may be released by punching a hole in the file.
+/// The pack id is part of every entry header's checksum and is never shown to clients, so uploaded data cannot be mistaken for an entry. An
+/// entry is corrupt if its state field holds anything other than zero or "BleepDel". When an entry is deleted, the whole 4 KiB pages after
+/// its header may be released by punching a hole in the file.
 /// </remarks>
 internal static class PackLayout
 {
