@@ -1,6 +1,6 @@
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.CommandLine;
+using BleepStore.Api.Configuration;
+using BleepStore.Maintenance.Background;
 
 NativeHeap.ApplyLimits();
 var isInteractive = !Console.IsInputRedirected && !Console.IsOutputRedirected && !Console.IsErrorRedirected;

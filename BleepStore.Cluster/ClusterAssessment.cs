@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Cluster;
 

@@ -10,6 +10,7 @@ using BleepStore.Cluster.Peers;
 using BleepStore.Metadata.Etcd;
 using BleepStore.Metadata.Shared;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 

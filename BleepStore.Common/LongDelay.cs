@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Maintenance;
+namespace BleepStore.Common;
 
 /// <summary>
 /// Provides delays and timeouts of any length. .NET timers throw an exception for durations over 49.7 days, so use this class for any

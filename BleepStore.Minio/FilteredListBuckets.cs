@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Operations;
-using BleepStore.Api.Operations.Buckets;
-using BleepStore.Api.Operations.Service;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Operations.Buckets;
+using BleepStore.S3.Operations.Service;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Minio;
+namespace BleepStore.Minio;
 
 /// <summary>
 /// MinIO's ListBuckets. If the caller lacks <c>s3:ListAllMyBuckets</c>, the response is filtered. It lists a bucket of the caller's account

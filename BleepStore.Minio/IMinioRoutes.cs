@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Minio;
+namespace BleepStore.Minio;
 
 /// <summary>
 /// A MinIO API that is served under one path prefix on the S3 listener. The request arrives unauthenticated, so the implementation must

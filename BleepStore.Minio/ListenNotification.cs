@@ -3,18 +3,18 @@ using System.Collections.Immutable;
 using System.IO.Pipelines;
 using System.Text.Json;
 using System.Threading.Channels;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Maintenance.Events;
-using BleepStore.Api.Operations;
-using BleepStore.Api.Operations.Buckets;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.Events.Delivery;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Operations.Buckets;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Minio;
+namespace BleepStore.Minio;
 
 /// <summary>
 /// MinIO's <c>GET ?events=</c>, which <c>mc watch</c>, <c>mc mirror --watch</c> and the MinIO SDKs use. It streams the events of one bucket, or of

@@ -1,13 +1,13 @@
 using System.Xml;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Operations.Buckets;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.Buckets;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Minio;
+namespace BleepStore.Minio;
 
 /// <summary>
 /// Adds each object's headers and tags to a listing if the request has <c>metadata=true</c>. <c>mc find --tags</c> and

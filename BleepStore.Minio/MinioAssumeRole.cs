@@ -1,19 +1,19 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Operations.QueryApi;
-using BleepStore.Api.Operations.QueryApi.Sts;
-using BleepStore.Api.Rules.Policies;
-using BleepStore.Api.Rules.Policies.Minio;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Operations.QueryApi;
+using BleepStore.S3.Operations.QueryApi.Sts;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Rules.Policies.Minio;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Minio;
+namespace BleepStore.Minio;
 
 /// <summary>MinIO's AssumeRole, which needs no role. The session has the caller's own permissions, limited by an optional session policy.</summary>
 internal sealed class MinioAssumeRole(
-    RoleSessionActions roles, AccountDirectory accounts, IMetadataStore metadata, QueryAuthorizer authorizer, SessionIssuer issuer) : IQueryActions
+    RoleSessionActions roles, AccountDirectory accounts, IMetadataStore metadata, QueryAuthorizer authorizer, SessionIssuer issuer) : IRoleSessionActions
 {
     private const int MaxSeconds = 365 * 24 * 3600;
 

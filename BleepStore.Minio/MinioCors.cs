@@ -1,23 +1,15 @@
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Rules.Cors;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Cors;
 
-namespace BleepStore.Api.Minio;
+namespace BleepStore.Minio;
 
 /// <summary>MinIO's CORS behavior: every origin is allowed unless a list is configured. A bucket's own CORS configuration still takes precedence.</summary>
 internal static class MinioCors
 {
-    /// <summary>
-    /// Returns true if a configured secret is a well-known default. If all origins were allowed, any web page could use that secret to send
-    /// requests from a visitor's browser.
-    /// </summary>
-    public static bool HasWellKnownSecret(CredentialOptions auth)
-        => auth.Users.Select(user => user.SecretKey).Append(auth.SecretKey).Any(secret => secret is CredentialOptions.DefaultSecretKey or MinioSettings.DefaultKey);
-
-    public static DefaultOrigins CreateDefaults(BleepStoreOptions options)
+    public static DefaultOrigins CreateDefaults(MinioOptions options)
     {
-        var origins = options.Server.CorsDefaultOrigins;
-        if (origins.IsEmpty && !HasWellKnownSecret(options.Auth))
+        var origins = options.S3.CorsDefaultOrigins;
+        if (origins.IsEmpty && !options.HasWellKnownSecret)
         {
             origins = ["*"];
         }

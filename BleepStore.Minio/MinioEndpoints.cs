@@ -1,8 +1,8 @@
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Rules.Cors;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Rules.Cors;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace BleepStore.Api.Minio;
+namespace BleepStore.Minio;
 
 /// <summary>Selects the requests on the S3 listener that belong to MinIO's own APIs under <c>/minio/</c>.</summary>
 internal sealed class MinioEndpoints(IEnumerable<IMinioRoutes> routes, S3RequestParser parser, MinioHealth health, DefaultOrigins origins)

@@ -1,19 +1,18 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Rules.Notifications;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Events.Messages;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Rules.Notifications;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Minio;
+namespace BleepStore.Minio;
 
 /// <summary>
 /// Writes events in MinIO's JSON format. Also collects the request details that only this format needs, such as the user agent.
 /// </summary>
-internal sealed class MinioEventFormat(BleepStoreOptions options, IMetadataStore metadata) : IEventDetails
+internal sealed class MinioEventFormat(MinioOptions options, IMetadataStore metadata) : IEventDetails
 {
     private const string Principal = "principal";
     private const string UserAgent = "user-agent";
@@ -24,7 +23,7 @@ internal sealed class MinioEventFormat(BleepStoreOptions options, IMetadataStore
     private static readonly ImmutableDictionary<string, string> Internal = ImmutableDictionary<string, string>.Empty.Add(UserAgent, "Internal");
 
     // MinIO reports an empty region unless one is configured.
-    private readonly string _region = options.Effective.Any(setting => setting is { Key: "server.region", Origin: not null }) ? options.Server.Region : "";
+    private readonly string _region = options.IsRegionConfigured ? options.S3.Region : "";
 
     public ImmutableDictionary<string, string> Describe(VerifiedRequest? request) => request is null ? Internal : Internal
         .SetItem(UserAgent, Truncate(request.Incoming.Header("User-Agent") ?? ""))

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Minio;
+namespace BleepStore.Minio;
 
 /// <summary>Translates between this server's event names and MinIO's event names.</summary>
 internal static class MinioEventNames

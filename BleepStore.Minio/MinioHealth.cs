@@ -1,8 +1,7 @@
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.S3.Pipeline;
 using BleepStore.ServiceDefaults;
 
-namespace BleepStore.Api.Minio;
+namespace BleepStore.Minio;
 
 /// <summary>
 /// Serves the unauthenticated probes under <c>/minio/health/</c>, which are used by <c>mc ready</c> and by Docker Compose health checks.

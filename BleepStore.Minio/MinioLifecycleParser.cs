@@ -1,7 +1,7 @@
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Wire.Xml;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Minio;
+namespace BleepStore.Minio;
 
 /// <summary>
 /// Parses a lifecycle configuration from a MinIO client. MinIO's syntax is looser than AWS's, so the XML is first rewritten into the AWS

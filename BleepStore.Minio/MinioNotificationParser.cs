@@ -1,11 +1,11 @@
-using BleepStore.Api.Maintenance.Events;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
+using BleepStore.Events.Delivery;
 using BleepStore.Events.Messages;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Minio;
+namespace BleepStore.Minio;
 
 /// <summary>
 /// Parses notification configurations that contain MinIO's ARNs (<c>arn:minio:sqs:REGION:ID:TYPE</c>). Destinations with such an ARN use

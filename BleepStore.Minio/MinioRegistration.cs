@@ -1,34 +1,35 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Maintenance.Events;
-using BleepStore.Api.Minio.Admin;
-using BleepStore.Api.Operations;
-using BleepStore.Api.Operations.Buckets;
-using BleepStore.Api.Operations.Import;
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Operations.QueryApi;
-using BleepStore.Api.Operations.QueryApi.Sts;
-using BleepStore.Api.Operations.Service;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Rules.Acl;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Rules.Cors;
-using BleepStore.Api.Rules.Notifications;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.Events.Delivery;
+using BleepStore.Minio.Admin;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Operations.Buckets;
+using BleepStore.S3.Operations.Import;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Operations.QueryApi.Sts;
+using BleepStore.S3.Operations.Service;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Rules.Acl;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Notifications;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Minio;
+namespace BleepStore.Minio;
 
 /// <summary>Registers the MinIO adapter's services. They are registered only if <c>server.compatibility</c> is <c>minio</c>.</summary>
 internal static class MinioRegistration
 {
-    /// <summary>Call this after the other services are registered, because the adapter replaces some of them.</summary>
-    public static IServiceCollection AddMinio(this IServiceCollection services)
+    /// <summary>Call this before <c>AddS3</c>, which then omits its defaults for the services that the adapter provides.</summary>
+    public static IServiceCollection AddMinio(this IServiceCollection services, MinioOptions options)
     {
         services.AddSingleton<MinioEndpoints>();
         services.AddSingleton<MinioHealth>();
-        services.Adjust<AuthOptions>((options, _) => options with { Region = CredentialScope.AnyRegion, AcceptsUnsortedValues = true });
-        services.Adjust<StoreRegion>((region, _) => region with { AcceptsAny = true });
-        services.Adjust<DefaultOrigins>((_, provider) => MinioCors.CreateDefaults(provider.GetRequiredService<BleepStoreOptions>()));
+        services.AddSingleton(options);
+        services.AddSingleton(new AuthOptions(CredentialScope.AnyRegion, options.S3.SignatureV2, options.S3.AllowDefaultCredentials)
+        {
+            AcceptsUnsortedValues = true,
+        });
+        services.AddSingleton(new StoreRegion(options.S3.Region) { AcceptsAny = true });
+        services.AddSingleton(MinioCors.CreateDefaults(options));
         services.AddSingleton(provider => new S3Router([.. S3Operations.All.Select(Adapt), .. ImportProtocol.Routes, .. ListenNotification.Routes], provider));
         services.AddSingleton(new AclSettings(BucketOwnerOwnsObjects: true));
         services.AddSingleton<IListingExtension, ListingMetadata>();
@@ -36,10 +37,8 @@ internal static class MinioRegistration
         services.AddSingleton<IConfigurationParser<NotificationConfiguration>, MinioNotificationParser>();
         services.AddSingleton<MinioEventFormat>();
         services.AddSingleton<IEventDetails>(provider => provider.GetRequiredService<MinioEventFormat>());
-        services.Adjust<DeliverySettings>((settings, provider) => settings with { WriteAlternate = provider.GetRequiredService<MinioEventFormat>().WriteMessage });
-        services.Remove(services.Single(service => !service.IsKeyedService && service.ImplementationType == typeof(RoleSessionActions)));
-        services.AddSingleton<RoleSessionActions>();
-        services.AddSingleton<IQueryActions, MinioAssumeRole>();
+        services.AddSingleton(provider => new AlternateEventFormat(provider.GetRequiredService<MinioEventFormat>().WriteMessage));
+        services.AddSingleton<IRoleSessionActions, MinioAssumeRole>();
         services.AddMinioAdmin();
         return services;
     }
@@ -51,12 +50,4 @@ internal static class MinioRegistration
         nameof(PutObjectLegalHold) => route with { Definition = route.Definition with { Notification = MinioEventNames.LegalHoldChanged } },
         _ => route,
     };
-
-    // Replaces a registered settings instance with a changed copy.
-    private static void Adjust<T>(this IServiceCollection services, Func<T, IServiceProvider, T> change)
-        where T : class
-    {
-        var original = (T)services.Last(service => service.ServiceType == typeof(T)).ImplementationInstance!;
-        services.AddSingleton(provider => change(original, provider));
-    }
 }

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace BleepStore.Api.Maintenance;
+namespace BleepStore.ServiceDefaults;
 
 /// <summary>
 /// A component whose problems need an operator but do not stop the server from serving requests. Every registered condition appears under

@@ -1,9 +1,9 @@
 using Amazon.Runtime;
 using Amazon.S3;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 using Microsoft.Extensions.Logging;
-using Server = BleepStore.Api.Server.Hosting.BleepStoreServer;
+using Server = BleepStore.Api.Hosting.BleepStoreServer;
 
 namespace BleepStore.Testing;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Testing;

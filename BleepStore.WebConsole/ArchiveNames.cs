@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Api.WebConsole;
+namespace BleepStore.WebConsole;
 
 /// <summary>
 /// Assigns ZIP entry names that cannot escape the extraction directory or overwrite each other, even on a file system that ignores case. If

@@ -1,24 +1,23 @@
 using System.Globalization;
 using System.Net;
-using BleepStore.Api.Server.Configuration;
 
-namespace BleepStore.Api.WebConsole;
+namespace BleepStore.WebConsole;
 
 /// <summary>Determines the web console's URL, and the S3 endpoint that the console uses in share links (presigned URLs).</summary>
-internal sealed class ConsoleAddresses(BleepStoreOptions options)
+internal sealed class ConsoleAddresses(ConsoleSettings console)
 {
-    private int? _adminPort = options.Server.AdminPort;
-    private readonly Lazy<bool> _isLocal = new(() => ListenAddress.IsLoopback(options.Server.AdminHost));
+    private int? _adminPort = console.AdminPort;
+    private readonly Lazy<bool> _isLocal = new(console.IsAdminHostLoopback);
 
-    public bool IsEnabled => options.Console.IsEnabled && _adminPort is not null;
+    public bool IsEnabled => console.IsEnabled && _adminPort is not null;
 
     /// <summary>
     /// The S3 endpoint for share links. If neither a public S3 URL nor a public console URL is configured, this is a relative URL, which
     /// the browser resolves against the console's URL.
     /// </summary>
-    public string ShareEndpoint => options.Console.S3Url ?? ConfiguredPage + ConsoleS3Endpoint.RelativeUrl;
+    public string ShareEndpoint => console.S3Url ?? ConfiguredPage + ConsoleS3Endpoint.RelativeUrl;
 
-    private string? ConfiguredPage => options.Console.Url is { } url ? url + ConsolePages.Path : null;
+    private string? ConfiguredPage => console.Url is { } url ? url + ConsolePages.Path : null;
 
     /// <summary>Records the port that the admin listener is bound to.</summary>
     public void Bind(Uri? admin) => _adminPort = admin?.Port;

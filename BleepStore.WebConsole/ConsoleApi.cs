@@ -1,10 +1,10 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Pipeline.Audit;
-using BleepStore.Api.WebConsole.SignIn;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.WebConsole.SignIn;
 
-namespace BleepStore.Api.WebConsole;
+namespace BleepStore.WebConsole;
 
 /// <summary>
 /// Serves the web console's endpoints for ZIP downloads, permission queries and OpenID Connect sign-in. Requests for the first two are

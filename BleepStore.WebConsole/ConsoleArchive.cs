@@ -1,15 +1,15 @@
 using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace BleepStore.Api.WebConsole;
+namespace BleepStore.WebConsole;
 
 /// <summary>
 /// Streams multiple objects as a ZIP archive. The server builds the archive because a web page that was loaded over plain HTTP cannot

@@ -3,7 +3,7 @@ using System.IO.Compression;
 using System.Reflection;
 using System.Security.Cryptography;
 
-namespace BleepStore.Api.WebConsole;
+namespace BleepStore.WebConsole;
 
 /// <summary>A static console asset.</summary>
 /// <param name="ContentType">The media type.</param>

@@ -1,12 +1,11 @@
 using System.Text.Json.Nodes;
-using BleepStore.Api.Operations.OpenApi;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.S3.Operations.OpenApi;
 using Microsoft.Extensions.Primitives;
 
-namespace BleepStore.Api.WebConsole;
+namespace BleepStore.WebConsole;
 
 /// <summary>Serves the console's static files on the admin listener. They contain no secrets and require no authentication.</summary>
-internal sealed class ConsolePages(BleepStoreOptions options, ConsoleAddresses addresses)
+internal sealed class ConsolePages(ConsoleSettings console, ConsoleAddresses addresses)
 {
     public const string Path = "/console/";
 
@@ -67,8 +66,8 @@ internal sealed class ConsolePages(BleepStoreOptions options, ConsoleAddresses a
         var settings = new JsonObject
         {
             ["endpoint"] = addresses.ShareEndpoint,
-            ["region"] = options.Server.Region,
-            ["oidc"] = options.Console.Oidc?.DisplayName,
+            ["region"] = console.Region,
+            ["oidc"] = console.Oidc?.DisplayName,
             ["pages"] = new JsonArray([.. _files.Pages.Select(page => (JsonNode)page)]),
         };
         context.Response.ContentType = "application/json";

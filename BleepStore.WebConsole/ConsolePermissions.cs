@@ -1,15 +1,15 @@
 using System.Text.Json;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Operations;
-using BleepStore.Api.Operations.Buckets;
-using BleepStore.Api.Operations.Service;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Operations.Buckets;
+using BleepStore.S3.Operations.Service;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.WebConsole;
+namespace BleepStore.WebConsole;
 
 /// <summary>
 /// Reports which operations the caller is allowed to use, so that the console can hide the other actions. Also reports a bucket's usage. If

@@ -1,13 +1,14 @@
-using BleepStore.Api.Operations.QueryApi.Sts;
-using BleepStore.Api.WebConsole.SignIn;
+using BleepStore.S3.Operations.QueryApi.Sts;
+using BleepStore.WebConsole.SignIn;
 
-namespace BleepStore.Api.WebConsole;
+namespace BleepStore.WebConsole;
 
 /// <summary>Registers the web console.</summary>
 internal static class ConsoleRegistration
 {
-    public static IServiceCollection AddWebConsole(this IServiceCollection services)
+    public static IServiceCollection AddWebConsole(this IServiceCollection services, ConsoleSettings settings)
     {
+        services.AddSingleton(settings);
         services.AddSingleton<ConsoleAddresses>();
         services.AddSingleton<ConsolePages>();
         services.AddSingleton<ConsoleS3Endpoint>();

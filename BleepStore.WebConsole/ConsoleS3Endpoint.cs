@@ -1,13 +1,12 @@
-using BleepStore.Api.Server.Configuration;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace BleepStore.Api.WebConsole;
+namespace BleepStore.WebConsole;
 
 /// <summary>
 /// Exposes S3, IAM and STS under <c>/console/s3/</c> on the admin listener, so that the console needs only one port. Clients sign the path
 /// without the prefix: a request for <c>/console/s3/bucket/key</c> is signed as <c>/bucket/key</c>.
 /// </summary>
-internal sealed class ConsoleS3Endpoint(BleepStoreOptions options, ConsoleAddresses addresses)
+internal sealed class ConsoleS3Endpoint(ConsoleSettings console, ConsoleAddresses addresses)
 {
     /// <summary>The endpoint's URL, relative to the console's page.</summary>
     public const string RelativeUrl = "s3";
@@ -36,7 +35,7 @@ internal sealed class ConsoleS3Endpoint(BleepStoreOptions options, ConsoleAddres
     }
 
     // AssumeRoleWithWebIdentity is unsigned, so allow an unsigned POST to the root path. Such a request cannot access a bucket.
-    private bool IsWebIdentitySignIn(IHttpRequestFeature request) => options.Console.Oidc is not null && request is { Method: "POST", RawTarget: Prefix + "/" };
+    private bool IsWebIdentitySignIn(IHttpRequestFeature request) => console.Oidc is not null && request is { Method: "POST", RawTarget: Prefix + "/" };
 
     // An operator may expose the console but keep the S3 port private. Require a signature here, so that public buckets do not become
     // reachable through the console. This method checks only that a signature is present; the S3 pipeline verifies it later. Like the

@@ -1,11 +1,11 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Operations.Buckets;
-using BleepStore.Api.Rules.Policies;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.Buckets;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.WebConsole;
+namespace BleepStore.WebConsole;
 
 /// <summary>
 /// Finds the folders that a caller can list in a bucket. Candidate folders come from the <c>s3:prefix</c> conditions of the applicable

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace BleepStore.Api.WebConsole;
+namespace BleepStore.WebConsole;
 
 /// <summary>
 /// Sets the response headers that stop a browser from running scripts in a stored object. The object is served from the console's origin,

@@ -1,6 +1,6 @@
 using System.Buffers;
 
-namespace BleepStore.Api.WebConsole;
+namespace BleepStore.WebConsole;
 
 /// <summary>
 /// Buffers synchronous writes until the next asynchronous write or flush. ZipArchive writes the last few kilobytes of each entry

@@ -1,9 +1,9 @@
-using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Server.Accounts;
+namespace BleepStore.Api.Accounts;
 
 /// <summary>Moves a bucket to another account. The previous owner's object versions and multipart uploads in that bucket move too.</summary>
 internal sealed class BucketReassignment(IMetadataStore metadata, ReaderRegistry readers, TimeProvider time)

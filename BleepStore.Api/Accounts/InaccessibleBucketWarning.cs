@@ -1,8 +1,8 @@
-using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Server.Accounts;
+namespace BleepStore.Api.Accounts;
 
 /// <summary>
 /// Logs a warning after startup for each account that owns buckets but has no active access key of its own. The access keys of the

@@ -1,8 +1,8 @@
 using System.Text.Json;
-using BleepStore.Api.Pipeline.Audit;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>Selects the parameters of an admin request that appear in its audit record.</summary>
 internal static class AdminAudit

@@ -1,12 +1,12 @@
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Pipeline.Audit;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.Api.Configuration;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>
 /// Authenticates admin API requests. A request must either carry the admin bearer token or have a SigV4 Authorization header signed with

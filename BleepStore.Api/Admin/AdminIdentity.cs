@@ -1,11 +1,11 @@
 using System.Text.Json.Serialization;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Operations.QueryApi.Iam;
-using BleepStore.Api.Server.Accounts;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Operations.QueryApi.Iam;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>Maps users, groups and identity errors to admin API responses.</summary>
 internal static class AdminIdentity

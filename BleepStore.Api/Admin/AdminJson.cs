@@ -1,21 +1,17 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Server.CommandLine;
 using BleepStore.Cluster;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.S3.Authentication.Identities;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>Source-generated JSON metadata for the admin API. See <see cref="AdminResponse.Json"/> for the options.</summary>
 [JsonSourceGenerationOptions(
     JsonSerializerDefaults.Strict, PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, GenerationMode = JsonSourceGenerationMode.Metadata)]
 [JsonSerializable(typeof(AdminError))]
-[JsonSerializable(typeof(BackupCommand.SnapshotView))]
 [JsonSerializable(typeof(BackupRequest))]
 [JsonSerializable(typeof(BackupRoutes.BackupView))]
-[JsonSerializable(typeof(BucketCommands.BucketPage))]
-[JsonSerializable(typeof(BucketCommands.BucketView))]
 [JsonSerializable(typeof(BucketOwnerRoutes.ReassignRequest))]
 [JsonSerializable(typeof(BucketOwnerRoutes.ReassignResult))]
 [JsonSerializable(typeof(CheckJson.CheckView))]
@@ -49,7 +45,6 @@ namespace BleepStore.Api.Server.Admin;
 [JsonSerializable(typeof(PolicyRoutes.PoliciesView))]
 [JsonSerializable(typeof(QuotaRoutes.QuotaLimits))]
 [JsonSerializable(typeof(QuotaRoutes.QuotaPage))]
-[JsonSerializable(typeof(RestoreMetadataCommand.RestoredMetadata))]
 [JsonSerializable(typeof(RestoreRequest))]
 [JsonSerializable(typeof(RestoreRoutes.RestoreView))]
 [JsonSerializable(typeof(RootKeyRoutes.RootKeyView))]

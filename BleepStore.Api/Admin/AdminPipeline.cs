@@ -1,14 +1,12 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.Json;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Pipeline.Audit;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Server.Accounts;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>Parses, authenticates and routes admin requests, then writes the response. Unauthenticated callers cannot discover routes.</summary>
 internal sealed partial class AdminPipeline(
@@ -188,35 +186,5 @@ internal sealed partial class AdminPipeline(
 
         [LoggerMessage(1403, LogLevel.Warning, "Admin request {RequestId} from {Remote} was denied: no valid admin credentials")]
         public static partial void Denied(ILogger logger, string requestId, string remote);
-    }
-}
-
-/// <summary>Registers the admin API.</summary>
-internal static class AdminRegistration
-{
-    public static IServiceCollection AddAdmin(this IServiceCollection services)
-    {
-        services.AddSingleton<AdminAuthenticator>();
-        services.AddSingleton<AdminPipeline>();
-        services.AddSingleton<CredentialStore>();
-        services.AddSingleton<IAdminRoutes, ServerRoutes>();
-        services.AddSingleton<IAdminRoutes, CredentialRoutes>();
-        services.AddSingleton<IAdminRoutes, IntegrityRoutes>();
-        services.AddSingleton<IAdminRoutes, StorageRoutes>();
-        services.AddSingleton<IAdminRoutes, BackupRoutes>();
-        services.AddSingleton<IAdminRoutes, EventRoutes>();
-        services.AddSingleton<AdminAccounts>();
-        services.AddSingleton<IdentityEditor>();
-        services.AddSingleton<IAdminRoutes, IdentityRoutes>();
-        services.AddSingleton<Minio.MinioKeys>();
-        services.AddSingleton<IAdminRoutes, Minio.Import.IamImportRoutes>();
-        services.AddSingleton<IAdminRoutes, PolicyRoutes>();
-        services.AddSingleton<IAdminRoutes, RootKeyRoutes>();
-        services.AddSingleton<BucketReassignment>();
-        services.AddSingleton<IAdminRoutes, BucketOwnerRoutes>();
-        services.AddSingleton<IAdminRoutes, QuotaRoutes>();
-        services.AddSingleton<IAdminRoutes, TaskRoutes>();
-        services.AddSingleton<IAdminRoutes, ClusterRoutes>();
-        return services;
     }
 }

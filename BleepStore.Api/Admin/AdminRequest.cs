@@ -1,11 +1,11 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using BleepStore.Api.Pipeline.Audit;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>An authenticated admin API request.</summary>
 /// <param name="incoming">The parsed request.</param>

@@ -1,7 +1,7 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>An admin API response: a status code and an optional JSON body.</summary>
 /// <param name="Body">Written as JSON with snake_case names; null for no body.</param>

@@ -1,10 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
-using BleepStore.Api.Maintenance.Backups;
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
+using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>The body of <c>POST /admin/backup</c>. See <see cref="BackupSettings"/>.</summary>
 internal sealed record BackupRequest : BackupTargetRequest
@@ -44,7 +45,7 @@ internal sealed class BackupRoutes(BackupJobs jobs, BleepStoreOptions options, H
 
         try
         {
-            var target = BackupRegistration.OpenTarget(body.RequireTarget(), options, () => body.ResolveAccess(options.Backup.UseManagedIdentity, environment.Variables));
+            var target = BackupLocations.OpenTarget(body.RequireTarget(), options, () => body.ResolveAccess(options.Backup.UseManagedIdentity, environment.Variables));
             return await jobs.TryStartAsync(target, new BackupSettings(body.Keep, body.WithRootKey, rate))
                 ? AdminResponse.Accepted(View())
                 : AdminResponse.Conflict($"A backup to {jobs.Target} is running. Use GET /admin/backup for its status, or DELETE to cancel it.");

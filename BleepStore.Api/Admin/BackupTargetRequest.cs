@@ -1,6 +1,6 @@
-using BleepStore.Api.Maintenance.Backups.Targets;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>The target and credential fields that backup and restore requests share.</summary>
 internal abstract record BackupTargetRequest

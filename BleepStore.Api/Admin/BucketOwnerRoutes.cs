@@ -1,10 +1,11 @@
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Server.Accounts;
+using BleepStore.Api.Accounts;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Authentication.Identities;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>Handles <c>POST /admin/buckets/reassign</c>, which moves buckets from one account to another.</summary>
 internal sealed class BucketOwnerRoutes(IMetadataStore metadata, AccountDirectory accounts, RootAccount root, BucketReassignment reassignment) : IAdminRoutes

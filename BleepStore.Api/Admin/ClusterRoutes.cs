@@ -1,9 +1,9 @@
-using BleepStore.Api.Server.Clustering;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Store;
 using BleepStore.Cluster;
+using BleepStore.Cluster.Monitoring;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>Cluster status and membership routes under <c>/admin/cluster</c>.</summary>
 internal sealed class ClusterRoutes(OpenedStore store, ClusterMonitor? monitor = null) : IAdminRoutes

@@ -1,8 +1,8 @@
 using System.Text.Json.Serialization;
-using BleepStore.Api.Authentication.Identities;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>Access key routes under <c>/admin/credentials</c>. A secret key is returned only in the response that creates it.</summary>
 internal sealed class CredentialRoutes(CredentialStore credentials) : IAdminRoutes

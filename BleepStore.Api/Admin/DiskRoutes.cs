@@ -1,12 +1,14 @@
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Disks;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Disks;
+using BleepStore.Api.Store;
 using BleepStore.Cluster;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>
 /// Routes under <c>/admin/disks</c> that list and change the disks that store object data. A request names the disk in its body, not in the

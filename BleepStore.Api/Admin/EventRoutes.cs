@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using BleepStore.Api.Maintenance.Events;
-using BleepStore.Api.Rules.Notifications;
+using BleepStore.Events.Delivery;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Notifications;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>
 /// Routes under <c>/admin/events</c> that show the event delivery status, stream and replay events, and manage dead letters (events that

@@ -1,11 +1,12 @@
 using System.Text.Json;
-using BleepStore.Api.Pipeline.Audit;
-using BleepStore.Api.Server.Accounts;
-using BleepStore.Api.Server.Admin;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 using BleepStore.Metadata;
+using BleepStore.Minio;
+using BleepStore.Minio.Import;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Pipeline.Audit;
 
-namespace BleepStore.Api.Minio.Import;
+namespace BleepStore.Api.Admin;
 
 /// <summary>
 /// The admin route that imports MinIO's users, groups, service accounts and policies. The route is available even if MinIO compatibility

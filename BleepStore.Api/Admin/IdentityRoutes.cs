@@ -1,11 +1,11 @@
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Operations.QueryApi.Iam;
-using BleepStore.Api.Server.Accounts;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Operations.QueryApi.Iam;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>
 /// Routes under <c>/admin/users</c>, <c>/admin/groups</c> and <c>/admin/accounts</c>. The <c>account</c> parameter takes a canonical ID or account

@@ -1,7 +1,7 @@
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
+using BleepStore.Maintenance.Integrity;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>
 /// The <c>/admin/scrub</c> and <c>/admin/fsck</c> routes. Scrub verifies all object data, and fsck checks metadata and object data for consistency.

@@ -1,6 +1,6 @@
-using BleepStore.Api.Server.Observability.Metrics;
+using BleepStore.Api.Observability.Metrics;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>Serves the metrics as JSON at <c>/admin/metrics</c>.</summary>
 internal sealed class MetricsRoutes(MetricsRegistry registry, StoreGauges gauges, UsageGauges? usage = null) : IAdminRoutes

@@ -1,11 +1,11 @@
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Operations.QueryApi.Iam;
-using BleepStore.Api.Rules.Policies;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.QueryApi.Iam;
+using BleepStore.S3.Rules.Policies;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>Routes for the inline policies (<c>/policies</c>) and managed policies (<c>/attachments</c>) of users and groups.</summary>
 internal sealed class PolicyRoutes(IMetadataStore metadata, AdminAccounts accounts, TimeProvider time) : IAdminRoutes

@@ -1,8 +1,8 @@
-using BleepStore.Api.Rules.Quotas;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Quotas;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>Reports the usage of buckets and manages their quotas.</summary>
 internal sealed class QuotaRoutes(IMetadataStore metadata, BucketQuotas quotas) : IAdminRoutes

@@ -1,11 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
-using BleepStore.Api.Maintenance.Backups;
-using BleepStore.Api.Maintenance.Backups.Buckets;
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.Api.Startup;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Backups.Buckets;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>The body of <c>POST /admin/restore</c>. See <see cref="BucketRestoreSettings"/>.</summary>
 internal sealed record RestoreRequest : BackupTargetRequest

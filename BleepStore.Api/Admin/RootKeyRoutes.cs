@@ -1,7 +1,7 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.RootKeys;
+using BleepStore.S3.Authentication.Signatures;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>Routes under <c>/admin/root-key</c> that identify and rotate the root key, which encrypts stored secrets.</summary>
 internal sealed class RootKeyRoutes(RootKey rootKey, RootKeyRotation rotation) : IAdminRoutes

@@ -1,9 +1,10 @@
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Store;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.ServiceDefaults;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>The <c>/admin/status</c> and <c>/admin/config</c> routes.</summary>
 internal sealed class ServerRoutes(OpenedStore store, BleepStoreOptions options, DrainState drain, HealthMonitor health, TimeProvider time) : IAdminRoutes

@@ -1,13 +1,14 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Maintenance.Ownership;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
+using BleepStore.Maintenance.Background;
+using BleepStore.Maintenance.Ownership;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>
 /// Routes for storage ownership and orphans. <c>/admin/storage</c> shows or changes which metadata database owns the storage backend. Only

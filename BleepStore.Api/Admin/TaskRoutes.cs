@@ -1,7 +1,7 @@
-using BleepStore.Api.Rules.Content;
 using BleepStore.Metadata.Commands;
+using BleepStore.S3.Content.Writing;
 
-namespace BleepStore.Api.Server.Admin;
+namespace BleepStore.Api.Admin;
 
 /// <summary>Handles <c>GET /admin/tasks/{id}</c>, which reports the outcome of an asynchronous write.</summary>
 internal sealed class TaskRoutes(WriteQueue writes) : IAdminRoutes

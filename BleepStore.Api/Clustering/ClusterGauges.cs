@@ -1,16 +1,17 @@
 using System.Diagnostics.Metrics;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Server.Observability.Metrics;
+using BleepStore.Api.Observability.Metrics;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Disks;
+using BleepStore.Cluster.Monitoring;
+using BleepStore.Maintenance.Integrity;
 
-namespace BleepStore.Api.Server.Clustering;
+namespace BleepStore.Api.Clustering;
 
 /// <summary>
 /// Publishes metrics about the cluster as this node sees it, and about this node's shards (its pieces of the object data). A metric whose
 /// value is unknown is omitted.
 /// </summary>
-internal sealed class ClusterGauges
+internal sealed class ClusterGauges : IGaugeSet
 {
     private readonly Meter _meter;
 

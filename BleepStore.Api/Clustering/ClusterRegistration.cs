@@ -1,7 +1,9 @@
-using BleepStore.Api.Maintenance;
+using BleepStore.Api.Observability.Metrics;
 using BleepStore.Cluster;
+using BleepStore.Cluster.Monitoring;
+using BleepStore.ServiceDefaults;
 
-namespace BleepStore.Api.Server.Clustering;
+namespace BleepStore.Api.Clustering;
 
 /// <summary>Registers the monitoring services of a cluster node.</summary>
 internal static class ClusterRegistration
@@ -12,7 +14,7 @@ internal static class ClusterRegistration
         services.AddHostedService<NodeHealthReporter>();
         services.AddSingleton<ClusterMonitor>();
         services.AddHostedService(provider => provider.GetRequiredService<ClusterMonitor>());
-        services.AddSingleton<ClusterGauges>();
+        services.AddSingleton<IGaugeSet, ClusterGauges>();
         services.AddSingleton<IHealthCondition, MembersCondition>();
         if (node is { Pool: { } pool, Replicas: { } replicas })
         {

@@ -1,7 +1,7 @@
-using BleepStore.Api.Maintenance;
+using BleepStore.ServiceDefaults;
 using BleepStore.Storage.Pool;
 
-namespace BleepStore.Api.Server.Clustering;
+namespace BleepStore.Api.Clustering;
 
 /// <summary>
 /// Reports a health problem if the cluster cannot rebuild some blobs (stored object data). Startup does not detect such a loss. A node

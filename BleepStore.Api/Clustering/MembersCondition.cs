@@ -1,6 +1,7 @@
-using BleepStore.Api.Maintenance;
+using BleepStore.Cluster.Monitoring;
+using BleepStore.ServiceDefaults;
 
-namespace BleepStore.Api.Server.Clustering;
+namespace BleepStore.Api.Clustering;
 
 /// <summary>Reports this node as degraded while any cluster member is unreachable.</summary>
 internal sealed class MembersCondition(ClusterMonitor monitor) : IHealthCondition

@@ -1,11 +1,11 @@
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Server.Hosting;
 using BleepStore.Cluster;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
+using BleepStore.S3.Pipeline;
 using BleepStore.ServiceDefaults;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace BleepStore.Api.Server.Clustering;
+namespace BleepStore.Api.Clustering;
 
 /// <summary>Builds the report that this node contributes to the cluster status.</summary>
 internal sealed class NodeHealthReporter(ClusterNode node, HealthMonitor health, IntegrityChecks integrity, DrainState drain) : IHostedService

@@ -1,7 +1,7 @@
-using BleepStore.Api.Maintenance;
 using BleepStore.Cluster.Disks;
+using BleepStore.ServiceDefaults;
 
-namespace BleepStore.Api.Server.Clustering;
+namespace BleepStore.Api.Clustering;
 
 /// <summary>Reports this node as degraded until it has confirmed that it holds all of its shards (its pieces of the object data).</summary>
 internal sealed class ReplicasCondition(NodeReplicas replicas) : IHealthCondition

@@ -3,11 +3,11 @@ using System.Net.Http.Headers;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
+using BleepStore.S3.Authentication.Signatures;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>An admin API client. Authenticates with the admin token if one is configured, and otherwise signs with the root credentials.</summary>
 internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMessageHandler? handler = null) : IDisposable

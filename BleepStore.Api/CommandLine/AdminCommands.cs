@@ -1,9 +1,10 @@
 using System.CommandLine;
 using System.Text.Json;
-using BleepStore.Api.Server.Admin;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Admin;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>The <c>user</c>, <c>group</c>, <c>key</c> and <c>events</c> commands. Each calls the admin API and prints the JSON response.</summary>
 internal sealed class AdminCommands(CommandBuilder cli)

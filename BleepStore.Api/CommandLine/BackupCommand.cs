@@ -1,25 +1,25 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Maintenance.Backups;
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Server.Admin;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Server.RootKeys;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.RootKeys;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>
 /// Creates, lists, verifies and prunes backups. If a running server has the store open, that server is asked to create the backup.
 /// </summary>
 internal static class BackupCommand
 {
-    private static readonly JsonSerializerOptions OneLine = new(AdminResponse.Json) { WriteIndented = false };
+    private static readonly JsonSerializerOptions OneLine = new(CommandJson.Output) { WriteIndented = false };
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The store is disposed once it is open.")]
     public static async Task<int> RunAsync(
@@ -46,10 +46,10 @@ internal static class BackupCommand
 
         await using (store)
         {
-            await using var target = BackupRegistration.OpenTarget(arguments.Target, options, arguments.Access);
+            await using var target = BackupLocations.OpenTarget(arguments.Target, options, arguments.Access);
             var work = new BackupRunner(store.Metadata, store.Storage, new ReaderRegistry(), FindRootKey(options, environment), TimeProvider.System)
             {
-                Location = BackupRegistration.LocationOf(options),
+                Location = BackupLocations.LocationOf(options),
                 Ownership = store.Ownership,
             };
             return await RunAsync("backup", report, BackUpAsync, signals.Stop);

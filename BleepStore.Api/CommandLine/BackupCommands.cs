@@ -1,12 +1,12 @@
 using System.CommandLine;
-using BleepStore.Api.CloudCredentials;
-using BleepStore.Api.Maintenance.Backups;
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Server.Admin;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Admin;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
+using BleepStore.Storage.CloudCredentials;
+using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>The arguments that the backup and restore commands share.</summary>
 /// <param name="Target">A folder or <c>s3://bucket/prefix</c>.</param>

@@ -4,11 +4,11 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Amazon.Runtime;
 using Amazon.S3;
-using BleepStore.Api.Server.Admin;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Admin;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>Basic <c>bucket</c> commands for use without an S3 client. Requests use the root credentials.</summary>
 internal sealed class BucketCommands(CommandBuilder cli)
@@ -66,7 +66,7 @@ internal sealed class BucketCommands(CommandBuilder cli)
             {
                 if (await send(new Connection(client), parsed, cancellationToken) is { } result)
                 {
-                    await cli.Output.WriteLineAsync(JsonSerializer.Serialize(result, AdminResponse.Json.GetTypeInfo(result.GetType())));
+                    await cli.Output.WriteLineAsync(JsonSerializer.Serialize(result, CommandJson.Output.GetTypeInfo(result.GetType())));
                 }
 
                 return ExitCodes.Success;

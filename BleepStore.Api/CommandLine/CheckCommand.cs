@@ -1,14 +1,16 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.RootKeys;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>Runs <c>fsck</c> or <c>scrub</c> while the server is stopped. Changes nothing unless <c>--repair</c> is given.</summary>
 internal static class CheckCommand

@@ -1,8 +1,8 @@
 using System.CommandLine;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
+using BleepStore.Maintenance.Integrity;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>The parsed arguments of <c>fsck</c> or <c>scrub</c>.</summary>
 /// <param name="File">The configuration file, or null for the default.</param>

@@ -1,7 +1,7 @@
 using System.Globalization;
-using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Maintenance.Integrity;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>
 /// Prints the findings and summary of a check, such as fsck, to standard output. Progress goes to standard error: a terminal shows a

@@ -1,12 +1,12 @@
 using System.CommandLine;
 using System.Text.Json;
-using BleepStore.Api.Server.Admin;
-using BleepStore.Api.Server.Clustering;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Admin;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store.Conversion;
 using BleepStore.Cluster;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>The <c>cluster</c> commands, which show cluster status and change its membership.</summary>
 internal sealed class ClusterCommands(CommandBuilder cli)

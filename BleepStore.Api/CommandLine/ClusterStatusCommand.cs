@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>The <c>cluster status</c> command. It prints JSON to standard output, and problems and warnings to standard error.</summary>
 internal sealed class ClusterStatusCommand(CommandBuilder cli)

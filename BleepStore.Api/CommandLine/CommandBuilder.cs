@@ -1,7 +1,8 @@
 using System.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>Creates CLI commands with the shared options and error handling. Each action returns the process exit code.</summary>
 internal sealed class CommandBuilder(IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter errors, Func<string?>? readAnswer = null)

@@ -1,7 +1,7 @@
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>Converts exceptions from a command into a message on standard error and an exit code.</summary>
 internal static class CommandGuard

@@ -2,11 +2,11 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
-using BleepStore.Api.Minio;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>Parses the <c>bleepstore</c> command line and runs the selected command.</summary>
 internal static class CommandLineApp

@@ -1,7 +1,7 @@
 using System.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>The <c>--config</c> and <c>--data</c> options shared by commands.</summary>
 internal sealed class CommonOptions

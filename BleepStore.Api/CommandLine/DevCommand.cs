@@ -2,11 +2,12 @@ using System.CommandLine;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Hosting;
+using BleepStore.Api.Startup;
 using BleepStore.Metadata.Files;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>The <c>dev</c> command, which runs a multi-node development cluster in one process.</summary>
 internal sealed class DevCommand(CommandBuilder cli)

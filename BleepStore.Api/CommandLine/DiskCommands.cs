@@ -2,13 +2,14 @@ using System.CommandLine;
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using BleepStore.Api.Server.Admin;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Disks;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Admin;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Disks;
+using BleepStore.Api.Startup;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>The <c>disk</c> commands. Results go to standard output, and progress goes to standard error.</summary>
 internal sealed class DiskCommands(CommandBuilder cli)

@@ -1,9 +1,9 @@
 using System.Globalization;
-using BleepStore.Api.Server.Disks;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Storage.Pool;
+using BleepStore.Api.Disks;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>Formats the output of <c>disk list</c>.</summary>
 internal static class DiskTable

@@ -1,8 +1,8 @@
 using System.CommandLine;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>
 /// The <c>health</c> command, which queries <c>/health</c>. It exists for container images that have no other HTTP client.

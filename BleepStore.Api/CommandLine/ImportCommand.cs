@@ -2,12 +2,13 @@ using System.CommandLine;
 using System.Globalization;
 using Amazon;
 using Amazon.Runtime;
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Maintenance.Import;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.Transfer.Backups.Targets;
+using BleepStore.Transfer.Import;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>The <c>import</c> command, which copies buckets from another S3 server into the running server.</summary>
 internal sealed class ImportCommand(CommandBuilder cli)
@@ -78,7 +79,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
         }
         catch (Exception e) when (ImportRetries.IsFailure(e, signals.Stop))
         {
-            throw new StartException(ExitCodes.Failure, $"Failed to list the source's buckets. {Wire.Protocol.LogText.Escape(ImportRetries.Describe(e))}", e);
+            throw new StartException(ExitCodes.Failure, $"Failed to list the source's buckets. {LogText.Escape(ImportRetries.Describe(e))}", e);
         }
 
         await cli.Output.WriteLineAsync($"import: {Describe(progress, settings.IsDryRun, verifies)}");

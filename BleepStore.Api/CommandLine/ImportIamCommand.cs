@@ -1,11 +1,12 @@
 using System.CommandLine;
 using System.Text.Json;
-using BleepStore.Api.Minio.Import;
-using BleepStore.Api.Server.Admin;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.Api.Admin;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
+using BleepStore.Minio.Import;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>The <c>import iam</c> command, which sends a MinIO IAM export to the running server and prints the report.</summary>
 internal sealed class ImportIamCommand(CommandBuilder cli)

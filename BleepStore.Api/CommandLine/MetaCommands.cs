@@ -1,14 +1,15 @@
 using System.CommandLine;
 using System.Globalization;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Maintenance.Migration;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.RootKeys;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Files;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.Transfer.Migration;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>The <c>meta</c> command group and its <c>export</c> command.</summary>
 internal sealed class MetaCommands(CommandBuilder cli)

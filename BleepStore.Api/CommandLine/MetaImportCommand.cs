@@ -1,17 +1,19 @@
 using System.CommandLine;
 using System.Globalization;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Maintenance.Migration;
-using BleepStore.Api.Minio;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.RootKeys;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
+using BleepStore.Api.Store.Restore;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Memory;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage;
-using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Status;
+using BleepStore.Transfer.Migration;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>The <c>meta import</c> command, which loads a metadata export into the configured engine.</summary>
 internal sealed class MetaImportCommand(CommandBuilder cli)

@@ -1,6 +1,7 @@
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Store;
 
-namespace BleepStore.Api.Minio;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>Builds the startup warnings for operators who are moving from MinIO.</summary>
 internal static class MinioStartup
@@ -18,7 +19,7 @@ internal static class MinioStartup
                 warnings.Add("MINIO_ROOT_USER and MINIO_ROOT_PASSWORD have no effect. To use them, run bleepstore server or set server.compatibility to minio.");
             }
         }
-        else if (options.Server.CorsDefaultOrigins.IsEmpty && MinioCors.HasWellKnownSecret(options.Auth))
+        else if (options.Server.CorsDefaultOrigins.IsEmpty && options.Auth.HasWellKnownSecret)
         {
             warnings.Add("a well-known default secret is in use, so cross-origin requests from browsers are not allowed by default. "
                 + "Set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD to your own values.");

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Text.Json;
-using BleepStore.Api.Server.Admin;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Admin;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>The <c>bucket quota</c> commands.</summary>
 internal sealed class QuotaCommands(CommandBuilder cli)

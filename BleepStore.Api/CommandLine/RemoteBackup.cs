@@ -1,14 +1,14 @@
 using System.Globalization;
 using System.Text.Json;
-using BleepStore.Api.Maintenance.Backups.Buckets;
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Server.Admin;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.Api.Admin;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.Transfer.Backups.Buckets;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>Runs a backup or bucket restore on a server and displays its progress. Interrupting the command cancels the job.</summary>
 internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments arguments, CheckReport report)

@@ -1,13 +1,14 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Maintenance.Backups;
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.RootKeys;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store.Restore;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>Restores an entire backup snapshot into the configured metadata and storage locations, which must be empty.</summary>
 internal static class RestoreCommand
@@ -92,7 +93,7 @@ internal static class RestoreCommand
 
         StartException Missing() => new(
             ExitCodes.StoreUnavailable,
-            $"The snapshot needs the root key {needed}, but {found}. Copy the key file to {options.RootKeyPath} or set {RootKeyFile.EnvironmentVariable}. "
+            $"The snapshot needs the root key {needed}, but {found}. Copy the key file to {options.RootKeyPath} or set {EncryptionOptions.RootKeyVariable}. "
             + "Only backups made with --with-root-key include the key. "
             + "If the backup is from a cluster that derived its key from cluster.secret, "
             + "restore with a cluster configuration that has the original cluster.secret.");

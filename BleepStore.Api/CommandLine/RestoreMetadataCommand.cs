@@ -1,12 +1,11 @@
 using System.CommandLine;
 using System.Text.Json;
-using BleepStore.Api.Server.Admin;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Disks.Snapshots;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
+using BleepStore.Api.Store.Snapshots;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>The <c>disk restore-metadata</c> command.</summary>
 internal sealed class RestoreMetadataCommand(CommandBuilder cli)
@@ -47,12 +46,12 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
         if (!info.Files.ContainsKey(StagedSnapshot.KeyFile))
         {
             Warn("The snapshot has no root key file. "
-                + $"Set {RootKeyFile.EnvironmentVariable} to the key that the server used before (ID {info.RootKeyId}).");
+                + $"Set {EncryptionOptions.RootKeyVariable} to the key that the server used before (ID {info.RootKeyId}).");
         }
 
         var result = new RestoredMetadata(options.Metadata.Location, directory, info.Time, info.RootKeyId);
         return await cli.PrintAsync(parsed.GetValue(_json)
-            ? JsonSerializer.Serialize(result, AdminResponse.Json.GetTypeInfo(typeof(RestoredMetadata)))
+            ? JsonSerializer.Serialize(result, CommandJson.Output.GetTypeInfo(typeof(RestoredMetadata)))
             : $"""
                 Restored the metadata as of {DiskTable.Time(info.Time)} from {DiskTable.Escape(directory)}.
                 Later changes are lost, including uploads, deletions, and changes to users and access keys.

@@ -1,8 +1,8 @@
-using BleepStore.Api.Minio;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Hosting;
+using BleepStore.Api.Startup;
 using Microsoft.Extensions.Hosting.Systemd;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>Runs the server until the process receives a stop signal.</summary>
 internal static class ServeCommand

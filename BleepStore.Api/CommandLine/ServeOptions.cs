@@ -1,7 +1,7 @@
 using System.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>The parsed arguments of <c>serve</c>.</summary>
 /// <param name="File">The configuration file, or null for the default.</param>

@@ -1,8 +1,7 @@
 using System.CommandLine;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 
-namespace BleepStore.Api.Minio;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>The <c>server</c> command, which takes the flags of <c>minio server</c> and runs the server with MinIO compatibility.</summary>
 internal sealed class ServerCommand(CommandBuilder cli)

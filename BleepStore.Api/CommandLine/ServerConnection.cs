@@ -2,9 +2,9 @@ using System.CommandLine;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>Connects CLI commands to the server described by the configuration.</summary>
 internal static class ServerConnection

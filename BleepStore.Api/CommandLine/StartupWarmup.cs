@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Maintenance.Ownership;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 using BleepStore.Common;
+using BleepStore.Maintenance.Ownership;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>
 /// Initializes the libraries that are needed to open a store. This work runs on another thread while the main thread configures the web

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>Starts a graceful shutdown on SIGTERM, SIGINT or SIGQUIT. A second signal aborts in-flight requests.</summary>
 internal sealed class StopSignals : IDisposable

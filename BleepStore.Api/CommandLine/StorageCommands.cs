@@ -1,10 +1,11 @@
 using System.CommandLine;
 using System.Text.Json;
-using BleepStore.Api.Server.Admin;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Admin;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
 
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.CommandLine;
 
 /// <summary>The <c>storage</c> and <c>orphans</c> command groups.</summary>
 internal sealed class StorageCommands(CommandBuilder cli)

@@ -1,6 +1,6 @@
 using BleepStore.Storage.Gateways;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>The <c>storage.aws</c> section: stores object data in Amazon S3 or an S3-compatible service.</summary>
 /// <param name="Region">The bucket's region, or null to read it from the environment.</param>

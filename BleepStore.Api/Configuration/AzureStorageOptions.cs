@@ -1,6 +1,6 @@
 using BleepStore.Storage.Gateways;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>The <c>storage.azure</c> section: stores object data in Azure Blob Storage.</summary>
 /// <param name="Account">The storage account, or null to read it from the environment or connection string.</param>

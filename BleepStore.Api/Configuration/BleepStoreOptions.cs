@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Maintenance.Backups;
-using BleepStore.Api.Maintenance.Events;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Rules.Expiration;
 using BleepStore.Cluster;
+using BleepStore.Events.Delivery;
+using BleepStore.Maintenance.Background;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.S3.Rules.Expiration;
+using BleepStore.Transfer.Backups;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>The complete, validated server configuration.</summary>
 internal sealed record BleepStoreOptions

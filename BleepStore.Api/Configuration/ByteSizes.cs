@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Parses and formats sizes: an integer with an optional binary (MiB) or decimal (MB) unit.</summary>
 internal static class ByteSizes

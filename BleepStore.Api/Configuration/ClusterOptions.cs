@@ -4,7 +4,7 @@ using System.Net;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Members;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Reads the <c>cluster</c> section.</summary>
 internal static class ClusterOptions

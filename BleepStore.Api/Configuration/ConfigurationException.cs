@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Reports invalid configuration. Each line gives the setting, where it was set, and the allowed values.</summary>
 internal sealed class ConfigurationException(ImmutableArray<string> lines) : Exception(string.Join('\n', lines))

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Minio;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>
 /// Loads the configuration. From highest to lowest precedence, the sources are flags, <c>BLEEPSTORE__</c> environment variables, the YAML file, the

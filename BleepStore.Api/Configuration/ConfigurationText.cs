@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Reads a configuration file encoded as UTF-8, UTF-16 or UTF-32.</summary>
 internal static class ConfigurationText

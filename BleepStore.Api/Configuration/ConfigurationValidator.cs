@@ -1,6 +1,6 @@
-using BleepStore.Api.Rules.Encryption;
+using BleepStore.S3.Rules.Encryption;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Validates constraints that involve more than one setting.</summary>
 internal static class ConfigurationValidator

@@ -1,4 +1,6 @@
-namespace BleepStore.Api.Server.Configuration;
+using BleepStore.WebConsole;
+
+namespace BleepStore.Api.Configuration;
 
 /// <summary>The <c>console</c> section, which configures the web console.</summary>
 internal sealed record ConsoleOptions
@@ -29,7 +31,7 @@ internal sealed record ConsoleOptions
         IsEnabled = settings.Read("console.enabled", settings.OriginOf("console") is null || settings.Read("console", true, SettingTypes.Flag), SettingTypes.Flag),
         Url = settings.Read("console.url", null, Address),
         S3Url = settings.Read("console.s3_url", null, Address),
-        Oidc = ConsoleOidcOptions.Read(settings),
+        Oidc = ConsoleOidcReader.Read(settings),
     };
 
     private static bool TryAddress(string text, out string? value)

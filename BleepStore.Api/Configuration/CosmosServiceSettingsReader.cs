@@ -1,6 +1,6 @@
 using BleepStore.Metadata.Cosmos;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Reads the network and capacity settings in the <c>metadata.cosmos</c> section.</summary>
 internal static class CosmosServiceSettingsReader

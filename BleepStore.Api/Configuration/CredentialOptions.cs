@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Minio;
-using BleepStore.Api.Rules.Policies;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Rules.Policies;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>The <c>auth</c> section: root credentials, additional accounts and users, and accepted signature versions.</summary>
 internal sealed record CredentialOptions
@@ -38,6 +37,10 @@ internal sealed record CredentialOptions
 
     /// <summary>OpenID Connect provider hosts that may use plain HTTP and private addresses.</summary>
     public required ImmutableArray<string> TrustedHosts { get; init; }
+
+    /// <summary>True if any configured secret is BleepStore's or MinIO's default.</summary>
+    public bool HasWellKnownSecret
+        => Users.Select(user => user.SecretKey).Append(SecretKey).Any(secret => secret is DefaultSecretKey or MinioSettings.DefaultKey);
 
     public static CredentialOptions Read(SettingReader settings) => new()
     {

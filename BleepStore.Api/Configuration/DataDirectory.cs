@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>
 /// Resolves paths such as <c>metadata.db</c> and <c>objects</c> under the data directory (the <c>data</c> setting). Each path can also be

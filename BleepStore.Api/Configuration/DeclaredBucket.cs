@@ -1,6 +1,6 @@
 using BleepStore.Metadata.Commands;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>An entry of <c>server.buckets</c> with its validated settings.</summary>
 /// <param name="Settings">The settings to apply. The user and role ARNs in the policy have not yet been resolved to unique IDs.</param>

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Rules.Policies;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>
 /// Reads and validates a <c>server.buckets</c> entry that has settings, not just a bucket name. Every error includes the bucket name.

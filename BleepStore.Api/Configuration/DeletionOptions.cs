@@ -1,6 +1,6 @@
-using BleepStore.Api.Maintenance.Background;
+using BleepStore.Maintenance.Background;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Reads the <c>storage</c> settings that delay the deletion of blobs.</summary>
 internal static class DeletionOptions

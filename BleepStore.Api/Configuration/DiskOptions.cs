@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Disks;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Reads the <c>storage</c> settings of the disk pool.</summary>
 internal static class DiskOptions

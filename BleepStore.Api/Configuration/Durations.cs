@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Parses and formats durations: an integer followed by ms, s, m, h or d.</summary>
 internal static class Durations

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Rules.Encryption;
+using BleepStore.S3.Rules.Encryption;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>The encryption applied when neither the request nor the bucket specifies any.</summary>
 internal enum DefaultEncryption
@@ -13,6 +13,9 @@ internal enum DefaultEncryption
 /// <summary>The <c>encryption</c> section. It configures object encryption at rest and the root key that encrypts stored secrets.</summary>
 internal sealed record EncryptionOptions
 {
+    /// <summary>The environment variable that contains the key. It takes precedence over the file.</summary>
+    public const string RootKeyVariable = "BLEEPSTORE_ROOT_KEY";
+
     /// <summary>The root key file, or null for <c>root.key</c> next to the metadata database.</summary>
     public required string? RootKeyFile { get; init; }
 

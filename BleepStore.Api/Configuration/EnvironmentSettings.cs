@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Reads <c>BLEEPSTORE__SECTION__KEY</c> environment variables and the standard ASP.NET Core address variables.</summary>
 internal static class EnvironmentSettings

@@ -4,7 +4,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using BleepStore.Metadata.Etcd;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Reads connection settings for an external etcd from <c>metadata.etcd</c> or <c>cluster.etcd</c>.</summary>
 internal static class EtcdSettings

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>A configuration value and its source.</summary>
 internal readonly record struct SourcedValue(string Value, string Origin);

@@ -1,6 +1,6 @@
 using BleepStore.Storage.Gateways;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>The <c>storage.gcp</c> section: stores object data in Google Cloud Storage.</summary>
 /// <param name="Prefix">The prefix for all object names.</param>

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>A configuration provider that tracks the source of each value for error messages.</summary>
 internal interface ISettingOrigin

@@ -1,6 +1,6 @@
-using BleepStore.Api.Rules.Expiration;
+using BleepStore.S3.Rules.Expiration;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>The <c>lifecycle</c> section.</summary>
 internal static class LifecycleOptions

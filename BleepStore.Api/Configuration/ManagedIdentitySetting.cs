@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>The <c>use_managed_identity</c> setting, which selects the identity that the cloud platform assigns to the server.</summary>
 internal static class ManagedIdentitySetting

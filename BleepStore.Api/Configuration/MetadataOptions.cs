@@ -1,6 +1,6 @@
 using BleepStore.Cluster;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>The supported metadata engines.</summary>
 internal enum MetadataEngine

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.CommandLine;
 
-namespace BleepStore.Api.Minio;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>
 /// Translates MinIO's environment variables and defaults into settings. A setting that is configured directly in BleepStore's own

@@ -1,6 +1,4 @@
-using BleepStore.Api.Server.Configuration;
-
-namespace BleepStore.Api.Minio;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>
 /// Holds the <c>MINIO_</c> environment variables, including those in the file that <c>MINIO_CONFIG_ENV_FILE</c> names. Tracks which

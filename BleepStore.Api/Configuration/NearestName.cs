@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Suggests corrections for misspelled names.</summary>
 internal static class NearestName

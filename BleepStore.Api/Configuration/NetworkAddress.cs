@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Parses IP addresses and CIDR ranges, such as <c>10.0.0.7</c>, <c>10.0.0.0/8</c> and <c>::ffff:10.0.0.0/104</c>.</summary>
 internal static class NetworkAddress

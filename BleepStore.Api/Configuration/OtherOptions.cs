@@ -1,8 +1,8 @@
-using BleepStore.Api.Maintenance.Backups;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Pipeline.Admission;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.S3.Pipeline.Admission;
+using BleepStore.Transfer.Backups;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>The <c>limits</c> section.</summary>
 internal sealed record LimitsOptions

@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Maintenance.Events;
-using BleepStore.Api.Rules.Content;
+using BleepStore.Events.Delivery;
 using BleepStore.Events.Dispatch;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Reads the <c>queue</c> section, which configures event targets.</summary>
 internal static class QueueOptions

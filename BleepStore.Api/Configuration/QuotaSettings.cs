@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Setting types for quota limits, shared by the configuration and the CLI. The word <c>none</c> means no limit.</summary>
 internal static class QuotaSettings

@@ -3,11 +3,11 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>
 /// Converts CORS and lifecycle rules from the configuration to their stored form. The input is S3's XML, the JSON that the AWS CLI uses, or a JSON

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Reads a secret from a file, such as a Docker or Kubernetes secret or a systemd credential.</summary>
 internal static class SecretFile

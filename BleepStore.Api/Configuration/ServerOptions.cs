@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Selects whether the server behaves like AWS or like MinIO in cases where the two differ.</summary>
 internal enum Compatibility

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using BleepStore.Api.CloudCredentials;
+using BleepStore.Storage.CloudCredentials;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>A configuration key and its effective value.</summary>
 /// <param name="Key">The dot-separated key.</param>

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Parses a value, returning false if it is invalid.</summary>
 internal delegate bool SettingParser<T>(string text, out T value);

@@ -2,7 +2,7 @@ using BleepStore.Cluster;
 using BleepStore.Metadata.Cosmos;
 using BleepStore.Metadata.Etcd;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>The <c>metadata.postgres</c> section.</summary>
 /// <param name="ConnectionString">An Npgsql connection string or a postgres:// URL.</param>

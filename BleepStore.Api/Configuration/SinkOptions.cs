@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>
 /// The settings of the sink for one event target. A sink is the client that sends events to a service such as Redis or Kafka.

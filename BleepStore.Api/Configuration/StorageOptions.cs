@@ -3,7 +3,7 @@ using BleepStore.Storage.Gateways;
 using BleepStore.Storage.Local.Packs;
 using BleepStore.Storage.Pool;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>The supported storage backends.</summary>
 internal enum StorageBackend

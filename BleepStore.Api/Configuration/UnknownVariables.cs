@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
-using BleepStore.Api.Server.RootKeys;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>Detects <c>BLEEPSTORE_</c> environment variables that have no effect, usually because of a missing underscore.</summary>
 internal static partial class UnknownVariables
@@ -11,7 +10,7 @@ internal static partial class UnknownVariables
     // Variables that are not configuration keys, including the test and benchmark variables in CONTRIBUTING.md.
     private static readonly string[] Known =
     [
-        RootKeyFile.EnvironmentVariable, DataDirectory.CheckoutVariable, "BLEEPSTORE_LONG", "BLEEPSTORE_OTHER_RELEASE", "BLEEPSTORE_KILLS", "BLEEPSTORE_SEED", "BLEEPSTORE_FUZZ_SEED", "BLEEPSTORE_MODEL_SEED",
+        EncryptionOptions.RootKeyVariable, DataDirectory.CheckoutVariable, "BLEEPSTORE_LONG", "BLEEPSTORE_OTHER_RELEASE", "BLEEPSTORE_KILLS", "BLEEPSTORE_SEED", "BLEEPSTORE_FUZZ_SEED", "BLEEPSTORE_MODEL_SEED",
         "BLEEPSTORE_FUZZ_REQUESTS", "BLEEPSTORE_MODEL_RUNS", "BLEEPSTORE_CRASH_DISKS", "BLEEPSTORE_SCREENSHOTS",
     ];
 

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>
 /// Expands environment variables using Docker Compose syntax: <c>${NAME}</c>, <c>${NAME:-default}</c>, <c>${NAME:?message}</c> and

@@ -1,7 +1,7 @@
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>
 /// Masks <c>${NAME}</c> placeholders so that YAML does not parse them as maps, and turns parser errors into accurate line numbers and advice.

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
 /// <summary>A YAML configuration source that tracks line numbers and expands environment variables in all values except policies.</summary>
 internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string> environment) : IConfigurationSource

@@ -1,16 +1,18 @@
 using System.Diagnostics.Metrics;
-using BleepStore.Api.Server.Disks.Snapshots;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Server.Observability.Metrics;
+using BleepStore.Api.Observability.Metrics;
+using BleepStore.Api.Store;
+using BleepStore.Api.Store.Snapshots;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Api.Server.Disks;
+namespace BleepStore.Api.Disks;
 
 /// <summary>
 /// Publishes the state of the disk pool as metrics. In a cluster, each node reports the disks of all nodes, so that the disks of a stopped
 /// node stay visible.
 /// </summary>
-internal sealed class DiskGauges
+internal sealed class DiskGauges : IGaugeSet
 {
     private readonly Meter _meter;
     private readonly PoolObjectStorage _pool;

@@ -1,10 +1,11 @@
-using BleepStore.Api.Maintenance;
-using BleepStore.Api.Server.Admin;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Disks.Snapshots;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Observability.Metrics;
+using BleepStore.Api.Store;
+using BleepStore.Api.Store.Snapshots;
+using BleepStore.Maintenance.Pool;
+using BleepStore.ServiceDefaults;
 
-namespace BleepStore.Api.Server.Disks;
+namespace BleepStore.Api.Disks;
 
 /// <summary>Registers the services that let operators see and manage the disks.</summary>
 internal static partial class DiskOperations
@@ -12,13 +13,12 @@ internal static partial class DiskOperations
     public static void AddDiskOperations(this IServiceCollection services, OpenedStore store, BleepStoreOptions options)
     {
         services.AddSingleton<DiskReporter>();
-        services.AddSingleton<IAdminRoutes, DiskRoutes>();
         if (store.Pool is not { } pool)
         {
             return;
         }
 
-        services.AddSingleton<DiskGauges>();
+        services.AddSingleton<IGaugeSet, DiskGauges>();
         services.AddSingleton<IHealthCondition>(new DisksCondition(pool, store.Disks));
         if (MetadataSnapshots.IsEnabled(options))
         {
@@ -26,6 +26,8 @@ internal static partial class DiskOperations
             services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<MetadataSnapshots>());
             services.AddHostedService(provider => provider.GetRequiredService<MetadataSnapshots>());
         }
+
+        services.AddHostedService<PoolMaintenance>();
     }
 
     /// <summary>Reports at startup which failures the store survives. Does nothing if the store has no disk pool.</summary>

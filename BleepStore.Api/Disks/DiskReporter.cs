@@ -1,13 +1,14 @@
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Server.Clustering;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Disks.Snapshots;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Server.Observability.Metrics;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Observability.Metrics;
+using BleepStore.Api.Store;
+using BleepStore.Api.Store.Snapshots;
+using BleepStore.Cluster.Monitoring;
 using BleepStore.Metadata;
-using BleepStore.Storage.Pool;
+using BleepStore.S3.Content.Writing;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Api.Server.Disks;
+namespace BleepStore.Api.Disks;
 
 /// <summary>Describes a store's disks and redundancy for operators. It supports every kind of store, with or without a disk pool.</summary>
 internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options, MetadataSnapshots? snapshots = null, ClusterMonitor? cluster = null)

@@ -1,7 +1,9 @@
-using BleepStore.Api.Maintenance;
+using BleepStore.ServiceDefaults;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Api.Server.Disks;
+namespace BleepStore.Api.Disks;
 
 /// <summary>
 /// Reports the server as degraded while the disk pool has a problem. Health reports need no authentication, so the message contains counts

@@ -1,7 +1,7 @@
 using System.Text.Json.Serialization;
-using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Api.Server.Disks;
+namespace BleepStore.Api.Disks;
 
 /// <summary>The response of <c>/admin/disks</c>.</summary>
 /// <param name="Code">The erasure code for new objects, or null if the store has no pool.</param>

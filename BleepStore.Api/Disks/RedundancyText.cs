@@ -1,7 +1,7 @@
 using System.Globalization;
-using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Api.Server.Disks;
+namespace BleepStore.Api.Disks;
 
 /// <summary>Builds the sentences that tell operators which failures the object data and the metadata survive.</summary>
 internal static class RedundancyText

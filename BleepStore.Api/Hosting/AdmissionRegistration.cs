@@ -1,9 +1,11 @@
-using BleepStore.Api.Pipeline.Admission;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
+using BleepStore.S3.Pipeline.Admission;
 using BleepStore.Storage.Gateways;
-using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Streaming;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Hosting;
 
 /// <summary>Registers the configured memory budget and rate limits.</summary>
 internal static class AdmissionRegistration

@@ -1,31 +1,21 @@
-using System.Diagnostics;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Identities.Oidc;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Maintenance;
-using BleepStore.Api.Maintenance.AccessLogs;
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Maintenance.Pool;
-using BleepStore.Api.Minio;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Pipeline.Audit;
-using BleepStore.Api.Server.Accounts;
-using BleepStore.Api.Server.Admin;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Disks;
-using BleepStore.Api.Server.Disks.Snapshots;
-using BleepStore.Api.Server.Hosting.Http1;
-using BleepStore.Api.Server.Observability;
-using BleepStore.Api.WebConsole;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Disks;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
+using BleepStore.Api.Store.Snapshots;
+using BleepStore.Common;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.ServiceDefaults;
+using BleepStore.WebConsole;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Hosting;
 
 /// <summary>A running server: the open store, its listeners and its background services.</summary>
 internal sealed partial class BleepStoreServer : IAsyncDisposable
@@ -83,7 +73,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         try
         {
             builder.Services.AddSingleton(await RootAccount.ResolveAsync(store.Metadata, options.Auth.AccessKey, cancellationToken));
-            AddServices(builder.Services, options, environment, store);
+            builder.Services.AddServer(options, environment, store);
             if (certificates is not null)
             {
                 builder.Services.AddSingleton(certificates);
@@ -193,80 +183,6 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         return builder;
     }
 
-    private static void AddServices(
-        IServiceCollection services, BleepStoreOptions options, HostEnvironmentValues environment, OpenedStore store)
-    {
-        var hostServices = services.Count;
-        services.AddSingleton<IHostLifetime, NoLifetime>();
-        services.AddSingleton(options);
-        services.AddSingleton(environment.Time);
-        services.AddSingleton<DrainState>();
-        services.AddSingleton<ForwardedHeadersResolver>();
-        services.AddSingleton<DiagnosticSource, BadRequestEvents>();
-        services.AddSingleton<ReadConsistencySelector>();
-        services.AddSingleton<RequestDispatcher>();
-        services.AddWebConsole();
-        services.AddStore(store, options, environment);
-        services.AddSingleton(options.Encryption.ToSettings());
-        services.AddSingleton(options.Queue);
-        services.AddAdmission(options, store.Pool?.Status.Code, environment.Time);
-        services.AddS3(new S3Settings(
-            options.Server.Region, options.Server.Domains, options.Server.MaxObjectSize, options.Limits.UploadLease, options.Auth.SignatureV2)
-        {
-            AccessLogs = new AccessLogSettings(options.Logging.DeliveryInterval),
-            Lifecycle = options.Lifecycle,
-            WebsiteDomains = options.Server.WebsiteDomains,
-            CorsDefaultOrigins = options.Server.CorsDefaultOrigins,
-            AllowDefaultCredentials = options.Auth.AllowDefaultCredentials,
-        });
-        services.AddSingleton(options.Scrub);
-        services.AddHostedService<ScrubSchedule>();
-        services.AddSingleton(environment);
-        services.AddBackups(store, options, environment);
-        services.AddDiskOperations(store, options);
-        if (options.Server.IsReadOnly)
-        {
-            // Every background service registered so far can change the store, so read-only mode removes them all.
-            foreach (var service in services.Skip(hostServices).Where(service => service.ServiceType == typeof(IHostedService)).ToArray())
-            {
-                services.Remove(service);
-            }
-        }
-
-        if (store.Pool is not null)
-        {
-            services.AddHostedService<PoolMaintenance>();
-        }
-
-        if (environment.OwnsProcess)
-        {
-            services.AddHostedService(provider => new IdleMemoryTrimmer(provider.GetRequiredService<TimeProvider>()));
-        }
-
-        services.AddSingleton(new ConfiguredAccessKeys([options.Auth.AccessKey, .. options.Auth.Users.Select(user => user.AccessKey)]));
-        services.AddAdmin();
-        services.AddQueryServices();
-        services.AddSingleton(provider => new OidcSettings(provider.GetRequiredService<RootAccount>().Id, options.Auth.TrustedHosts));
-        services.AddHostedService<InaccessibleBucketWarning>();
-        services.AddSingleton<IPrincipalPolicies, IdentityPolicies>();
-        services.AddObservability(
-            new ObservabilitySettings(
-                options.Observability.Metrics,
-                options.Observability.MetricsPublic,
-                options.Observability.HealthCheck,
-                options.Logging.AccessLog,
-                options.Server.AdminToken,
-                options.Server.Region)
-            { UsageSeries = options.Observability.UsageSeries },
-            provider => () => provider.GetRequiredService<DrainState>().IsReady);
-        if (options.Server.Compatibility == Compatibility.Minio)
-        {
-            services.AddMinio();
-        }
-
-        environment.ConfigureServices?.Invoke(services);
-    }
-
     private static void RaiseThreadPoolMinimum()
     {
         // Each fsync blocks a thread, and by default the thread pool adds only one thread per second, which is too slow.
@@ -314,14 +230,6 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         {
             Log.NetworkFileSystemDetected(logger, path, kind);
         }
-    }
-
-    /// <summary>Disables the host's signal handling so that only the caller stops the server.</summary>
-    private sealed class NoLifetime : IHostLifetime
-    {
-        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
     private static partial class Log

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Hosting;
 
 /// <summary>
 /// Reloads the TLS certificate when its files change. The files are polled, because file system notifications miss some ways of replacing a

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Hosting;
 
 /// <summary>
 /// Derives a connection limit from the open file limit, reserving descriptors for storage and the database. If the process runs out of file

@@ -1,9 +1,9 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
-using BleepStore.Api.Pipeline;
+using BleepStore.S3.Pipeline;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Hosting;
 
 /// <summary>
 /// Decodes request headers without ever failing. On a decoding error Kestrel would send an empty response or, with HTTP/2, close the connection and

@@ -1,7 +1,7 @@
 using System.Diagnostics;
-using BleepStore.Api.Server.Hosting.Http1;
+using BleepStore.Api.Hosting.Http1;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Hosting;
 
 /// <summary>Identifies the API that a listener serves.</summary>
 internal enum ListenerKind

@@ -2,17 +2,17 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using BleepStore.Api.Pipeline.Admission;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting.Http1;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Hosting.Http1;
+using BleepStore.Api.Startup;
+using BleepStore.S3.Pipeline.Admission;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Hosting;
 
 /// <summary>Sets up the server's sockets, encryption and limits from the configuration.</summary>
 /// <param name="certificates">The TLS certificates, or null for plain HTTP.</param>

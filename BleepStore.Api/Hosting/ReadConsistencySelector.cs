@@ -1,8 +1,8 @@
-using BleepStore.Api.Server.Admin;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Admin;
+using BleepStore.Api.Configuration;
 using BleepStore.Metadata;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Hosting;
 
 /// <summary>
 /// Selects whether a read may use this node's possibly stale metadata replica, based on the <c>x-bleepstore-consistency</c> header or the

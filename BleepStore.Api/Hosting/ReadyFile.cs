@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Text.Json;
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Startup;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Hosting;
 
 /// <summary>Atomically writes the process ID and listener URLs to a file once the server is ready.</summary>
 internal static class ReadyFile

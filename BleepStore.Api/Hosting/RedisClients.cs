@@ -1,10 +1,10 @@
-using BleepStore.Api.Maintenance.Events;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
+using BleepStore.Events.Delivery;
 using BleepStore.Events.Redis;
 using OpenTelemetry.Trace;
 using StackExchange.Redis;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Hosting;
 
 /// <summary>
 /// Gives each Redis event target a client from Aspire's Redis integration, which adds tracing and logging. Calling this class loads the

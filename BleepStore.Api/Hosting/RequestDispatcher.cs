@@ -1,13 +1,13 @@
-using BleepStore.Api.Minio;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Server.Admin;
-using BleepStore.Api.Server.Observability;
-using BleepStore.Api.WebConsole;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.Api.Admin;
+using BleepStore.Api.Observability;
+using BleepStore.Minio;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.WebConsole;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Hosting;
 
 /// <summary>Routes each request to the console, admin API, system endpoints, IAM/STS or S3, and rejects new requests during shutdown.</summary>
 internal sealed class RequestDispatcher(

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Hosting;
 
 /// <summary>Rewrites a request target (the path and query) that Kestrel would reject, so that Kestrel accepts it.</summary>
 internal static class RequestTarget

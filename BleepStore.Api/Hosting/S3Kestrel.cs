@@ -1,8 +1,8 @@
 using System.Text;
-using BleepStore.Api.Pipeline.Admission;
+using BleepStore.S3.Pipeline.Admission;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Hosting;
 
 /// <summary>Kestrel limits and header encodings, shared by the server and its tests.</summary>
 internal static class S3Kestrel

@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using Microsoft.AspNetCore.Connections;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Hosting;
 
 /// <summary>
 /// Gives Kestrel larger buffers. Each socket read fills at most one buffer, so with Kestrel's own 4 KiB buffers, system calls dominate the

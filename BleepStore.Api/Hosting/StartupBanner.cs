@@ -1,7 +1,7 @@
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.Api.Configuration;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Hosting;
 
 /// <summary>Formats the startup banner: endpoints, data location and, if in use, the default credentials.</summary>
 internal static class StartupBanner

@@ -3,10 +3,10 @@ using System.Net.Security;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Hosting;
 
 /// <summary>Loads and reloads the server's TLS certificate chain and private key from PEM files.</summary>
 internal sealed class TlsCertificates

@@ -1,8 +1,8 @@
 using System.Diagnostics;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Server.Observability;
+namespace BleepStore.Api.Observability;
 
 /// <summary>
 /// Logs one line per S3 request, with the request and trace IDs for correlation. Includes access key IDs but never secrets or signatures.

@@ -2,7 +2,7 @@ using System.Globalization;
 using BleepStore.Metadata;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace BleepStore.Api.Server.Observability;
+namespace BleepStore.Api.Observability;
 
 /// <summary>
 /// Reports this server as degraded if its clock differs from the shared database's clock or from the clocks of most cluster nodes.

@@ -1,17 +1,14 @@
-using BleepStore.Api.Maintenance;
-using BleepStore.Api.Maintenance.Lifecycle;
-using BleepStore.Api.Operations.OpenApi;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Server.Admin;
-using BleepStore.Api.Server.Clustering;
-using BleepStore.Api.Server.Observability.Health;
-using BleepStore.Api.Server.Observability.Metrics;
-using BleepStore.Api.WebConsole;
+using BleepStore.Api.Observability.Health;
+using BleepStore.Api.Observability.Metrics;
+using BleepStore.Maintenance.Lifecycle;
+using BleepStore.S3.Operations.OpenApi;
+using BleepStore.S3.Pipeline;
 using BleepStore.ServiceDefaults;
+using BleepStore.WebConsole;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace BleepStore.Api.Server.Observability;
+namespace BleepStore.Api.Observability;
 
 /// <summary>Settings for metrics, health checks and access logging.</summary>
 /// <param name="Metrics"><c>observability.metrics</c>.</param>
@@ -103,14 +100,12 @@ internal static class ObservabilityServiceCollectionExtensions
         services.AddSingleton<AdmissionGauges>();
         services.AddSingleton<MetricsRegistry>();
         services.AddSingleton<IRequestObserver, RequestMetrics>();
-        services.AddSingleton<IAdminRoutes, MetricsRoutes>();
         services.AddSingleton(provider =>
         {
             // Nothing depends on these services, so resolve them here to register their instruments.
             _ = provider.GetRequiredService<ProcessInstruments>();
             _ = provider.GetRequiredService<StorageGauges>();
-            _ = provider.GetService<ClusterGauges>();
-            _ = provider.GetService<Disks.DiskGauges>();
+            _ = provider.GetServices<IGaugeSet>();
             _ = provider.GetRequiredService<IntegrityGauges>();
             _ = provider.GetRequiredService<BackupGauges>();
             _ = provider.GetRequiredService<LifecycleGauges>();

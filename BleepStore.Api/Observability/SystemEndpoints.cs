@@ -1,12 +1,12 @@
 using System.Collections.Frozen;
-using BleepStore.Api.Operations;
-using BleepStore.Api.Operations.OpenApi;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Server.Observability.Metrics;
+using BleepStore.Api.Observability.Metrics;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Operations.OpenApi;
+using BleepStore.S3.Pipeline;
 using BleepStore.ServiceDefaults;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace BleepStore.Api.Server.Observability;
+namespace BleepStore.Api.Observability;
 
 /// <summary>
 /// Serves health, metrics, API documentation and the welcome page on the S3 listener. These endpoints handle only unsigned, path-style GET

@@ -1,13 +1,13 @@
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 using BleepStore.Cluster;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Files;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage.FileSystem;
 
-namespace BleepStore.Api.Server.RootKeys;
+namespace BleepStore.Api.RootKeys;
 
 /// <summary>
 /// Loads the root key, which encrypts stored secrets. The key comes from an environment variable, the cluster secret or a file of 64 hex
@@ -15,9 +15,6 @@ namespace BleepStore.Api.Server.RootKeys;
 /// </summary>
 internal static class RootKeyFile
 {
-    /// <summary>The environment variable that contains the key. It takes precedence over the file.</summary>
-    public const string EnvironmentVariable = "BLEEPSTORE_ROOT_KEY";
-
     private const string NextSuffix = ".next";
     private const string PreviousSuffix = ".previous";
 
@@ -32,7 +29,7 @@ internal static class RootKeyFile
     /// configured.
     /// </summary>
     public static string? PathOf(BleepStoreOptions options, HostEnvironmentValues environment, IMetadataStore metadata)
-        => !string.IsNullOrEmpty(environment.Variables.GetValueOrDefault(EnvironmentVariable))
+        => !string.IsNullOrEmpty(environment.Variables.GetValueOrDefault(EncryptionOptions.RootKeyVariable))
             || (!metadata.IsDurable && options.Encryption.RootKeyFile is null)
                 ? null
                 : options.RootKeyPath;
@@ -59,14 +56,14 @@ internal static class RootKeyFile
 
     /// <summary>Reads the key from the environment, or derives it from the cluster secret. Returns null if a key file is used.</summary>
     public static string? FromEnvironment(BleepStoreOptions options, IReadOnlyDictionary<string, string> environment)
-        => new HostEnvironmentValues { Variables = environment }.WithClusterRootKey(options).Variables.GetValueOrDefault(EnvironmentVariable);
+        => new HostEnvironmentValues { Variables = environment }.WithClusterRootKey(options).Variables.GetValueOrDefault(EncryptionOptions.RootKeyVariable);
 
     /// <summary>
     /// Loads the root key, including the next and previous keys of a rotation. If this method creates the key, it syncs the key file to
     /// disk before returning.
     /// </summary>
     /// <param name="path">The key file, <c>encryption.root_key_file</c>.</param>
-    /// <param name="fromEnvironment">The value of <see cref="EnvironmentVariable"/>, null or empty when it is not set.</param>
+    /// <param name="fromEnvironment">The value of <see cref="EncryptionOptions.RootKeyVariable"/>, null or empty when it is not set.</param>
     /// <param name="mayCreate">
     /// Whether to create the key file if it is missing. Must be false if the store already contains encrypted secrets, because a new key
     /// could not decrypt them.
@@ -76,7 +73,7 @@ internal static class RootKeyFile
     {
         if (!string.IsNullOrEmpty(fromEnvironment))
         {
-            return RootKey.Parse(fromEnvironment, $"the environment variable {EnvironmentVariable}");
+            return RootKey.Parse(fromEnvironment, $"the environment variable {EncryptionOptions.RootKeyVariable}");
         }
 
         if (Read(path) is { } existing)
@@ -103,7 +100,7 @@ internal static class RootKeyFile
 
         return mayCreate ? Create(path) : throw new RootKeyException(
             $"The store contains encrypted secrets, but there is no root key file {path}. "
-            + $"Restore it from a backup or set {EnvironmentVariable}.");
+            + $"Restore it from a backup or set {EncryptionOptions.RootKeyVariable}.");
     }
 
     /// <summary>Durably writes a key that was restored from a backup.</summary>

@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Server.RootKeys;
+namespace BleepStore.Api.RootKeys;
 
 /// <summary>
 /// Rotates the root key while the server runs. The root key encrypts stored secrets. A rotation writes the new key to its own file,
@@ -40,7 +40,7 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
         if (Path is null)
         {
             throw new RootKeyException(
-                $"The root key was not rotated because it is not stored in a file. Either the key comes from {RootKeyFile.EnvironmentVariable} or cluster.secret, or the store is in memory.");
+                $"The root key was not rotated because it is not stored in a file. Either the key comes from {EncryptionOptions.RootKeyVariable} or cluster.secret, or the store is in memory.");
         }
 
         await _rotationLock.WaitAsync(cancellationToken);

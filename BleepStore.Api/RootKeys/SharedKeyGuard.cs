@@ -1,8 +1,8 @@
-using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.S3.Authentication.Signatures;
 
-namespace BleepStore.Api.Server.RootKeys;
+namespace BleepStore.Api.RootKeys;
 
 /// <summary>
 /// Prevents a key rotation from locking out other servers that share the metadata database. Each server has its own copy of the root key,

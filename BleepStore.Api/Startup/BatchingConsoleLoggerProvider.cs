@@ -3,7 +3,7 @@ using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Console;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Startup;
 
 /// <summary>
 /// Writes log lines in batches. One thread wakeup and one write call per line would cost as much as serving the request being logged.

@@ -1,7 +1,7 @@
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 using Microsoft.Extensions.Logging.Console;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Startup;
 
 /// <summary>Configures single-line text or JSON logging to standard output.</summary>
 internal static class ConsoleLogging

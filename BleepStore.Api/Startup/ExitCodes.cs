@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Server.CommandLine;
+namespace BleepStore.Api.Startup;
 
 /// <summary>Process exit codes. Scripts depend on these values.</summary>
 internal static class ExitCodes

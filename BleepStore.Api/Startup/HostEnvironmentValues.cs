@@ -1,11 +1,10 @@
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.Configuration;
 using BleepStore.Cluster;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.Storage;
-using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Startup;
 
 /// <summary>The server's process-level dependencies, which tests can replace.</summary>
 internal sealed record HostEnvironmentValues
@@ -40,7 +39,7 @@ internal sealed record HostEnvironmentValues
     /// is off or a root key is already configured, returns this instance unchanged.
     /// </summary>
     public HostEnvironmentValues WithClusterRootKey(BleepStoreOptions options)
-        => options.Cluster is not { } cluster || options.Encryption.RootKeyFile is not null || Variables.ContainsKey(RootKeyFile.EnvironmentVariable)
+        => options.Cluster is not { } cluster || options.Encryption.RootKeyFile is not null || Variables.ContainsKey(EncryptionOptions.RootKeyVariable)
             ? this
-            : this with { Variables = new Dictionary<string, string>(Variables) { [RootKeyFile.EnvironmentVariable] = ClusterNode.DeriveRootKey(cluster.Secret) } };
+            : this with { Variables = new Dictionary<string, string>(Variables) { [EncryptionOptions.RootKeyVariable] = ClusterNode.DeriveRootKey(cluster.Secret) } };
 }

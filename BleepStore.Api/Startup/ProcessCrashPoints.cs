@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Startup;
 
 /// <summary>
 /// Kills the process the nth time it reaches a named step, for crash recovery tests. Enabled only by an environment variable such as

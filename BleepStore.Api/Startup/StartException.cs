@@ -1,7 +1,7 @@
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Startup;
 
 /// <summary>Aborts startup or a CLI command with an exit code and a message for the operator.</summary>
-/// <param name="exitCode">One of <see cref="Server.CommandLine.ExitCodes"/>.</param>
+/// <param name="exitCode">One of <see cref="ExitCodes"/>.</param>
 /// <param name="message">What failed and how to fix it.</param>
 internal sealed class StartException(int exitCode, string message, Exception? innerException = null) : Exception(message, innerException)
 {

@@ -1,12 +1,12 @@
 using System.Data.Common;
 using System.Security.Authentication;
 using System.Security.Cryptography;
-using BleepStore.Api.CloudCredentials;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Shared;
 using BleepStore.Storage;
+using BleepStore.Storage.CloudCredentials;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Startup;
 
 /// <summary>Retries startup with exponential backoff while the metadata database or the cloud storage service is unavailable.</summary>
 internal sealed partial class StartupRetry(TimeProvider time, Func<ILoggerFactory> createLoggers)

@@ -1,11 +1,12 @@
 using System.Text;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
 
-namespace BleepStore.Api.Server.Accounts;
+namespace BleepStore.Api.Store;
 
 /// <summary>
 /// Checks the <c>auth</c> settings against the stored credentials, without changing anything. Startup runs this check before it writes the

@@ -1,13 +1,13 @@
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Rules.Acl;
-using BleepStore.Api.Rules.Policies;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Rules.Acl;
+using BleepStore.S3.Rules.Policies;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Store;
 
 /// <summary>
 /// Creates the buckets in <c>server.buckets</c> and applies their declared settings. Only differences are written, so restarts and additional servers

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Store;
 
 /// <summary>
 /// Finds the directories that may be a store's disks, and determines whether the store uses the disk pool. The pool spreads object data

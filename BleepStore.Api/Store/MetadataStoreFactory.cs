@@ -1,9 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
-using BleepStore.Api.CloudCredentials;
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 using BleepStore.Cluster;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Cosmos;
@@ -15,9 +13,11 @@ using BleepStore.Metadata.Memory;
 using BleepStore.Metadata.Postgres;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Sqlite;
+using BleepStore.Storage.CloudCredentials;
 using BleepStore.Storage.FileSystem;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Store;
 
 /// <summary>Opens the configured metadata store.</summary>
 internal static class MetadataStoreFactory

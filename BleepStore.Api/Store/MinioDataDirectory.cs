@@ -1,9 +1,8 @@
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 using BleepStore.Storage.Local;
 
-namespace BleepStore.Api.Minio;
+namespace BleepStore.Api.Store;
 
 /// <summary>
 /// Detects a directory that holds MinIO's data, whether or not MinIO compatibility mode is on. BleepStore cannot read that data, so a new

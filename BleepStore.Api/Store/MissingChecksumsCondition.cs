@@ -1,7 +1,7 @@
-using BleepStore.Api.Maintenance;
 using BleepStore.Metadata.Sqlite;
+using BleepStore.ServiceDefaults;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Store;
 
 /// <summary>Reports that the metadata file has no checksums. This happens if the migration that adds checksums failed at startup.</summary>
 internal sealed class MissingChecksumsCondition(OpenedStore store) : IHealthCondition

@@ -1,6 +1,6 @@
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Store;
 
 /// <summary>Detects network file systems, where file locks, fsync and SQLite's WAL shared memory are unreliable.</summary>
 internal static class NetworkFileSystem

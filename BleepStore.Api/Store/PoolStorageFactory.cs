@@ -1,19 +1,22 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
-using BleepStore.Api.Maintenance.Ownership;
-using BleepStore.Api.Maintenance.Pool;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 using BleepStore.Cluster;
+using BleepStore.Maintenance.Ownership;
+using BleepStore.Maintenance.Pool;
 using BleepStore.Metadata;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Local.Packs;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Status;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Store;
 
 /// <summary>Opens the disk pool, which spreads object data over disks and nodes.</summary>
 internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, PoolStorageFactory.Request request) : StorageFactory

@@ -1,12 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
-using BleepStore.Api.CloudCredentials;
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 using BleepStore.Storage;
 using BleepStore.Storage.Aws;
 using BleepStore.Storage.Azure;
+using BleepStore.Storage.CloudCredentials;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Gateways;
 using BleepStore.Storage.Gcp;
@@ -14,8 +13,9 @@ using BleepStore.Storage.Local;
 using BleepStore.Storage.Local.Packs;
 using BleepStore.Storage.Memory;
 using BleepStore.Storage.Sqlite;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Store;
 
 /// <summary>
 /// Opens a storage backend in steps: lock it and read its identity, record a boot (a numbered server start), and then create the

@@ -1,18 +1,19 @@
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Maintenance.Ownership;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 using BleepStore.Cluster;
+using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Shared;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
-using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Store;
 
 /// <summary>Checks that the configured storage belongs to the opened metadata.</summary>
 internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore metadata, HostEnvironmentValues environment)

@@ -1,26 +1,27 @@
 using System.Diagnostics.CodeAnalysis;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Maintenance.Migration;
-using BleepStore.Api.Maintenance.Ownership;
-using BleepStore.Api.Minio;
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Server.Accounts;
-using BleepStore.Api.Server.Clustering;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Disks.Snapshots;
-using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.RootKeys;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store.Conversion;
+using BleepStore.Api.Store.Restore;
+using BleepStore.Api.Store.Snapshots;
 using BleepStore.Cluster;
+using BleepStore.Maintenance.Background;
+using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Status;
+using BleepStore.Transfer.Migration;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Store;
 
 /// <summary>
 /// Opens a store: locks the metadata and storage, verifies that they belong together, records a boot (a numbered server start), and creates the
@@ -316,7 +317,7 @@ internal static partial class StoreOpener
     private static async Task<RootKey> OpenRootKeyAsync(
         BleepStoreOptions options, HostEnvironmentValues environment, IMetadataStore metadata, CancellationToken cancellationToken)
     {
-        var fromEnvironment = environment.Variables.GetValueOrDefault(RootKeyFile.EnvironmentVariable);
+        var fromEnvironment = environment.Variables.GetValueOrDefault(EncryptionOptions.RootKeyVariable);
         if (RootKeyFile.PathOf(options, environment, metadata) is null && string.IsNullOrEmpty(fromEnvironment))
         {
             return RootKey.Generate();

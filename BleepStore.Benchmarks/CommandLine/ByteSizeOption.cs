@@ -1,5 +1,5 @@
 using System.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 
 namespace BleepStore.Benchmarks.CommandLine;
 

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using BenchmarkDotNet.Attributes;
-using BleepStore.Api.Wire.Checksums;
+using BleepStore.S3.Wire.Checksums;
 
 namespace BleepStore.Benchmarks.Micro;
 

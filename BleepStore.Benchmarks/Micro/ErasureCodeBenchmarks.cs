@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using BenchmarkDotNet.Attributes;
-using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Coding;
 
 namespace BleepStore.Benchmarks.Micro;
 

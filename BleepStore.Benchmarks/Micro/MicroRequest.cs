@@ -1,9 +1,9 @@
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Benchmarks.Wire;
 using BleepStore.Benchmarks.Workloads;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Wire.Protocol;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Time.Testing;

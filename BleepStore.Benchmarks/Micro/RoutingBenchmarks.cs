@@ -1,8 +1,8 @@
 using BenchmarkDotNet.Attributes;
-using BleepStore.Api.Operations;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Requests;
 using BleepStore.Benchmarks.Workloads;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Requests;
 using Microsoft.AspNetCore.Http;
 
 namespace BleepStore.Benchmarks.Micro;

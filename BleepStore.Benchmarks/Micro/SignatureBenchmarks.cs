@@ -1,7 +1,7 @@
 using BenchmarkDotNet.Attributes;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Benchmarks.Workloads;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Benchmarks.Micro;
 

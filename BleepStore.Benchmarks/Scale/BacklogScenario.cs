@@ -1,6 +1,6 @@
 using System.Globalization;
 using BleepStore.Benchmarks.Baselines;
-using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using Npgsql;
 
 namespace BleepStore.Benchmarks.Scale;

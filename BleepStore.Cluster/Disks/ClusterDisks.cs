@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Cluster.Disks;

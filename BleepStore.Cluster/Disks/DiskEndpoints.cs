@@ -5,6 +5,7 @@ using BleepStore.Cluster.Peers;
 using BleepStore.Storage;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 using Microsoft.AspNetCore.Http;
 
 namespace BleepStore.Cluster.Disks;

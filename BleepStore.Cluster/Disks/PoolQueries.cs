@@ -1,5 +1,6 @@
 using BleepStore.Metadata;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Cluster.Disks;
 

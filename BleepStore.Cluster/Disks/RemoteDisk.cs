@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using BleepStore.Cluster.Peers;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Cluster.Disks;
 

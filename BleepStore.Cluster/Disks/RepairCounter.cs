@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using BleepStore.Storage;
-using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Cluster.Disks;
 

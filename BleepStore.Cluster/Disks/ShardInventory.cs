@@ -1,5 +1,8 @@
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Cluster.Disks;

@@ -1,5 +1,6 @@
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Cluster.Disks;
 

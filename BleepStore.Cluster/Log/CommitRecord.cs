@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Cluster.Log;
 

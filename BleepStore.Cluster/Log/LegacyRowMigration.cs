@@ -2,6 +2,8 @@ using BleepStore.Metadata.Etcd;
 using BleepStore.Metadata.Etcd.Api;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Metadata.Shared.Rows;
 using Google.Protobuf;
 
 namespace BleepStore.Cluster.Log;

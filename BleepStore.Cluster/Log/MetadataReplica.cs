@@ -2,6 +2,7 @@ using BleepStore.Cluster.Peers;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Cluster.Log;

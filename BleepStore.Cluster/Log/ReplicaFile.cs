@@ -3,6 +3,7 @@ using System.Globalization;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using BleepStore.Metadata.Sqlite;
 using SQLitePCL;
 

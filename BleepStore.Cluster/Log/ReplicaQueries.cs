@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using BleepStore.Metadata.Sqlite;
 
 namespace BleepStore.Cluster.Log;

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Cluster.Log;

@@ -1,6 +1,7 @@
-using BleepStore.Cluster;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
-namespace BleepStore.Api.Server.Clustering;
+namespace BleepStore.Cluster.Monitoring;
 
 /// <summary>Polls the cluster status for metrics and health checks, and logs when the cluster degrades or recovers.</summary>
 internal sealed partial class ClusterMonitor(ClusterNode node, TimeProvider time, ILogger<ClusterMonitor> logger) : BackgroundService

@@ -4,6 +4,7 @@ using System.Net;
 using System.Text.Json.Serialization;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Cluster.Peers;
 

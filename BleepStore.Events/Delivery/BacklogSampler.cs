@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using BleepStore.Events.Dispatch;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Maintenance.Events;
+namespace BleepStore.Events.Delivery;
 
 /// <summary>
 /// Measures the outbox (the queue of undelivered events) on a server that does not deliver events. It normally measures only when

@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using BleepStore.Events.Dispatch;
 using BleepStore.Metadata.Records;
+using Microsoft.Extensions.Logging;
 
-namespace BleepStore.Api.Maintenance.Events;
+namespace BleepStore.Events.Delivery;
 
 /// <summary>Delivery statistics for one target since startup.</summary>
 internal sealed class TargetCounts

@@ -1,14 +1,12 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using BleepStore.Api.Maintenance.Presence;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Events.Dispatch;
 using BleepStore.Events.Messages;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using Microsoft.Extensions.Hosting;
 
-namespace BleepStore.Api.Maintenance.Events;
+namespace BleepStore.Events.Delivery;
 
 /// <summary>Event targets and delivery settings.</summary>
 /// <param name="Targets">Each target's name, and a factory for its sink (the client that sends events to the target).</param>
@@ -22,9 +20,6 @@ internal sealed record DeliverySettings(ImmutableArray<(string Name, Func<IEvent
     /// <summary>Whether BleepStore's own events, as opposed to S3 notifications, use the CloudEvents format.</summary>
     public bool UsesCloudEvents { get; init; }
 
-    /// <inheritdoc cref="EventFormatter.WriteAlternate"/>
-    public Action<Utf8JsonWriter, OutboxEvent>? WriteAlternate { get; init; }
-
     /// <summary>The Redis targets that get their client from dependency injection.</summary>
     public ImmutableArray<(string Name, SinkSettings Settings)> RedisTargets { get; init; } = [];
 
@@ -36,6 +31,9 @@ internal sealed record DeliverySettings(ImmutableArray<(string Name, Func<IEvent
 
     public static readonly DeliverySettings None = new([], GlobalTarget: null, new DispatchSettings());
 }
+
+/// <summary>Supplies <see cref="EventFormatter.WriteAlternate"/>.</summary>
+internal sealed record AlternateEventFormat(Action<Utf8JsonWriter, OutboxEvent> Write);
 
 /// <summary>Replaces a target's sink factory with a factory that uses dependency injection.</summary>
 internal sealed record HostedSink(string Target, Func<IEventSink> Create);
@@ -51,7 +49,7 @@ internal sealed class EventDelivery : BackgroundService
     private readonly DispatchContext _context;
     private readonly LiveEvents _live;
     private readonly DeliveryCounts _counts;
-    private readonly Heartbeat _heartbeat;
+    private readonly IServerPresence _heartbeat;
     private readonly BacklogSampler _backlog;
     private readonly IEnumerable<HostedSink> _hostedSinks;
     private volatile EventDispatcher? _dispatcher;
@@ -59,11 +57,11 @@ internal sealed class EventDelivery : BackgroundService
     private long _redrives;
 
     public EventDelivery(
-        DeliverySettings settings, LiveEvents live, IMetadataStore metadata, StoreRegion region, DeliveryCounts counts, Heartbeat heartbeat,
-        IEnumerable<HostedSink> hostedSinks, TimeProvider time)
+        DeliverySettings settings, LiveEvents live, IMetadataStore metadata, S3EventRecord record, DeliveryCounts counts, IServerPresence heartbeat,
+        IEnumerable<HostedSink> hostedSinks, TimeProvider time, AlternateEventFormat? alternate = null)
     {
         (_settings, _live, _counts, _heartbeat, _hostedSinks) = (settings, live, counts, heartbeat, hostedSinks);
-        var formatter = new EventFormatter(new S3EventRecord(region.Name, RequestIds.HostId)) { UsesCloudEvents = settings.UsesCloudEvents, WriteAlternate = settings.WriteAlternate };
+        var formatter = new EventFormatter(record) { UsesCloudEvents = settings.UsesCloudEvents, WriteAlternate = alternate?.Write };
         _context = new DispatchContext(metadata, formatter, settings.Dispatch, counts, time);
         _backlog = new BacklogSampler(_context, [.. settings.Targets.Select(target => target.Name)]);
         heartbeat.GetEventStatus = GetStatus;

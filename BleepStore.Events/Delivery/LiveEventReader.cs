@@ -3,7 +3,7 @@ using BleepStore.Events.Dispatch;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Maintenance.Events;
+namespace BleepStore.Events.Delivery;
 
 /// <summary>
 /// Moves events from the outbox (the queue of undelivered events) to this server's subscribers, the clients that stream events. When a

@@ -2,12 +2,10 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Maintenance.Presence;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Maintenance.Events;
+namespace BleepStore.Events.Delivery;
 
 /// <summary>
 /// A streamed event, with its JSON document and its rows in the outbox (the queue of undelivered events). A batch delete has one row for
@@ -20,7 +18,7 @@ internal sealed record LiveEvent(ImmutableArray<OutboxEvent> Rows, ReadOnlyMemor
 /// target. The server announces its live target in the heartbeat that it writes to the shared database. Every server then adds that target
 /// to each event that it queues, and <see cref="LiveEventReader"/> consumes those events. Thread-safe.
 /// </summary>
-internal sealed class LiveEvents(IMetadataStore metadata, Heartbeat heartbeat, NodeBoot boot)
+internal sealed class LiveEvents(IMetadataStore metadata, IServerPresence heartbeat)
 {
     /// <summary>The metric label for all live targets. Earlier releases also gave this name to the live target itself.</summary>
     public const string Name = "live";
@@ -127,7 +125,7 @@ internal sealed class LiveEvents(IMetadataStore metadata, Heartbeat heartbeat, N
             change();
 
             // This name cannot collide with the name of a configured target, because configured names cannot contain a colon.
-            OwnTarget = _subscribers.IsEmpty ? null : OwnTarget ?? string.Create(CultureInfo.InvariantCulture, $"{Name}:{boot.Boot}:{++_sessions}:{metadata.PublishedSequence}");
+            OwnTarget = _subscribers.IsEmpty ? null : OwnTarget ?? string.Create(CultureInfo.InvariantCulture, $"{Name}:{heartbeat.Boot}:{++_sessions}:{metadata.PublishedSequence}");
             Targets = OwnTarget is null ? _peerTargets : _peerTargets.Add(OwnTarget);
             _ended.UnionWith(previous.Except(Targets, StringComparer.Ordinal));
             if (OwnTarget != previousOwn)

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Maintenance.Events;
+namespace BleepStore.Events.Delivery;
 
 /// <summary>Wakes one background loop. Signals that arrive while the loop is busy are combined into one.</summary>
 internal sealed class WorkSignal

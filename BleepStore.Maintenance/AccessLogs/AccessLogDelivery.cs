@@ -1,30 +1,23 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.AccessLogs;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Rules.Notifications;
-using BleepStore.Api.Wire.Checksums;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.AccessLogs;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Notifications;
+using BleepStore.S3.Wire.Checksums;
 using Commands = BleepStore.Metadata.Commands;
 
-namespace BleepStore.Api.Maintenance.AccessLogs;
-
-/// <summary>Settings for bucket access log delivery.</summary>
-/// <param name="Interval">The maximum time that a log line is buffered.</param>
-internal sealed record AccessLogSettings(TimeSpan Interval)
-{
-    public static readonly AccessLogSettings Default = new(TimeSpan.FromMinutes(5));
-}
+namespace BleepStore.Maintenance.AccessLogs;
 
 /// <summary>
 /// Writes buffered access logs to their target buckets periodically, when the buffer fills, and on shutdown. As in S3, delivery is best
 /// effort: a crash loses buffered lines.
 /// </summary>
 internal sealed partial class AccessLogDelivery(
-    IMetadataStore metadata, BlobWriter blobs, EncryptionRules encryptions, AccessLogBuffer buffer, AccessLogPolicy permissions, AccessLogSettings settings,
+    IMetadataStore metadata, ContentWriter blobs, EncryptionRules encryptions, AccessLogBuffer buffer, AccessLogPolicy permissions, AccessLogSettings settings,
     EventIntents events, TimeProvider time, ILogger<AccessLogDelivery> logger) : BackgroundService
 {
     /// <summary>Flushes the buffer and returns the number of log objects written.</summary>

@@ -1,7 +1,7 @@
-using BleepStore.Api.Maintenance.Lifecycle;
-using BleepStore.Api.Maintenance.Presence;
+using BleepStore.Maintenance.Lifecycle;
+using BleepStore.Maintenance.Presence;
 
-namespace BleepStore.Api.Maintenance.Background;
+namespace BleepStore.Maintenance.Background;
 
 /// <summary>
 /// Runs four periodic tasks: cleanup of blobs left by crashes, garbage collection, upload expiration, and lifecycle rules. The tasks run

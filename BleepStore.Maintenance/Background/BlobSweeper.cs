@@ -1,11 +1,12 @@
-using BleepStore.Api.Maintenance.Ownership;
-using BleepStore.Api.Rules.Content;
+using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Api.Maintenance.Background;
+namespace BleepStore.Maintenance.Background;
 
 /// <summary>
 /// Finds orphans (blobs that a crash left unreferenced) and deletes them after a waiting period, the quarantine. Quarantined blobs are not

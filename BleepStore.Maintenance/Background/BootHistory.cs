@@ -3,7 +3,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Background;
+namespace BleepStore.Maintenance.Background;
 
 /// <summary>
 /// A boot (one run of a server) that has ended and may have left orphans, which are blobs that the metadata does not reference.

@@ -1,8 +1,8 @@
-using BleepStore.Api.Rules.Content;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.S3.Content.Writing;
 
-namespace BleepStore.Api.Maintenance.Background;
+namespace BleepStore.Maintenance.Background;
 
 /// <summary>
 /// Records at shutdown that this server left no unreferenced blobs, so that <see cref="BlobSweeper"/> does not list the storage to look for

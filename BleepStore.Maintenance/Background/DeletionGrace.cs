@@ -2,7 +2,7 @@ using System.Globalization;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 
-namespace BleepStore.Api.Maintenance.Background;
+namespace BleepStore.Maintenance.Background;
 
 /// <summary>
 /// Delays garbage collection by a grace period. If the metadata database is restored to a time within that period, the blobs that it

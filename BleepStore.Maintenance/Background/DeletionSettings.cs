@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Maintenance.Background;
+namespace BleepStore.Maintenance.Background;
 
 /// <summary>How long unneeded blobs are kept.</summary>
 /// <param name="Quarantine">The time between finding an orphan (a blob that the metadata does not reference) and deleting it.</param>

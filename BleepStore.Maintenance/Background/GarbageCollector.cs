@@ -1,13 +1,13 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using BleepStore.Api.Maintenance.Ownership;
-using BleepStore.Api.Rules.Content;
+using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Background;
+namespace BleepStore.Maintenance.Background;
 
 /// <summary>
 /// Processes garbage rows, the metadata entries that list data to delete. When no reader is using a row's blobs, the collector deletes the
@@ -271,7 +271,7 @@ internal sealed partial class GarbageCollector(
     }
 
     private ValueTask DeleteAsync(Segment segment, CancellationToken cancellationToken)
-        => segment.Kind == SegmentKind.Blob ? storage.DeleteAsync(BlobWriter.ToBlob(segment), cancellationToken) : ValueTask.CompletedTask;
+        => segment.Kind == SegmentKind.Blob ? storage.DeleteAsync(ContentWriter.ToBlob(segment), cancellationToken) : ValueTask.CompletedTask;
 
     private static partial class Log
     {

@@ -1,7 +1,7 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Maintenance.Background;
+namespace BleepStore.Maintenance.Background;
 
 /// <summary>
 /// Chooses the garbage (deleted data that still occupies storage) to collect next. A garbage entry must wait while a request is reading its

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Maintenance.Background;
+namespace BleepStore.Maintenance.Background;
 
 /// <summary>
 /// Returns memory to the operating system after a burst of load. The GC and buffer pools would otherwise keep that memory indefinitely. A

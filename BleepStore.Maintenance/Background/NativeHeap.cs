@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace BleepStore.Api.Maintenance.Background;
+namespace BleepStore.Maintenance.Background;
 
 /// <summary>
 /// Limits the memory that glibc's allocator retains. By default, glibc creates eight arenas per CPU, and each arena stays at its peak size.

@@ -4,7 +4,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Background;
+namespace BleepStore.Maintenance.Background;
 
 /// <summary>A boot (one run of a server) and the range of blob ids that it writes.</summary>
 /// <remarks>

@@ -1,10 +1,10 @@
 using System.Runtime.CompilerServices;
-using BleepStore.Api.Maintenance.Ownership;
-using BleepStore.Api.Rules.Content;
+using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
+using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Background;
+namespace BleepStore.Maintenance.Background;
 
 /// <summary>
 /// A blob that the metadata does not reference. Blobs of running servers are excluded, because they may still gain a reference.

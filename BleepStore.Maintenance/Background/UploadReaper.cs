@@ -1,7 +1,7 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 
-namespace BleepStore.Api.Maintenance.Background;
+namespace BleepStore.Maintenance.Background;
 
 /// <summary>
 /// Aborts multipart uploads that have been idle for too long. Also deletes expired request results. The metadata stores the result of a

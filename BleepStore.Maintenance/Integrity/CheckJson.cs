@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>The JSON format of integrity checks (scrub and fsck) and their findings, shared by the admin API and <c>--json</c>.</summary>
 internal static class CheckJson

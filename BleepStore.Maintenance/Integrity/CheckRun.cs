@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>The state of an integrity check: scrub (verifies all object data) or fsck (compares metadata with storage).</summary>
 internal enum CheckState

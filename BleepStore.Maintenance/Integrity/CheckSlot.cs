@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>Runs at most one integrity check at a time and retains the latest result. Thread-safe.</summary>
 /// <param name="name"><c>scrub</c> or <c>fsck</c>.</param>

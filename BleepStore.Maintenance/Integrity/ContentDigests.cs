@@ -1,8 +1,8 @@
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Wire.Checksums;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Wire.Checksums;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>
 /// The MD5 and checksum that the metadata records for an object or part. They detect a blob that passes its storage checksums but holds the

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>
 /// Verifies a bucket's usage counters, such as its object count and total size, by scanning its versions and uploads. The scan is not

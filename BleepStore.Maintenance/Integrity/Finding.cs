@@ -1,7 +1,7 @@
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>
 /// The kinds of problems that an integrity check can find. A blob is a stored piece of object data. The names in <see cref="FindingCodes"/>

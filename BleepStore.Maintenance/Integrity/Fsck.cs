@@ -1,9 +1,9 @@
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Rules.Content;
+using BleepStore.Maintenance.Background;
 using BleepStore.Metadata;
+using BleepStore.S3.Content.Reading;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>Options for an fsck run.</summary>
 /// <param name="Boot">

@@ -3,7 +3,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>
 /// Verifies inline bodies (object data stored in the metadata). <see cref="Scrubber"/> finds all other data through the index of blobs.

@@ -1,10 +1,11 @@
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Rules.Content;
+using BleepStore.Maintenance.Background;
 using BleepStore.Metadata;
+using BleepStore.S3.Content.Reading;
+using BleepStore.ServiceDefaults;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>
 /// Runs integrity checks in a running server: scrub, which verifies all object data, and fsck, which compares metadata with storage. At

@@ -4,7 +4,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>
 /// Prefetches the metadata rows that an integrity check needs for a page of objects or uploads. The lookups run concurrently, so that they

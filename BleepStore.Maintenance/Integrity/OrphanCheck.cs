@@ -1,7 +1,7 @@
-using BleepStore.Api.Maintenance.Background;
+using BleepStore.Maintenance.Background;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>The last fsck phase: reports blobs that the metadata does not reference. It never deletes them, even when repairing.</summary>
 internal sealed class OrphanCheck(FsckScope scope)

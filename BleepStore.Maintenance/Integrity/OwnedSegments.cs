@@ -1,7 +1,7 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>A segment (one stored piece of object data) and the object or part that references it.</summary>
 internal sealed record OwnedSegment(Segment Segment, ObjectRecord? Object, PartRecord? Part)

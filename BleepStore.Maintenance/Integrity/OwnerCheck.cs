@@ -1,7 +1,7 @@
 using BleepStore.Metadata.Records;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>
 /// The second fsck phase: checks the owner rows, which map each blob to its object or part. The object or part in each row must exist and

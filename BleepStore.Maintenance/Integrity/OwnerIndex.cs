@@ -1,6 +1,6 @@
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>
 /// Finds the bucket name and object key for a bucket ID or upload ID, so that a report can name the object. The store has no index by

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Operations.Uploads;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>
 /// The first fsck phase: verifies the record, data and owner rows of every object and open upload, and each bucket's usage counters. An
@@ -118,7 +119,7 @@ internal sealed class RecordCheck(FsckScope scope)
         }
 
         if (!record.HasForeignETag && found.Count == listed.Count && listed.Count == record.PartCount && found.All(part => part.ETag.Length == 32)
-            && Operations.Uploads.PartList.ComputeETag(found.ToImmutable()) is var eTag && eTag != record.ETag)
+            && PartList.ComputeETag(found.ToImmutable()) is var eTag && eTag != record.ETag)
         {
             await subject.ReportAsync(scope.Run, FindingKind.RecordInconsistent, $"the ETag computed from the parts is {eTag}, but the record has {record.ETag}");
         }

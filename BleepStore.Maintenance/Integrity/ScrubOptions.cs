@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>Settings for scheduled scrubs, which read and verify all object data.</summary>
 internal sealed record ScrubOptions

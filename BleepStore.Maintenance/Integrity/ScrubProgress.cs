@@ -2,7 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>The position of the current scrub (a verification of all object data) and the time of the last complete one.</summary>
 /// <remarks>The progress file is not synced, and write errors are ignored. Losing the file only causes data to be verified again.</remarks>

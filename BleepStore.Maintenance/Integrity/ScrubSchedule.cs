@@ -1,6 +1,7 @@
-using BleepStore.Api.Maintenance.Presence;
+using BleepStore.Common;
+using BleepStore.Maintenance.Presence;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>
 /// Starts a scrub (a verification of all object data) every <c>scrub.interval</c>. If no earlier scrub is known, the first one starts

@@ -1,11 +1,12 @@
 using System.Runtime.CompilerServices;
-using BleepStore.Api.Rules.Content;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>Options for a scrub run.</summary>
 /// <param name="BytesPerSecond">The read rate limit, or 0 for unlimited.</param>
@@ -48,7 +49,7 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
             await foreach (var (owner, owned) in PinAsync(page, segments, cancellationToken))
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                if (owned is not null && _shards?.Covers(BlobWriter.ToBlob(owned.Segment)) != false)
+                if (owned is not null && _shards?.Covers(ContentWriter.ToBlob(owned.Segment)) != false)
                 {
                     run.CountRecord();
                     run.CountBlob();
@@ -106,7 +107,7 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
             return await ProbeAsync();
         }
 
-        var blob = BlobWriter.ToBlob(owned.Segment);
+        var blob = ContentWriter.ToBlob(owned.Segment);
         var (bytes, damaged, isInDoubt) = await _shards.VerifyAsync(blob, cancellationToken);
         await throttle.WaitAsync(bytes, cancellationToken);
 

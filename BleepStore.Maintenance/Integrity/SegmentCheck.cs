@@ -3,7 +3,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>
 /// Verifies the segments (stored pieces of data) of an object or part: their total length, their content and their owner rows. An owner row

@@ -1,10 +1,11 @@
 using System.Buffers;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Rules.Encryption;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>An error found in a segment (one stored piece of object data).</summary>
 internal readonly record struct SegmentError(FindingKind Kind, string Detail, bool IsRepaired = false);

@@ -1,7 +1,8 @@
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>
 /// Verifies and repairs the shards (erasure-coded pieces) of a blob that are on this node. A normal read is not enough: it silently works

@@ -4,7 +4,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>
 /// Lists buckets, versions, uploads and parts, one page at a time. Only the blobs that the current page references are protected from

@@ -1,4 +1,6 @@
-namespace BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Common;
+
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>Limits background I/O to leave disk bandwidth for requests. Not thread-safe.</summary>
 /// <param name="bytesPerSecond">The rate limit, or 0 for unlimited.</param>

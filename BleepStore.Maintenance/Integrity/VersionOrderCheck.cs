@@ -1,7 +1,7 @@
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Maintenance.Integrity;
+namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>
 /// Verifies that each object key's versions are ordered newest first, and that a read without a version ID finds the newest version. The

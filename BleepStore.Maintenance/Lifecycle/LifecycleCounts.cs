@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Maintenance.Lifecycle;
+namespace BleepStore.Maintenance.Lifecycle;
 
 /// <summary>An action performed by a lifecycle rule.</summary>
 internal enum LifecycleAction

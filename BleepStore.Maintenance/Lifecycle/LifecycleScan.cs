@@ -1,13 +1,13 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Rules.Expiration;
-using BleepStore.Api.Rules.Notifications;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Expiration;
+using BleepStore.S3.Rules.Notifications;
 
-namespace BleepStore.Api.Maintenance.Lifecycle;
+namespace BleepStore.Maintenance.Lifecycle;
 
 /// <summary>
 /// Scans one bucket, a page at a time, and applies its lifecycle rules. Objects can change during the scan, so each action is validated

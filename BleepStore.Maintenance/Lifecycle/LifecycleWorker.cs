@@ -1,13 +1,13 @@
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Rules.Expiration;
-using BleepStore.Api.Rules.Notifications;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Expiration;
+using BleepStore.S3.Rules.Notifications;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Lifecycle;
+namespace BleepStore.Maintenance.Lifecycle;
 
 /// <summary>
 /// Applies lifecycle rules in repeated passes over all buckets, one page at a time. After an error, the pass continues where it stopped.

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace BleepStore.Api.Maintenance.Ownership;
+namespace BleepStore.Maintenance.Ownership;
 
 /// <summary>
 /// A value that shows that a metadata database and a storage backend belong together. It is stored in the database and in the backend's

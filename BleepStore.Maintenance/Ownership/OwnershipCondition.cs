@@ -1,4 +1,6 @@
-namespace BleepStore.Api.Maintenance.Ownership;
+using BleepStore.ServiceDefaults;
+
+namespace BleepStore.Maintenance.Ownership;
 
 /// <summary>
 /// Reports a problem in <c>/health</c> when the metadata database is not the recorded owner of the storage backend. The report omits the

@@ -2,7 +2,7 @@ using System.Text.Json;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 
-namespace BleepStore.Api.Maintenance.Ownership;
+namespace BleepStore.Maintenance.Ownership;
 
 /// <summary>
 /// The accepted tokens for one storage location. The metadata owns that storage if the token in the storage's <c>owner.json</c> is among

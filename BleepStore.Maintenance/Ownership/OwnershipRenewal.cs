@@ -1,7 +1,7 @@
-using BleepStore.Api.Pipeline;
+using BleepStore.S3.Pipeline;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Ownership;
+namespace BleepStore.Maintenance.Ownership;
 
 /// <summary>
 /// Replaces the ownership token after writes and at shutdown. The token is stored in both the metadata database and the storage backend, to

@@ -1,6 +1,6 @@
 using BleepStore.Storage.FileSystem;
 
-namespace BleepStore.Api.Maintenance.Ownership;
+namespace BleepStore.Maintenance.Ownership;
 
 /// <summary>The database and storage that this process opened, and the rules for deciding whether they belong together.</summary>
 /// <param name="Storage">The location of the storage: a canonical path or a cloud storage URL.</param>

@@ -1,8 +1,8 @@
 using BleepStore.Storage;
 using BleepStore.Storage.Local;
-using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 
-namespace BleepStore.Api.Maintenance.Ownership;
+namespace BleepStore.Maintenance.Ownership;
 
 /// <summary>
 /// Keeps a copy of <c>owner.json</c> on every online disk of a node. A disk that was offline has a copy with an old ownership token, so

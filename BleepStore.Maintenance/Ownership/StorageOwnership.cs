@@ -3,7 +3,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Ownership;
+namespace BleepStore.Maintenance.Ownership;
 
 /// <summary>
 /// Verifies that this metadata database is the current owner of the storage backend. Blobs may be deleted only while that is true (ADR 24).

@@ -1,12 +1,14 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Rules.Content;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
 
-namespace BleepStore.Api.Maintenance.Pool;
+namespace BleepStore.Maintenance.Pool;
 
 /// <summary>
 /// Stores the disk pool's state in the metadata. Queries always read the latest metadata, even if the current request allows stale reads.
@@ -155,7 +157,7 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
             ? await FindInVersionAsync(owner, key, cancellationToken)
             : (await metadata.ListPartsAsync(owner.UploadId ?? "", owner.PartNumber - 1, limit: 1, cancellationToken))
                 .SelectMany(part => part.Segments).FirstOrDefault(candidate => candidate.BlobId == owner.BlobId);
-        return segment is null ? null : BlobWriter.ToBlob(segment);
+        return segment is null ? null : ContentWriter.ToBlob(segment);
     }
 
     private async ValueTask<Segment?> FindInVersionAsync(BlobOwner owner, string key, CancellationToken cancellationToken)

@@ -1,8 +1,10 @@
-using BleepStore.Api.Maintenance.Ownership;
-using BleepStore.Api.Maintenance.Presence;
+using BleepStore.Maintenance.Ownership;
+using BleepStore.Maintenance.Presence;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Repair;
 
-namespace BleepStore.Api.Maintenance.Pool;
+namespace BleepStore.Maintenance.Pool;
 
 /// <summary>
 /// Runs the disk pool's background work. At startup, logs unusable directories and disks that are missing from the configuration.

@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Maintenance.Background;
+using BleepStore.Events.Delivery;
+using BleepStore.Maintenance.Background;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.ServiceDefaults;
 using BleepStore.Storage.FileSystem;
 
-namespace BleepStore.Api.Maintenance.Presence;
+namespace BleepStore.Maintenance.Presence;
 
 /// <summary>
 /// Exchanges heartbeats between servers that share a store. A heartbeat also lists the data that its sender is reading, so that garbage
@@ -15,7 +17,7 @@ namespace BleepStore.Api.Maintenance.Presence;
 /// the leader and sends no heartbeats.
 /// </summary>
 internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry readers, NodeBoot boot, TimeProvider time, ILogger<Heartbeat> logger)
-    : BackgroundService, IHealthCondition
+    : BackgroundService, IHealthCondition, IServerPresence
 {
     /// <summary>The time without a heartbeat after which a server is evicted.</summary>
     public static readonly TimeSpan FailureTimeout = TimeSpan.FromSeconds(30);
@@ -42,6 +44,8 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
     // Send half as many heartbeats to databases that charge per request. The leader's lease is still long enough to survive two missed
     // heartbeats.
     private TimeSpan Interval => TimeSpan.FromSeconds(metadata.Engine is "dynamodb" or "firestore" or "cosmos" ? 6 : 3);
+
+    public uint Boot => boot.Boot;
 
     public string Name => "metadata_writes";
 

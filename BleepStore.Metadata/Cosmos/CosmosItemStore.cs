@@ -1,4 +1,5 @@
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using Microsoft.Azure.Cosmos;
 
 namespace BleepStore.Metadata.Cosmos;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using Microsoft.Azure.Cosmos;
 
 namespace BleepStore.Metadata.Cosmos;

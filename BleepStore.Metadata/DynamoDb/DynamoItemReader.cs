@@ -1,6 +1,7 @@
 using Amazon.DynamoDBv2;
 using Amazon.DynamoDBv2.Model;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using static BleepStore.Metadata.DynamoDb.DynamoFaults;
 using Item = System.Collections.Generic.Dictionary<string, Amazon.DynamoDBv2.Model.AttributeValue>;
 

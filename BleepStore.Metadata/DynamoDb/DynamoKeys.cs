@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using Amazon.DynamoDBv2.Model;
-using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Metadata.DynamoDb;
 

@@ -1,5 +1,5 @@
 using Amazon.DynamoDBv2.Model;
-using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Metadata.DynamoDb;
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Metadata.DynamoDb;
 

@@ -1,5 +1,6 @@
 using BleepStore.Metadata.Etcd.Api;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using Google.Protobuf;
 using Grpc.Core;
 

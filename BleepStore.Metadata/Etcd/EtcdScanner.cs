@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using BleepStore.Metadata.Etcd.Api;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Metadata.Etcd;
 

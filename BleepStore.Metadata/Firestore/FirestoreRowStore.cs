@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using BleepStore.Metadata.Firestore.Api;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;

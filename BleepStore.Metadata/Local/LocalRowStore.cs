@@ -2,6 +2,7 @@ using BleepStore.Metadata.Engines;
 using BleepStore.Metadata.Files;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Metadata.Local;
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using Npgsql;
 using NpgsqlTypes;
 

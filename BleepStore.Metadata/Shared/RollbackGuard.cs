@@ -1,4 +1,7 @@
 using System.Collections.Immutable;
+using BleepStore.Metadata.Shared.Commits;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Metadata.Shared;
 

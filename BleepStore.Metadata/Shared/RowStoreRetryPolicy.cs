@@ -1,3 +1,5 @@
+using BleepStore.Metadata.Shared.Lanes;
+
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>

@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Metadata.Shared;
 

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Metadata.Shared;
 

@@ -1,3 +1,5 @@
+using BleepStore.Metadata.Shared.Commits;
+
 namespace BleepStore.Metadata.Shared;
 
 /// <summary>Timeouts and limits for the shared metadata engine.</summary>

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
 using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Metadata.Shared;
 

@@ -1,4 +1,5 @@
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Metadata.Sqlite;
 

@@ -1,11 +1,11 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Operations.QueryApi;
-using BleepStore.Api.Rules.Policies;
-using BleepStore.Api.Server.Accounts;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.QueryApi;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Minio.Admin;
+namespace BleepStore.Minio.Admin;
 
 /// <summary>
 /// Authorizes MinIO admin calls. An account's root user can make every call for that account. Other callers need a policy with

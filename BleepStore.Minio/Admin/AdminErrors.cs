@@ -1,8 +1,8 @@
-using BleepStore.Api.Operations.QueryApi.Iam;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Operations.QueryApi.Iam;
 
-namespace BleepStore.Api.Minio.Admin;
+namespace BleepStore.Minio.Admin;
 
 /// <summary>Aborts a MinIO admin request with an error response.</summary>
 internal sealed class MinioAdminException(int status, string code, string message, Exception? innerException = null) : Exception(message, innerException)

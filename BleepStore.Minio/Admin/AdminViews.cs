@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Operations.QueryApi.Iam;
-using BleepStore.Api.Server.Accounts;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Operations.QueryApi.Iam;
 
-namespace BleepStore.Api.Minio.Admin;
+namespace BleepStore.Minio.Admin;
 
 /// <summary>Converts between identities and the values in MinIO admin requests and responses.</summary>
 internal static class AdminViews

@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
-using BleepStore.Api.Server.Accounts;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
 
-namespace BleepStore.Api.Minio.Admin;
+namespace BleepStore.Minio.Admin;
 
 /// <summary>The calls behind <c>mc admin policy attach</c>, <c>detach</c> and <c>entities</c>, and the older <c>mc admin policy set</c>.</summary>
 internal sealed class AttachmentOperations(IdentityEditor identities, PolicyCatalog policies, TimeProvider time) : IAdminOperations

@@ -2,13 +2,13 @@ using System.Collections.Frozen;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Pipeline.Audit;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Minio.Admin;
+namespace BleepStore.Minio.Admin;
 
 /// <summary>Authenticates and routes the requests of <c>mc admin</c>, then writes the response.</summary>
 internal sealed partial class MinioAdminRoutes(

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Konscious.Security.Cryptography;
 
-namespace BleepStore.Api.Minio.Admin;
+namespace BleepStore.Minio.Admin;
 
 /// <summary>
 /// Encrypts and decrypts MinIO admin payloads with a key derived from the caller's secret. A payload starts with a 32-byte salt, an

@@ -1,15 +1,15 @@
 using System.Collections.Frozen;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Operations.QueryApi.Iam;
-using BleepStore.Api.Rules.Policies;
-using BleepStore.Api.Rules.Policies.Minio;
-using BleepStore.Api.Server.Accounts;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.QueryApi.Iam;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Rules.Policies.Minio;
 
-namespace BleepStore.Api.Minio.Admin;
+namespace BleepStore.Minio.Admin;
 
 /// <summary>
 /// Finds a policy by name. Searches the account's managed policies first, then MinIO's built-in policies, then the AWS managed policies.

@@ -1,10 +1,10 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Server.Accounts;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
 
-namespace BleepStore.Api.Minio.Admin;
+namespace BleepStore.Minio.Admin;
 
 /// <summary>The calls behind <c>mc admin policy create</c>, <c>list</c>, <c>info</c> and <c>remove</c>.</summary>
 internal sealed class PolicyOperations(IdentityEditor identities, PolicyCatalog policies) : IAdminOperations

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Rules.Quotas;
+using BleepStore.S3.Rules.Quotas;
 
-namespace BleepStore.Api.Minio.Admin;
+namespace BleepStore.Minio.Admin;
 
 /// <summary>
 /// The calls behind <c>mc quota</c>. A MinIO quota limits only bytes, so these calls do not change a bucket's limit on the number of

@@ -1,12 +1,11 @@
 using System.Text.Json.Nodes;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.Metadata;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Minio.Admin;
+namespace BleepStore.Minio.Admin;
 
 /// <summary>The call behind <c>mc admin info</c>. The response describes only this server, and lists no erasure sets or drives.</summary>
-internal sealed class ServerOperations(OpenedStore store, BleepStoreOptions options, AdminAuthorizer authorizer, TimeProvider time) : IAdminOperations
+internal sealed class ServerOperations(IMetadataStore metadata, MinioOptions options, AdminAuthorizer authorizer, TimeProvider time) : IAdminOperations
 {
     private readonly long _started = time.GetTimestamp();
 
@@ -15,13 +14,13 @@ internal sealed class ServerOperations(OpenedStore store, BleepStoreOptions opti
     private async Task<JsonNode?> GetInfoAsync(AdminCall call, CancellationToken cancellationToken)
     {
         authorizer.RequireRootAccount(call);
-        var counters = await store.Metadata.CountAllAsync(cancellationToken);
+        var counters = await metadata.CountAllAsync(cancellationToken);
         var endpoint = call.Incoming.Header("Host") ?? "";
         return new JsonObject
         {
             ["mode"] = "online",
-            ["region"] = options.Server.Region,
-            ["deploymentID"] = store.StoreId,
+            ["region"] = options.S3.Region,
+            ["deploymentID"] = options.StoreId,
             ["buckets"] = new JsonObject { ["count"] = counters.Buckets },
             ["objects"] = new JsonObject { ["count"] = counters.Objects },
             ["usage"] = new JsonObject { ["size"] = counters.Bytes },

@@ -1,10 +1,10 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Authentication.Identities;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
 
-namespace BleepStore.Api.Minio.Admin;
+namespace BleepStore.Minio.Admin;
 
 /// <summary>The calls that change service accounts: <c>mc admin accesskey</c> and <c>mc admin user svcacct</c>.</summary>
 internal sealed class ServiceAccountOperations(ServiceAccounts accounts, MinioKeys keys, CredentialStore credentials, TimeProvider time) : IAdminOperations

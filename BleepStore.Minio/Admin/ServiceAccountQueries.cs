@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
-using BleepStore.Api.Server.Accounts;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
 
-namespace BleepStore.Api.Minio.Admin;
+namespace BleepStore.Minio.Admin;
 
 /// <summary>The calls that list and show service accounts. Temporary credentials are not stored, so they are never listed.</summary>
 internal sealed class ServiceAccountQueries(ServiceAccounts accounts, IdentityEditor identities, AdminAuthorizer authorizer) : IAdminOperations

@@ -1,17 +1,16 @@
-using BleepStore.Api.Server.Accounts;
-using BleepStore.Api.Server.Configuration;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
 
-namespace BleepStore.Api.Minio.Admin;
+namespace BleepStore.Minio.Admin;
 
 /// <summary>Finds service accounts and their owners, and checks that the caller may manage them.</summary>
-internal sealed class ServiceAccounts(IdentityEditor identities, MinioKeys keys, AdminAuthorizer authorizer, RootAccount root, BleepStoreOptions options)
+internal sealed class ServiceAccounts(IdentityEditor identities, MinioKeys keys, AdminAuthorizer authorizer, RootAccount root, MinioOptions options)
 {
     /// <summary>
     /// Returns the user name that MinIO clients see for the root user of the caller's account. For the server's root account, the name is
     /// the configured access key. For any other account, it is the account ID.
     /// </summary>
-    public string RootName(AdminCall call) => call.Account == root.Id ? options.Auth.AccessKey : call.Account;
+    public string RootName(AdminCall call) => call.Account == root.Id ? options.RootAccessKey : call.Account;
 
     public string ParentOf(AdminCall call, CredentialRecord key) => key.IsAccountRoot ? RootName(call) : key.PrincipalId;
 

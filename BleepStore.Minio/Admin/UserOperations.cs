@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
-using BleepStore.Api.Operations.QueryApi.Iam;
-using BleepStore.Api.Server.Accounts;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Operations.QueryApi.Iam;
 
-namespace BleepStore.Api.Minio.Admin;
+namespace BleepStore.Minio.Admin;
 
 /// <summary>
 /// The calls behind <c>mc admin user</c>. A MinIO user is stored as an IAM user plus an access key. The key's ID is the user name, and its

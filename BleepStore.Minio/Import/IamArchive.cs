@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 
-namespace BleepStore.Api.Minio.Import;
+namespace BleepStore.Minio.Import;
 
 /// <summary>
 /// The contents of the archive that <c>mc admin cluster iam export</c> writes. Each property holds one JSON file of the archive, parsed

@@ -1,6 +1,6 @@
 using BleepStore.Metadata.Commands;
 
-namespace BleepStore.Api.Minio.Import;
+namespace BleepStore.Minio.Import;
 
 /// <summary>The result of an IAM import. In a dry run, the lists describe what an import would do.</summary>
 /// <param name="Unchanged">The number of items that already match the archive.</param>

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Operations.QueryApi.Iam;
-using BleepStore.Api.Rules.Policies;
-using BleepStore.Api.Rules.Policies.Minio;
-using BleepStore.Api.Server.Accounts;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Operations.QueryApi.Iam;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Rules.Policies.Minio;
 
-namespace BleepStore.Api.Minio.Import;
+namespace BleepStore.Minio.Import;
 
 /// <summary>Plans the import of an archive's policies, groups and users into one account.</summary>
 internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys, IamArchive archive, string account, IamImportPlan plan)

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Minio.Import;
+namespace BleepStore.Minio.Import;
 
 /// <summary>
 /// The tag that an import adds to each user, group and policy. The tag holds a hash of the imported state, so that a later import can

@@ -1,10 +1,10 @@
 using System.Text.Json;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Server.Accounts;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Authentication.Identities;
 
-namespace BleepStore.Api.Minio.Import;
+namespace BleepStore.Minio.Import;
 
 /// <summary>
 /// Plans the import of credentials from a MinIO IAM export. Each user password and each service account becomes an access key.

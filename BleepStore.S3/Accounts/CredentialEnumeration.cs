@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Server.Accounts;
+namespace BleepStore.S3.Accounts;
 
 /// <summary>Reads all credentials of a store, one page at a time.</summary>
 internal static class CredentialEnumeration

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authorization;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authorization;
 
-namespace BleepStore.Api.Server.Accounts;
+namespace BleepStore.S3.Accounts;
 
 /// <summary>Reads and changes users, groups and managed policies for the administrative APIs.</summary>
 internal sealed class IdentityEditor(IMetadataStore metadata, CredentialStore credentials, TimeProvider time)

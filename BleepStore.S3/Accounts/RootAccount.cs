@@ -1,7 +1,7 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Server.Accounts;
+namespace BleepStore.S3.Accounts;
 
 /// <summary>
 /// The account that the root credentials belong to. Its ID is the root access key that the store was created with. Changing the access key later does

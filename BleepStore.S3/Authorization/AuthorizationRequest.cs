@@ -1,9 +1,9 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Policies;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Policies;
 
-namespace BleepStore.Api.Authorization;
+namespace BleepStore.S3.Authorization;
 
 /// <summary>A required permission and the context needed to evaluate it.</summary>
 /// <param name="Bucket">The target bucket, or null for a service-level permission.</param>

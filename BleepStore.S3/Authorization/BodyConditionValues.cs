@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
-using ObjectTags = BleepStore.Api.Wire.Xml.Tags;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
+using ObjectTags = BleepStore.S3.Wire.Xml.Tags;
 
-namespace BleepStore.Api.Authorization;
+namespace BleepStore.S3.Authorization;
 
 /// <summary>Condition key values taken from the request body. A malformed body yields no values and is rejected later by its handler.</summary>
 internal sealed record BodyConditionValues

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using BleepStore.Api.Authentication.Signatures;
+using BleepStore.S3.Authentication.Signatures;
 
-namespace BleepStore.Api.Authorization;
+namespace BleepStore.S3.Authorization;
 
 /// <summary>
 /// Resolves principal condition keys:

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Rules.Policies;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Rules.Policies;
 
-namespace BleepStore.Api.Authorization;
+namespace BleepStore.S3.Authorization;
 
 /// <summary>The policies of one principal.</summary>
 /// <param name="Identity">Policies attached to the principal and its groups. At least one must allow the action.</param>

@@ -1,7 +1,7 @@
-using BleepStore.Api.Requests;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
 
-namespace BleepStore.Api.Authorization;
+namespace BleepStore.S3.Authorization;
 
 /// <summary>Hides an object's retention and legal hold from callers without the corresponding permission.</summary>
 internal sealed class LockVisibility(Authorizer authorizer)

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authorization;
+namespace BleepStore.S3.Authorization;
 
 /// <summary>Authorization and validation shared by the retention and legal hold operations.</summary>
 internal static class LockedVersion

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Rules.Policies;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Rules.Policies;
 
-namespace BleepStore.Api.Authorization;
+namespace BleepStore.S3.Authorization;
 
 /// <summary>A customer managed or AWS managed IAM policy.</summary>
 /// <param name="Path">Begins and ends with a slash.</param>

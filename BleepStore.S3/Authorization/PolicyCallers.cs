@@ -1,7 +1,7 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Rules.Policies;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Rules.Policies;
 
-namespace BleepStore.Api.Authorization;
+namespace BleepStore.S3.Authorization;
 
 /// <summary>Converts callers to policy principals.</summary>
 internal static class PolicyCallers

@@ -1,9 +1,9 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Configurations;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Configurations;
 
-namespace BleepStore.Api.Authorization;
+namespace BleepStore.S3.Authorization;
 
 /// <summary>
 /// Enforces Requester Pays: callers outside the bucket owner's account must authenticate and accept the charges. See

@@ -1,8 +1,9 @@
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations;
+namespace BleepStore.S3.Operations;
 
 /// <summary>
 /// Runs long operations, such as CopyObject, and converts their exceptions to S3 errors. If an operation is slow, the server sends status

@@ -1,8 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations;
+namespace BleepStore.S3.Operations;
 
 /// <summary>Handles an authenticated, authorized S3 request. A single instance serves all requests concurrently.</summary>
 internal interface IS3Handler

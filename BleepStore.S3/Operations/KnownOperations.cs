@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Requests;
+using BleepStore.S3.Requests;
 
-namespace BleepStore.Api.Operations;
+namespace BleepStore.S3.Operations;
 
 /// <summary>An operation that AWS documents.</summary>
 /// <param name="Name">The AWS name.</param>

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Operations.Access;
-using BleepStore.Api.Operations.Buckets;
-using BleepStore.Api.Operations.Configurations;
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Operations.Service;
-using BleepStore.Api.Operations.Uploads;
+using BleepStore.S3.Operations.Access;
+using BleepStore.S3.Operations.Buckets;
+using BleepStore.S3.Operations.Configurations;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Operations.Service;
+using BleepStore.S3.Operations.Uploads;
 
-namespace BleepStore.Api.Operations;
+namespace BleepStore.S3.Operations;
 
 /// <summary>The implemented S3 operations. All other operations return 501 NotImplemented.</summary>
 internal static class S3Operations

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Operations;
+namespace BleepStore.S3.Operations;
 
 /// <summary>Configurable upload limits.</summary>
 /// <param name="MaxObjectBytes">The maximum size of a single PUT or part.</param>

@@ -1,10 +1,10 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Text;
-using BleepStore.Api.Rules.Configurations;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Configurations;
 
-namespace BleepStore.Api.Pipeline;
+namespace BleepStore.S3.Pipeline;
 
 /// <summary>Buffered access log lines that will be written as one object.</summary>
 /// <param name="Target">The target bucket and key format.</param>

@@ -1,13 +1,13 @@
 using System.Globalization;
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Wire.Protocol;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace BleepStore.Api.Pipeline;
+namespace BleepStore.S3.Pipeline;
 
 /// <summary>
 /// Formats a bucket access log line (https://docs.aws.amazon.com/AmazonS3/latest/userguide/LogFormat.html). Client input is escaped to prevent log

@@ -1,8 +1,8 @@
 using System.Collections.Frozen;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Pipeline;
+namespace BleepStore.S3.Pipeline;
 
 /// <summary>Maps requests to S3 access log operation names, such as <c>REST.GET.OBJECT</c>.</summary>
 internal static class AccessLogOperation

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.S3.Pipeline;
 
 /// <summary>
 /// Tracks graceful shutdown. After SIGTERM the server first fails its readiness probe while still serving, then rejects new requests and

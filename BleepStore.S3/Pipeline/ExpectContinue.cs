@@ -1,6 +1,6 @@
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Pipeline;
+namespace BleepStore.S3.Pipeline;
 
 /// <summary>
 /// Closes the connection if the server responds to an <c>Expect: 100-continue</c> request without first sending 100 Continue. The client

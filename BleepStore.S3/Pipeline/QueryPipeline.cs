@@ -1,17 +1,13 @@
 using System.Collections.Frozen;
 using System.Text;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Identities.Oidc;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Operations.QueryApi;
-using BleepStore.Api.Operations.QueryApi.Iam;
-using BleepStore.Api.Operations.QueryApi.Sts;
-using BleepStore.Api.Pipeline.Audit;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Operations.QueryApi;
+using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Pipeline;
+namespace BleepStore.S3.Pipeline;
 
 /// <summary>
 /// Handles IAM and STS requests. These use the AWS Query protocol: the client posts a form to the root path of the S3 endpoint. The body is
@@ -255,37 +251,5 @@ internal sealed partial class QueryPipeline(
     {
         [LoggerMessage(1501, LogLevel.Error, "Request {RequestId}: {Action} failed")]
         public static partial void Failed(ILogger logger, string requestId, string? action, Exception exception);
-    }
-}
-
-/// <summary>Registers IAM and STS.</summary>
-internal static class QueryRegistration
-{
-    public static IServiceCollection AddQueryServices(this IServiceCollection services)
-    {
-        services.AddSingleton<QueryAuthorizer>();
-        services.AddSingleton<SessionTokens>();
-        services.AddSingleton<SessionIssuer>();
-        services.AddSingleton<RoleSessions>();
-        services.AddSingleton<OidcDiscoveryClient>();
-        services.AddSingleton<WebIdentityValidator>();
-        services.AddSingleton<QueryPipeline>();
-        services.AddSingleton<IamPaginator>();
-        services.AddSingleton<IQueryActions, UserActions>();
-        services.AddSingleton<IQueryActions, AccessKeyActions>();
-        services.AddSingleton<IQueryActions, GroupActions>();
-        services.AddSingleton<IQueryActions, RoleActions>();
-        services.AddSingleton<IQueryActions, ManagedPolicyActions>();
-        services.AddSingleton<IQueryActions, PolicyVersionActions>();
-        services.AddSingleton<IQueryActions, AbsentResourceActions>();
-        services.AddSingleton<IQueryActions, InlinePolicyActions>();
-        services.AddSingleton<IQueryActions, AttachmentActions>();
-        services.AddSingleton<IQueryActions, TagActions>();
-        services.AddSingleton<IQueryActions, AccountActions>();
-        services.AddSingleton<IQueryActions, OidcProviderActions>();
-        services.AddSingleton<IQueryActions, SessionActions>();
-        services.AddSingleton<IQueryActions, RoleSessionActions>();
-        services.AddSingleton<IQueryActions, WebIdentityActions>();
-        return services;
     }
 }

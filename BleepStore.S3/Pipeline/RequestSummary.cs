@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Pipeline;
+namespace BleepStore.S3.Pipeline;
 
 /// <summary>Describes a completed S3 request for metrics and access logging.</summary>
 internal readonly record struct RequestSummary

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace BleepStore.Api.Pipeline;
+namespace BleepStore.S3.Pipeline;
 
 /// <summary>Creates a span for each operation, with child spans for metadata and storage calls.</summary>
 internal static class RequestTracing

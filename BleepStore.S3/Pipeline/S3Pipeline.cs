@@ -1,22 +1,23 @@
 using System.Diagnostics;
-using BleepStore.Api.Authentication.Forms;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Operations;
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Operations.Website;
-using BleepStore.Api.Pipeline.Admission;
-using BleepStore.Api.Pipeline.Audit;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Rules.Cors;
-using BleepStore.Api.Rules.Notifications;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Forms;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Operations.Website;
+using BleepStore.S3.Pipeline.Admission;
+using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Cors;
+using BleepStore.S3.Rules.Notifications;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Pipeline;
+namespace BleepStore.S3.Pipeline;
 
 /// <summary>Processes an S3 request: parses, routes, authenticates, authorizes, runs the handler and writes the response.</summary>
 internal sealed partial class S3Pipeline(

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Protocol;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace BleepStore.Api.Pipeline;
+namespace BleepStore.S3.Pipeline;
 
 /// <summary>
 /// Parses the bucket, key and query from the raw request target. Kestrel's normalized path cannot be used, because removing dot segments

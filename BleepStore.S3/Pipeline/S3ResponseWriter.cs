@@ -1,10 +1,11 @@
 using System.Buffers;
 using System.Xml;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Pipeline;
+namespace BleepStore.S3.Pipeline;
 
 /// <summary>Writes all S3 responses: common headers, XML documents, errors and object data.</summary>
 internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionReporter corruption, ILogger<S3ResponseWriter> logger)

@@ -1,8 +1,8 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Pipeline;
+namespace BleepStore.S3.Pipeline;
 
 /// <summary>A query parameter whose presence selects an S3 operation. A request can have at most one.</summary>
 /// <param name="Type">The <c>ResourceType</c> reported in a MethodNotAllowed error.</param>

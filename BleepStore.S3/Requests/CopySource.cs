@@ -1,9 +1,9 @@
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Requests;
+namespace BleepStore.S3.Requests;
 
 /// <summary>A parsed <c>x-amz-copy-source</c> header: <c>[/]bucket/key[?versionId=…]</c>, percent-encoded.</summary>
 /// <param name="VersionId">The version to copy, or null for the current version.</param>

@@ -1,8 +1,8 @@
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Rules.Content;
+namespace BleepStore.S3.Requests;
 
 /// <summary>Maps exceptions to S3 errors.</summary>
 internal static class ExceptionErrors

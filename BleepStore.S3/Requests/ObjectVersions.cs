@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Requests;
+namespace BleepStore.S3.Requests;
 
 /// <summary>Version ID validation, response headers and errors.</summary>
 internal static class ObjectVersions

@@ -1,7 +1,7 @@
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Commands;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Requests;
+namespace BleepStore.S3.Requests;
 
 /// <summary>Maps the outcomes of metadata writes to S3 errors.</summary>
 internal static class OutcomeErrors

@@ -1,6 +1,6 @@
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Rules.Content;
+namespace BleepStore.S3.Requests;
 
 /// <summary>Rejects writes when the server runs with <c>--read-only</c>.</summary>
 internal sealed record ReadOnlyMode(bool IsEnabled)

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Requests;
+namespace BleepStore.S3.Requests;
 
 /// <summary>The kind of resource that an operation addresses.</summary>
 internal enum S3Resource

@@ -1,9 +1,9 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Requests;
+namespace BleepStore.S3.Requests;
 
 /// <summary>
 /// The input to a handler: an authenticated, authorized request and the bucket and object records that were loaded to authorize it.

@@ -1,7 +1,7 @@
-using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
 
-namespace BleepStore.Api.Requests;
+namespace BleepStore.S3.Requests;
 
 /// <summary>
 /// A group of requests to which the same rate limits and the same memory limit apply. All signed requests from an account belong to one

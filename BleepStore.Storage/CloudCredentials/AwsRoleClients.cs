@@ -6,7 +6,7 @@ using Amazon.SecurityToken;
 using Amazon.SSO;
 using Amazon.SSOOIDC;
 
-namespace BleepStore.Api.CloudCredentials;
+namespace BleepStore.Storage.CloudCredentials;
 
 /// <summary>
 /// Supplies STS and SSO clients to the AWS SDK credential providers that assume a role. By default, those providers load their clients by

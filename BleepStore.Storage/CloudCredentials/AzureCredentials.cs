@@ -4,7 +4,7 @@ using Azure.Identity;
 using Microsoft.Identity.Client;
 using ManagedIdentityId = Microsoft.Identity.Client.AppConfig.ManagedIdentityId;
 
-namespace BleepStore.Api.CloudCredentials;
+namespace BleepStore.Storage.CloudCredentials;
 
 /// <summary>
 /// Supplies Microsoft Entra ID tokens for one service. Unlike <see cref="DefaultAzureCredential"/>, it selects one identity from the

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.CloudCredentials;
+namespace BleepStore.Storage.CloudCredentials;
 
 /// <summary>
 /// Thrown when credentials cannot be obtained. It derives from <see cref="IOException"/> so that metadata engines and storage backends

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 
-namespace BleepStore.Api.CloudCredentials;
+namespace BleepStore.Storage.CloudCredentials;
 
 /// <summary>
 /// Calls an SDK credential provider, which does the caching and renewal. Concurrent callers share one call, each call has a timeout, and

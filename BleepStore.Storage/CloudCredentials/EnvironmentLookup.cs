@@ -1,4 +1,4 @@
-namespace BleepStore.Api.CloudCredentials;
+namespace BleepStore.Storage.CloudCredentials;
 
 /// <summary>Reads environment variables the way the cloud SDKs do.</summary>
 internal static class EnvironmentLookup

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.CloudCredentials;
+namespace BleepStore.Storage.CloudCredentials;
 
 /// <summary>
 /// Detects a private key that was pasted into a setting that expects a file path. Without this check, the "file not found" error would

@@ -2,7 +2,7 @@ using BleepStore.Storage.Gcp;
 using Google.Apis.Auth.OAuth2;
 using Google.Apis.Auth.OAuth2.Responses;
 
-namespace BleepStore.Api.CloudCredentials;
+namespace BleepStore.Storage.CloudCredentials;
 
 /// <summary>
 /// Supplies Google access tokens. Unlike Application Default Credentials, it never probes for a Compute Engine metadata server.

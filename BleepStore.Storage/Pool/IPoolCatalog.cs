@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
 
 namespace BleepStore.Storage.Pool;
 

@@ -1,4 +1,9 @@
 using System.Globalization;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
+using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Storage.Pool;
 

@@ -1,3 +1,6 @@
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Storage.Pool;

@@ -1,4 +1,8 @@
 using System.Runtime.CompilerServices;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Streaming;
 
 namespace BleepStore.Storage.Pool;
 

@@ -1,4 +1,9 @@
 using System.Collections.Immutable;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
+using BleepStore.Storage.Pool.Status;
+using BleepStore.Storage.Pool.Streaming;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Storage.Pool;

@@ -1,3 +1,5 @@
+using BleepStore.Storage.Pool.Coding;
+
 namespace BleepStore.Storage.Pool;
 
 /// <summary>

@@ -1,6 +1,6 @@
 using System.Text;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Signatures;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Golden;
 using static BleepStore.Tests.Access.PolicyFixture;

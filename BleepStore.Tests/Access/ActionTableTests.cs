@@ -1,7 +1,7 @@
 using System.Text;
-using BleepStore.Api.Operations;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Policies;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Policies;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Golden;
 

@@ -1,4 +1,4 @@
-using BleepStore.Api.Authentication.Signatures;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Tests.Api;
 using static BleepStore.Tests.Access.PolicyFixture;
 

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Http;
 using static BleepStore.Tests.Access.PolicyFixture;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Rules.Policies;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.Tests.Access;
 

@@ -1,7 +1,8 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using BleepStore.Api.Maintenance.AccessLogs;
-using BleepStore.Api.Pipeline;
+using BleepStore.Maintenance.AccessLogs;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Rules.AccessLogs;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Configurations;
 using Microsoft.Extensions.DependencyInjection;
@@ -221,7 +222,7 @@ public sealed partial class AccessLogTests : IAsyncLifetime
         var line = new string('x', 1 << 20);
         for (var i = 0; i < 70; i++)
         {
-            buffer.Add(bucket, BleepStore.Api.Rules.Configurations.LoggingConfiguration.Default, TimeProvider.System.GetUtcNow(), line);
+            buffer.Add(bucket, BleepStore.S3.Rules.Configurations.LoggingConfiguration.Default, TimeProvider.System.GetUtcNow(), line);
         }
 
         buffer.Take(out var dropped).ShouldHaveSingleItem().Lines.WrittenCount.ShouldBe(64 << 20);

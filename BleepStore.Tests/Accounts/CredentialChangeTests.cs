@@ -1,6 +1,6 @@
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.CommandLine;
+using BleepStore.Api.Configuration;
+using BleepStore.S3.Authentication.Identities;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.QueryApi;
 using Microsoft.Extensions.DependencyInjection;

@@ -34,7 +34,7 @@ public sealed class DefaultCredentialsTests
         signer.Presign(presigned, now);
         (await SendAsync(server.Endpoint, presigned)).ShouldBe(status);
 
-        foreach (var path in (string[])["/admin/status", BleepStore.Api.WebConsole.ConsoleApi.PermissionsPath])
+        foreach (var path in (string[])["/admin/status", BleepStore.WebConsole.ConsoleApi.PermissionsPath])
         {
             var request = new TestRequest("GET", path, server.AdminEndpoint!.Authority);
             signer.SignHeader(request, now);

@@ -1,8 +1,8 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.RootKeys;
+using BleepStore.Api.Startup;
 using BleepStore.Metadata;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
@@ -81,12 +81,12 @@ public sealed class SharedStoreCredentialTests : IDisposable
     {
         await using var writer = await StartAsync("one");
         var key = RootKeyFile.Open(KeyFile("one"), fromEnvironment: null, mayCreate: false);
-        var reader = ActivatorUtilities.CreateInstance<BleepStore.Api.Server.Observability.Health.MetadataHealthCheck>(writer.Services, key);
+        var reader = ActivatorUtilities.CreateInstance<BleepStore.Api.Observability.Health.MetadataHealthCheck>(writer.Services, key);
         await reader.CheckHealthAsync(new(), Token);
 
         await writer.Services.GetRequiredService<RootKeyRotation>().RotateAsync(force: false, Token);
 
-        await Should.ThrowAsync<BleepStore.Api.Authentication.Signatures.RootKeyException>(() => reader.CheckHealthAsync(new(), Token));
+        await Should.ThrowAsync<BleepStore.S3.Authentication.Signatures.RootKeyException>(() => reader.CheckHealthAsync(new(), Token));
     }
 
     private string KeyFile(string name) => Path.Join(_directory.Path, name + ".key");

@@ -1,5 +1,5 @@
-using BleepStore.Api.Operations.Buckets;
-using BleepStore.Api.Requests;
+using BleepStore.S3.Operations.Buckets;
+using BleepStore.S3.Requests;
 
 namespace BleepStore.Tests.Admission;
 

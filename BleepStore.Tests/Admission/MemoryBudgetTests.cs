@@ -1,5 +1,5 @@
-using BleepStore.Api.Pipeline.Admission;
-using BleepStore.Api.Requests;
+using BleepStore.S3.Pipeline.Admission;
+using BleepStore.S3.Requests;
 
 namespace BleepStore.Tests.Admission;
 

@@ -1,8 +1,8 @@
 using System.Net;
 using Amazon.S3;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Pipeline.Admission;
-using BleepStore.Api.Requests;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Pipeline.Admission;
+using BleepStore.S3.Requests;
 using BleepStore.Tests.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 

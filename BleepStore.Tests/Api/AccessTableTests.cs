@@ -1,6 +1,6 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Operations;
-using BleepStore.Api.Requests;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Requests;
 
 namespace BleepStore.Tests.Api;
 

@@ -36,7 +36,7 @@ public sealed class AclTests : IAsyncLifetime
     {
         await _attack.MustAsync(S3TestHost.Bob, "PUT", "/acls/old", "content");
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/acls-old");
-        foreach (var (who, method, target, acl, expected) in ((BleepStore.Api.Authentication.Signatures.Credential, string, string, string, string?)[])
+        foreach (var (who, method, target, acl, expected) in ((BleepStore.S3.Authentication.Signatures.Credential, string, string, string, string?)[])
             [
                 (S3TestHost.Bob, "PUT", "/acls/new", "/acls/new?acl", onObject),
                 (S3TestHost.Bob, "PUT", "/acls/old?acl", "/acls/old?acl", onObject),
@@ -147,7 +147,7 @@ public sealed class AclTests : IAsyncLifetime
         foreach (var target in (string[])["/acls?acl", "/acls/key?acl"])
         {
             await _attack.MustAsync(S3TestHost.Alice, "PUT", target, Document(Grant("Group", $"<URI>{Groups}s3/LogDelivery</URI>", "FULL_CONTROL")));
-            foreach (var who in (BleepStore.Api.Authentication.Signatures.Credential?[])[S3TestHost.Bob, null])
+            foreach (var who in (BleepStore.S3.Authentication.Signatures.Credential?[])[S3TestHost.Bob, null])
             {
                 (await _attack.CallAsync(who, "GET", target)).Outcome.ShouldBe("403 AccessDenied");
                 (await _attack.CallAsync(who, "GET", target.Replace("?acl", "", StringComparison.Ordinal))).Outcome.ShouldBe("403 AccessDenied");

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Authorization;
 using BleepStore.Metadata.Listing;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
 using BleepStore.Tests.Access;
 using BleepStore.Tests.Http;
 using Microsoft.Extensions.DependencyInjection;

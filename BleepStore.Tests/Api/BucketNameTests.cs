@@ -1,4 +1,4 @@
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;

@@ -202,7 +202,7 @@ public abstract class ConditionalWriteTests(ApiHost fixture)
         (await bucket.GetAsync("key")).Text.ShouldBe("Hello");
     }
 
-    private static async Task WithoutBodyAsync(TestBucket bucket, TestRequest request, BleepStore.Api.Authentication.Signatures.Credential who, int status)
+    private static async Task WithoutBodyAsync(TestBucket bucket, TestRequest request, BleepStore.S3.Authentication.Signatures.Credential who, int status)
     {
         var token = TestContext.Current.CancellationToken;
         request.With("Connection", "keep-alive").WithBody("Hello");

@@ -1,6 +1,6 @@
-using BleepStore.Api.Wire.Checksums;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Wire.Checksums;
 
 namespace BleepStore.Tests.Api;
 

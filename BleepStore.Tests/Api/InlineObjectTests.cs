@@ -1,8 +1,8 @@
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Wire.Checksums;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Wire.Checksums;
 using BleepStore.Tests.Http;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -95,13 +95,13 @@ public sealed class InlineObjectTests(DurableApiHost fixture) : IClassFixture<Du
         var bytes = TestBucket.Bytes(1000);
         await bucket.PutAsync("key", bytes);
         var services = fixture.Host.Services;
-        var lowered = ActivatorUtilities.CreateInstance<BlobWriter>(services, new InlineLimit(10));
+        var lowered = ActivatorUtilities.CreateInstance<ContentWriter>(services, new InlineLimit(10));
         var copier = ActivatorUtilities.CreateInstance<ObjectCopier>(services, lowered);
         var copied = await copier.CopyAsync(
             await RecordAsync(bucket, "key"), 0, bytes.Length, bucket.Name, "copy", ChecksumAlgorithm.Crc64Nvme, isPart: false, default, Token);
         copied.Content.Segments.ShouldHaveSingleItem().Kind.ShouldBe(SegmentKind.Blob);
         copied.ETag.ShouldBe(TestBucket.Md5(bytes));
-        await fixture.Host.Storage.DeleteAsync(BlobWriter.ToBlob(copied.Content.Segments[0]), Token);
+        await fixture.Host.Storage.DeleteAsync(ContentWriter.ToBlob(copied.Content.Segments[0]), Token);
     }
 
     private static async Task<ObjectRecord> RecordAsync(TestBucket bucket, string key)

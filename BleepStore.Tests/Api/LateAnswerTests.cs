@@ -1,8 +1,9 @@
-using BleepStore.Api.Operations;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
 using BleepStore.Tests.Http;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using BleepStore.Api.Wire.Checksums;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Wire.Checksums;
 using BleepStore.Storage;
 
 namespace BleepStore.Tests.Api;

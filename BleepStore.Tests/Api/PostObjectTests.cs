@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using BleepStore.Api.Wire.Checksums;
+using BleepStore.S3.Wire.Checksums;
 using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;

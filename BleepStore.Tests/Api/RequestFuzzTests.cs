@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Operations;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Operations;
 using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;

@@ -1,9 +1,9 @@
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Operations;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Tests.Golden;
 using BleepStore.Tests.Http;
 

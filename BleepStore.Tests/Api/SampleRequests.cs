@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Operations;
-using BleepStore.Api.Requests;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Requests;
 using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
@@ -29,7 +29,7 @@ internal sealed record SampleRequests(string Bucket, string Key, string UploadId
     public static S3OperationDefinition Definition(string name) => S3Operations.All.Single(route => route.Definition.Name == name).Definition;
 
     /// <summary>Makes the bucket, the object and the upload that the samples speak of.</summary>
-    public static async Task<SampleRequests> PrepareAsync(AttackHost attack, BleepStore.Api.Authentication.Signatures.Credential owner, string bucket)
+    public static async Task<SampleRequests> PrepareAsync(AttackHost attack, BleepStore.S3.Authentication.Signatures.Credential owner, string bucket)
     {
         await attack.MustAsync(owner, "PUT", $"/{bucket}");
         await attack.MustAsync(owner, "PUT", $"/{bucket}/object", Content);

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Maintenance.Presence;
-using BleepStore.Api.Wire.Checksums;
+using BleepStore.Maintenance.Presence;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Checksums;
 using BleepStore.Tests.Http;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Aspire.Hosting.ApplicationModel;
 using Aspire.Hosting.Testing;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 using BleepStore.AppHost;
 using BleepStore.AppHost.Services;
 using BleepStore.Tests.Events.Brokers;

@@ -1,11 +1,11 @@
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Operations;
-using BleepStore.Api.Operations.QueryApi;
-using BleepStore.Api.Pipeline.Audit;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Server.Admin;
+using BleepStore.Api.Admin;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Operations.QueryApi;
+using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Requests;
 using BleepStore.Tests.Golden;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Http;

@@ -1,5 +1,5 @@
 using System.Net;
-using BleepStore.Api.Pipeline.Audit;
+using BleepStore.S3.Pipeline.Audit;
 
 namespace BleepStore.Tests.Audit;
 

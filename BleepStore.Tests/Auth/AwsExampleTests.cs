@@ -1,6 +1,6 @@
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Wire.Bodies;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Bodies;
 using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Auth;

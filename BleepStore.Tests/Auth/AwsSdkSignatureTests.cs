@@ -2,8 +2,8 @@ using System.Net;
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Wire.Bodies;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Bodies;
 using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Auth;

@@ -1,5 +1,5 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Authorization;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
 
 namespace BleepStore.Tests.Auth;
 

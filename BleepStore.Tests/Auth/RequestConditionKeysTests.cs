@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using System.Net;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Operations.Buckets;
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Operations.Uploads;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.Buckets;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Operations.Uploads;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Auth;

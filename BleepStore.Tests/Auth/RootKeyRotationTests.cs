@@ -1,8 +1,9 @@
 using System.Text;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.RootKeys;
 using BleepStore.Metadata.Sqlite;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.QueryApi;
@@ -102,9 +103,9 @@ public sealed class RootKeyRotationTests : IDisposable
     [Fact]
     public async Task A_key_of_the_environment_is_not_rotated()
     {
-        await using var server = await StartAsync(options => options.Variables[RootKeyFile.EnvironmentVariable] = new string('a', 64));
+        await using var server = await StartAsync(options => options.Variables[EncryptionOptions.RootKeyVariable] = new string('a', 64));
 
-        (await Should.ThrowAsync<RootKeyException>(() => RotateAsync(server))).Message.ShouldContain(RootKeyFile.EnvironmentVariable);
+        (await Should.ThrowAsync<RootKeyException>(() => RotateAsync(server))).Message.ShouldContain(EncryptionOptions.RootKeyVariable);
     }
 
     [Fact]

@@ -1,6 +1,6 @@
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.RootKeys;
+using BleepStore.S3.Authentication.Signatures;
 
 namespace BleepStore.Tests.Auth;
 

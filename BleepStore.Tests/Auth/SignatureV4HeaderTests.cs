@@ -1,6 +1,6 @@
 using System.Globalization;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Auth;

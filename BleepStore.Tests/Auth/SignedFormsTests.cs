@@ -1,5 +1,5 @@
 using System.Text;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Auth;

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Xml.Linq;
-using BleepStore.Api.Authentication.Signatures;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Http;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
-using BleepStore.Api.Wire.Checksums;
+using BleepStore.S3.Wire.Checksums;
 using BleepStore.Tests.Api;
 
 namespace BleepStore.Tests.Aws;

@@ -1,7 +1,7 @@
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Api.Rules.Content;
 using BleepStore.Metadata.Sqlite;
+using BleepStore.S3.Content.Writing;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Ownership;
 using Microsoft.Extensions.DependencyInjection;
@@ -30,7 +30,7 @@ public sealed class CleanShutdownTests
         if (leavesOrphan)
         {
             using var content = new MemoryStream(new byte[50_000]);
-            await store.Server.Services.GetRequiredService<BlobWriter>().WriteAsync(Deployment.Bucket, "lost", content, content.Length, isPart: false, dataKey: null, Token);
+            await store.Server.Services.GetRequiredService<ContentWriter>().WriteAsync(Deployment.Bucket, "lost", content, content.Length, isPart: false, dataKey: null, Token);
         }
 
         await store.StopAsync();

@@ -1,5 +1,5 @@
-using BleepStore.Api.Rules.Content;
 using BleepStore.Metadata;
+using BleepStore.S3.Content.Reading;
 using BleepStore.Storage;
 using BleepStore.Tests.Integrity;
 

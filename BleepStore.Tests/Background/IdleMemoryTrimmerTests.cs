@@ -1,4 +1,4 @@
-using BleepStore.Api.Maintenance.Background;
+using BleepStore.Maintenance.Background;
 
 namespace BleepStore.Tests.Background;
 

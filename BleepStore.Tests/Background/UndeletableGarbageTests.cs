@@ -1,5 +1,5 @@
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Maintenance.Ownership;
+using BleepStore.Maintenance.Background;
+using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Memory;

@@ -1,4 +1,4 @@
-using BleepStore.Api.Maintenance.Background;
+using BleepStore.Maintenance.Background;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Memory;
 using BleepStore.Metadata.Records;

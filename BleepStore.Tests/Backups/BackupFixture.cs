@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Startup;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Integrity;
 

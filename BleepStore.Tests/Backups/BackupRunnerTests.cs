@@ -1,9 +1,9 @@
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Maintenance.Backups;
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Maintenance.Background;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Tests.Hosting;
+using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Backups.Targets;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Backups;

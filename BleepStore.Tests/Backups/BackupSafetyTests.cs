@@ -1,13 +1,14 @@
 using System.Text;
-using BleepStore.Api.Maintenance.Backups;
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Rules.Content;
+using BleepStore.Events.Delivery;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Hosting;
+using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Backups.Targets;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Backups;

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
-using BleepStore.Api.Maintenance;
-using BleepStore.Api.Maintenance.Backups;
+using BleepStore.Common;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Integrity;
+using BleepStore.Transfer.Backups;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Backups;

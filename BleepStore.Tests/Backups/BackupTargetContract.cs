@@ -1,7 +1,7 @@
-using BleepStore.Api.Maintenance.Backups.Targets;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Storage.Gateways;
+using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Tests.Backups;
 

@@ -1,13 +1,13 @@
 using Amazon.S3.Model;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Maintenance.Backups;
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Hosting;
+using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Backups.Targets;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Backups;
@@ -57,7 +57,7 @@ public abstract class BackupTest : IAsyncLifetime
         => (await Store.FindObjectAsync((await Store.FindBucketAsync(bucket, Token))!.BucketId, key, Token))!;
 
     private protected async Task LoseBlobAsync(string key)
-        => await Blobs.DeleteAsync(BleepStore.Api.Rules.Content.BlobWriter.ToBlob((await GetRecordAsync(key)).Segments[0]), Token);
+        => await Blobs.DeleteAsync(BleepStore.S3.Content.Writing.ContentWriter.ToBlob((await GetRecordAsync(key)).Segments[0]), Token);
 
     private protected async Task<CheckRun> BackUpAsync(
         BackupSettings? settings = null, TestServer? server = null, IBackupTarget? target = null, int findings = 0, string location = "", TimeProvider? time = null)

@@ -1,14 +1,14 @@
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Api.Maintenance.Backups;
-using BleepStore.Api.Maintenance.Backups.Buckets;
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Rules.Quotas;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Quotas;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Integrity;
+using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Backups.Buckets;
+using BleepStore.Transfer.Backups.Targets;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Backups;

@@ -1,4 +1,4 @@
-using BleepStore.Api.Maintenance.Backups.Targets;
+using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Tests.Backups;
 

@@ -1,7 +1,7 @@
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Checksums;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Checksums;
 
 namespace BleepStore.Tests.Bodies;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Tests.Bodies;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Tests.Bodies;
 

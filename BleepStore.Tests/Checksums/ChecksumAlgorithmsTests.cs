@@ -1,5 +1,5 @@
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Tests.Checksums;
 

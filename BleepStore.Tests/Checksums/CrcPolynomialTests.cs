@@ -1,5 +1,5 @@
 using System.Globalization;
-using BleepStore.Api.Wire.Checksums;
+using BleepStore.S3.Wire.Checksums;
 
 namespace BleepStore.Tests.Checksums;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Runtime.Intrinsics.X86;
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Wire.Checksums;
+using BleepStore.S3.Wire.Checksums;
 
 namespace BleepStore.Tests.Checksums;
 

@@ -1,4 +1,4 @@
-using BleepStore.Api.Wire.Checksums;
+using BleepStore.S3.Wire.Checksums;
 
 namespace BleepStore.Tests.Checksums;
 

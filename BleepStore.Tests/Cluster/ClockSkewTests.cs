@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Maintenance.Lifecycle;
-using BleepStore.Api.Rules.Expiration;
-using BleepStore.Api.Server.Observability;
+using BleepStore.Api.Observability;
 using BleepStore.Cluster.Log;
+using BleepStore.Maintenance.Background;
+using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Shared;
+using BleepStore.S3.Rules.Expiration;
 using BleepStore.Storage;
 using BleepStore.Tests.Cluster.Log;
 using Microsoft.Extensions.Diagnostics.HealthChecks;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Startup;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Tests.Ownership;
 using BleepStore.Tests.Processes;
 using BleepStore.Tests.Storage;

@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.CommandLine;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 using BleepStore.Tests.Crash;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Metadata.Servers;

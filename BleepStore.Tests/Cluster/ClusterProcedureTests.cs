@@ -1,6 +1,5 @@
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Startup;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Metadata.Servers;
 using BleepStore.Tests.Ownership;

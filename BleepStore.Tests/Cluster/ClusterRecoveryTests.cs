@@ -1,4 +1,5 @@
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.CommandLine;
+using BleepStore.Api.Startup;
 using BleepStore.Cluster.Coordination;
 using BleepStore.Tests.Crash;
 

@@ -3,6 +3,7 @@ using BleepStore.Cluster.Disks;
 using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 using BleepStore.Tests.Processes;
 using BleepStore.Tests.Storage.Pool;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -2,6 +2,7 @@ using BleepStore.Cluster.Disks;
 using BleepStore.Cluster.Peers;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 using BleepStore.Tests.Storage;
 
 namespace BleepStore.Tests.Cluster;

@@ -1,12 +1,13 @@
-using BleepStore.Api.Maintenance.Pool;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Disks;
 using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
+using BleepStore.Maintenance.Pool;
 using BleepStore.Metadata.Memory;
 using BleepStore.Storage;
 using BleepStore.Storage.Local.Packs;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 using BleepStore.Tests.Processes;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.CommandLine;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.QueryApi;
 

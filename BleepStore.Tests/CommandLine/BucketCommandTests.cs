@@ -1,4 +1,4 @@
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.CommandLine;
 using BleepStore.Tests.Hosting;
 
 namespace BleepStore.Tests.CommandLine;

@@ -1,4 +1,4 @@
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.CommandLine;
 using BleepStore.Tests.Clients;
 using BleepStore.Tests.Hosting;
 

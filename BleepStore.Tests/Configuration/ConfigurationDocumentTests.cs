@@ -1,6 +1,6 @@
 using System.Globalization;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Configuration;

@@ -1,5 +1,5 @@
 using System.Text;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 
 namespace BleepStore.Tests.Configuration;
 

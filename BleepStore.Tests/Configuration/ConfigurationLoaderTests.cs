@@ -1,5 +1,5 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
+using BleepStore.S3.Authentication.Signatures;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Tests.Configuration;

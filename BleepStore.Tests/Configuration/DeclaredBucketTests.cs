@@ -1,7 +1,8 @@
 using System.Net;
 using Amazon.S3;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.Tests.Hosting;

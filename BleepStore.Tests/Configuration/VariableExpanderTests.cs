@@ -1,4 +1,4 @@
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 
 namespace BleepStore.Tests.Configuration;
 

@@ -66,7 +66,7 @@ public abstract class BucketTaggingTests(ApiHost fixture)
         var body = Encoding.UTF8.GetBytes(Tags(("a", "b")));
         (await bucket.SendAsync("PUT", null, "tagging", body)).ShouldRefuse(400, "InvalidRequest");
         (await bucket.SendAsync("PUT", null, "tagging", body, ("Content-MD5", "AAAAAAAAAAAAAAAAAAAAAA=="))).ShouldRefuse(400, "BadDigest");
-        (await bucket.SendAsync("PUT", null, "tagging", body, ("x-amz-checksum-crc32", TestBucket.Checksum(BleepStore.Api.Wire.Checksums.ChecksumAlgorithm.Crc32, body))))
+        (await bucket.SendAsync("PUT", null, "tagging", body, ("x-amz-checksum-crc32", TestBucket.Checksum(BleepStore.S3.Wire.Checksums.ChecksumAlgorithm.Crc32, body))))
             .Status.ShouldBe(204);
     }
 

@@ -183,7 +183,7 @@ public sealed class CorsTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHo
     public async Task Default_origins_hold_where_a_bucket_has_no_rules_of_its_own()
     {
         await using var host = await S3TestHost.StartAsync(
-            configure: services => services.AddSingleton(new BleepStore.Api.Rules.Cors.DefaultOrigins(["https://*.example.com"])));
+            configure: services => services.AddSingleton(new BleepStore.S3.Rules.Cors.DefaultOrigins(["https://*.example.com"])));
         var bucket = await TestBucket.CreateAsync(host);
         (string, string) origin = ("Origin", "https://app.example.com");
         (await PreflightAsync(bucket, "key", origin.Item2, "PUT", "anything")).Header("Access-Control-Allow-Origin").ShouldBe(origin.Item2);

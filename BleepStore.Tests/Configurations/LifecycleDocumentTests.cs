@@ -83,7 +83,7 @@ public sealed class LifecycleDocumentTests(MemoryApiHost fixture) : IClassFixtur
         (await PutAsync(bucket, Head + Days + "</Rule>")).Header("x-amz-transition-default-minimum-object-size").ShouldBe("all_storage_classes_128K");
         (await bucket.GetDocumentAsync("lifecycle")).Header("x-amz-transition-default-minimum-object-size").ShouldBe("all_storage_classes_128K");
         var body = System.Text.Encoding.UTF8.GetBytes($"<LifecycleConfiguration>{Head}{Days}</Rule></LifecycleConfiguration>");
-        var checksum = TestBucket.Checksum(BleepStore.Api.Wire.Checksums.ChecksumAlgorithm.Crc32, body);
+        var checksum = TestBucket.Checksum(BleepStore.S3.Wire.Checksums.ChecksumAlgorithm.Crc32, body);
         (await bucket.SendAsync("PUT", null, "lifecycle", body, ("x-amz-checksum-crc32", checksum), ("x-amz-transition-default-minimum-object-size", "varies_by_storage_class")))
             .Status.ShouldBe(200);
         var shown = await bucket.GetDocumentAsync("lifecycle");

@@ -1,4 +1,4 @@
-using BleepStore.Api.Pipeline;
+using BleepStore.S3.Pipeline;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Http;
 using Microsoft.Extensions.DependencyInjection;

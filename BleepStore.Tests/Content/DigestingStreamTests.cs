@@ -1,5 +1,5 @@
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Wire.Checksums;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Wire.Checksums;
 
 namespace BleepStore.Tests.Content;
 

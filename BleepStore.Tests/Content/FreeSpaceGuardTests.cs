@@ -1,4 +1,4 @@
-using BleepStore.Api.Rules.Content;
+using BleepStore.S3.Content.Writing;
 
 namespace BleepStore.Tests.Content;
 

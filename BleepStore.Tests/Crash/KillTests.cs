@@ -1,5 +1,5 @@
 using System.Globalization;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Startup;
 using BleepStore.Storage;
 using BleepStore.Tests.Processes;
 

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Amazon.Runtime;
 using Amazon.S3;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.CommandLine;
+using BleepStore.Api.Startup;
 using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Crash;

@@ -1,11 +1,11 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Store;
+using BleepStore.Maintenance.Background;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Sqlite;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Net;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Startup;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Processes;

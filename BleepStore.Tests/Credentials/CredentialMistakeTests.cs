@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
 using Amazon.Runtime;
-using BleepStore.Api.CloudCredentials;
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
+using BleepStore.Storage.CloudCredentials;
 using BleepStore.Tests.Configuration;
 using BleepStore.Tests.Hosting;
+using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Tests.Credentials;
 

@@ -1,4 +1,4 @@
-using BleepStore.Api.CloudCredentials;
+using BleepStore.Storage.CloudCredentials;
 
 namespace BleepStore.Tests.Credentials;
 

@@ -1,12 +1,12 @@
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Api.Maintenance.Backups.Targets;
 using BleepStore.Emulators;
 using BleepStore.Metadata.Cosmos;
 using BleepStore.Metadata.DynamoDb;
 using BleepStore.Metadata.Firestore;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using BleepStore.Storage;
 using BleepStore.Storage.Aws;
 using BleepStore.Storage.Azure;
@@ -18,6 +18,7 @@ using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
 using BleepStore.Tests.Processes;
 using BleepStore.Tests.Storage.Gateways;
+using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Tests.Credentials;
 

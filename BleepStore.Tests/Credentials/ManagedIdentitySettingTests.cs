@@ -1,4 +1,4 @@
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 using BleepStore.Tests.Hosting;
 
 namespace BleepStore.Tests.Credentials;

@@ -1,9 +1,12 @@
 using System.Text.Json.Nodes;
-using BleepStore.Api.Server.Admin;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Disks;
+using BleepStore.Api.Admin;
+using BleepStore.Api.Disks;
+using BleepStore.Api.Startup;
 using BleepStore.Cluster;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Status;
 using BleepStore.Tests.Ownership;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -1,9 +1,11 @@
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Disks.Snapshots;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.CommandLine;
+using BleepStore.Api.RootKeys;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store.Snapshots;
+using BleepStore.Maintenance.Background;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Status;
 using BleepStore.Tests.Background;
 using BleepStore.Tests.Ownership;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,8 +1,9 @@
 using System.Text.Json.Nodes;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Disks.Snapshots;
+using BleepStore.Api.CommandLine;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store.Snapshots;
 using BleepStore.Storage.Pool;
 using BleepStore.Tests.Hosting;
 using Microsoft.Extensions.DependencyInjection;

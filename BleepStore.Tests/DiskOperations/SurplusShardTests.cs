@@ -1,7 +1,9 @@
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Startup;
+using BleepStore.Maintenance.Background;
+using BleepStore.S3.Content.Writing;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Repair;
 using BleepStore.Tests.Background;
 using Microsoft.Extensions.DependencyInjection;
 

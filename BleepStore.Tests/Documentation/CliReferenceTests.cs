@@ -1,7 +1,8 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using System.Text.RegularExpressions;
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.CommandLine;
+using BleepStore.Api.Startup;
 using BleepStore.Tests.Golden;
 using BleepStore.Tests.Repository;
 

@@ -1,6 +1,6 @@
-using BleepStore.Api.Operations;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Tests.Aws;
 using BleepStore.Tests.Clients.Cli;
 using Microsoft.AspNetCore.Http;

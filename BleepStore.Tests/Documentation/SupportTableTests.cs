@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Operations;
-using BleepStore.Api.Operations.Documentation;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Operations.Documentation;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Tests.Golden;
 using BleepStore.Tests.Repository;
 using Microsoft.AspNetCore.Http;

@@ -148,7 +148,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var bytes = TestBucket.Bytes(70_000);
-        var checksum = TestBucket.Checksum(BleepStore.Api.Wire.Checksums.ChecksumAlgorithm.Crc32C, bytes);
+        var checksum = TestBucket.Checksum(BleepStore.S3.Wire.Checksums.ChecksumAlgorithm.Crc32C, bytes);
         (await bucket.PutAsync("key", bytes, [("x-amz-checksum-crc32c", checksum), .. TestEncryption.Customer(1)])).Status.ShouldBe(200);
         (await bucket.GetAsync("key", [("x-amz-checksum-mode", "ENABLED"), .. TestEncryption.Customer(1)])).Header("x-amz-checksum-crc32c").ShouldBe(checksum);
         (await bucket.PutAsync("bad", bytes, [("x-amz-checksum-crc32c", "AAAAAA=="), (Sse, "AES256")])).ErrorCode.ShouldBe("BadDigest");

@@ -1,5 +1,5 @@
-using BleepStore.Api.Rules.Encryption;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Encryption;
 
 namespace BleepStore.Tests.Encryption;
 

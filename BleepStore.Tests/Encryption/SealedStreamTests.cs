@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Rules.Encryption;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.Storage;
 using BleepStore.Tests.Api;
 

@@ -1,4 +1,4 @@
-using BleepStore.Api.Rules.Encryption;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.Tests.Api;
 using Microsoft.Extensions.DependencyInjection;
 

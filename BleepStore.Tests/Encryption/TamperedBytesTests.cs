@@ -1,8 +1,9 @@
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Rules.Encryption;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.Storage;
 using BleepStore.Tests.Api;
 using Microsoft.Extensions.DependencyInjection;
@@ -113,7 +114,7 @@ public abstract class TamperedBytesTests(ApiHost fixture)
     private async Task RewriteAsync(Segment segment, Func<byte[], byte[]> change)
     {
         var stored = await StoredAsync(segment);
-        var blob = BlobWriter.ToBlob(segment);
+        var blob = ContentWriter.ToBlob(segment);
         await fixture.Host.Storage.DeleteAsync(blob, Token);
         using var content = new MemoryStream(change(stored));
         await fixture.Host.Storage.WriteAsync(new BlobAddress("b", "k", blob.Id), content, content.Length, Token);

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using BleepStore.Api.Maintenance.Events;
-using BleepStore.Api.Maintenance.Lifecycle;
 using BleepStore.Events;
+using BleepStore.Events.Delivery;
 using BleepStore.Events.Dispatch;
+using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Configurations;
 using Microsoft.Extensions.DependencyInjection;

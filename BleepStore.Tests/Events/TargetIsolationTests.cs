@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Text;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Maintenance.Events;
-using BleepStore.Api.Maintenance.Lifecycle;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 using BleepStore.Events;
+using BleepStore.Events.Delivery;
 using BleepStore.Events.Dispatch;
+using BleepStore.Maintenance.Lifecycle;
+using BleepStore.S3.Authentication.Identities;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Configurations;
 using BleepStore.Tests.Http;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Startup;
 using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Faults;

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Text;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Startup;
 using BleepStore.Tests.Faults;
 using BleepStore.Tests.Http;
 using BleepStore.Tests.Processes;

@@ -1,7 +1,7 @@
 using System.Text;
-using BleepStore.Api.Authentication.Forms;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Authentication.Forms;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Tests.Bodies;
 
 namespace BleepStore.Tests.Forms;

@@ -1,4 +1,4 @@
-using BleepStore.Api.Authentication.Signatures;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Http;
 
@@ -54,7 +54,7 @@ internal sealed class FuzzSender(S3TestHost host, Random random)
                 request.Body = signer.SignedChunks(request.Body, random.Next(1, 70_000), now, seed);
                 break;
             case 3 when isPlain && IsUpload(step) && !request.Headers.Any(header => header.Key.StartsWith("x-amz-checksum-", StringComparison.Ordinal)):
-                var crc = TestBucket.Checksum(BleepStore.Api.Wire.Checksums.ChecksumAlgorithm.Crc32, request.Body);
+                var crc = TestBucket.Checksum(BleepStore.S3.Wire.Checksums.ChecksumAlgorithm.Crc32, request.Body);
                 request.With("x-amz-decoded-content-length", Length(request)).With("x-amz-trailer", "x-amz-checksum-crc32");
                 signer.SignHeader(request, now, TestSigner.StreamingUnsignedTrailer);
                 request.Body = TestSigner.UnsignedChunks(request.Body, random.Next(1, 70_000), ("x-amz-checksum-crc32", crc));

@@ -1,4 +1,4 @@
-using BleepStore.Api.Operations;
+using BleepStore.S3.Operations;
 
 namespace BleepStore.Tests.Fuzz;
 

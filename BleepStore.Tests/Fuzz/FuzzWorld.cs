@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Http;
 

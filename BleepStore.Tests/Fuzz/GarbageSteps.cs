@@ -1,5 +1,5 @@
-using BleepStore.Api.Operations;
-using BleepStore.Api.Requests;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Requests;
 using BleepStore.Tests.Api;
 
 namespace BleepStore.Tests.Fuzz;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using BleepStore.Api.Authentication.Signatures;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Fuzz;

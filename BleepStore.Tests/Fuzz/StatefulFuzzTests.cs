@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using BleepStore.Api.Operations;
+using BleepStore.S3.Operations;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Http;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using BleepStore.Api.Authentication.Signatures;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Http;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Startup;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Console;

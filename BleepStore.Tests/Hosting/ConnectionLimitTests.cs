@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Hosting;
 using BleepStore.Tests.Http;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;

@@ -1,4 +1,4 @@
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Hosting;
 
 namespace BleepStore.Tests.Hosting;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Hosting;
 using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Hosting;

@@ -1,4 +1,4 @@
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Store;
 
 namespace BleepStore.Tests.Hosting;
 

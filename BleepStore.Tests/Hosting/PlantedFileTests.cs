@@ -1,4 +1,4 @@
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Startup;
 using BleepStore.Metadata;
 
 namespace BleepStore.Tests.Hosting;

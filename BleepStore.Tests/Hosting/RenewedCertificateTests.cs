@@ -2,7 +2,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Hosting;
 using BleepStore.Tests.Clients;
 using BleepStore.Tests.Http;
 using Microsoft.Extensions.DependencyInjection;

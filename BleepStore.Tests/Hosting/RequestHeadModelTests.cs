@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net;
 using System.Text;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Hosting;
+using BleepStore.S3.Pipeline;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,5 +1,5 @@
 using System.Buffers;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Hosting;
 using Microsoft.AspNetCore.Connections;
 
 namespace BleepStore.Tests.Hosting;

@@ -1,5 +1,5 @@
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Hosting;
 
 namespace BleepStore.Tests.Hosting;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using Amazon.S3;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,7 +1,7 @@
 using Amazon.Runtime;
 using Amazon.S3;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Hosting;
 
 namespace BleepStore.Tests.Hosting;
 

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Hosting;
 
 namespace BleepStore.Tests.Hosting;
 

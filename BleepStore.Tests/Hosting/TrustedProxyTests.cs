@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Net;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Hosting;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Tests.Http;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;

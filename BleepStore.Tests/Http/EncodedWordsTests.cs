@@ -1,4 +1,4 @@
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Tests.Http;
 

@@ -1,9 +1,9 @@
 using System.Buffers.Text;
 using System.IO.Compression;
 using System.Text;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
 
 namespace BleepStore.Tests.Identities;
 

@@ -2,10 +2,10 @@ using System.Net;
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Api.Maintenance.Import;
 using BleepStore.Metadata;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Storage.Gateways;
+using BleepStore.Transfer.Import;
 using Microsoft.Extensions.DependencyInjection;
 using static BleepStore.Tests.Import.ImportFixture;
 

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Maintenance.Import;
-using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
+using BleepStore.Transfer.Import;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;

@@ -2,10 +2,10 @@ using System.Security.Cryptography;
 using System.Text;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.CommandLine;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Storage;
-using Algorithm = BleepStore.Api.Wire.Checksums.ChecksumAlgorithm;
+using Algorithm = BleepStore.S3.Wire.Checksums.ChecksumAlgorithm;
 
 namespace BleepStore.Tests.Import;
 
@@ -119,5 +119,5 @@ public sealed class ImportFixture : IAsyncLifetime
         Token);
 
     // Checksums are computed in advance, because MinIO does not see those that the SDK computes itself.
-    private static string Checksum(Algorithm algorithm, byte[] bytes) => Convert.ToBase64String(BleepStore.Api.Wire.Checksums.RunningChecksum.Compute(algorithm, bytes));
+    private static string Checksum(Algorithm algorithm, byte[] bytes) => Convert.ToBase64String(BleepStore.S3.Wire.Checksums.RunningChecksum.Compute(algorithm, bytes));
 }

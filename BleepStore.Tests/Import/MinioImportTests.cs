@@ -1,13 +1,13 @@
 using System.Net;
 using Amazon.Runtime;
-using BleepStore.Api.Maintenance.Import;
-using BleepStore.Api.Pipeline;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Pipeline;
 using BleepStore.Tests.Events.Brokers;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Processes;
 using BleepStore.Tests.Storage.Gateways;
+using BleepStore.Transfer.Import;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Import;

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using BleepStore.Api.Maintenance.Events;
+using BleepStore.Events.Delivery;
 using BleepStore.Tests.Events;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Minio;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Startup;
 using BleepStore.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -1,4 +1,4 @@
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Startup;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Sqlite;
 

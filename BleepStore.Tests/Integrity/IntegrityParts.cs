@@ -1,7 +1,7 @@
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Rules.Content;
+using BleepStore.Maintenance.Background;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
+using BleepStore.S3.Content.Reading;
 using BleepStore.Storage.Memory;
 using Microsoft.Extensions.Logging.Abstractions;
 

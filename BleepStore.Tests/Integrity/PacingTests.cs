@@ -1,7 +1,7 @@
 using System.Diagnostics;
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Maintenance.Presence;
+using BleepStore.Maintenance.Background;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.Maintenance.Presence;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Memory;
 using Microsoft.Extensions.Logging.Abstractions;

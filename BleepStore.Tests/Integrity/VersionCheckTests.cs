@@ -1,7 +1,7 @@
 using System.Globalization;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Startup;
 using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Integrity;

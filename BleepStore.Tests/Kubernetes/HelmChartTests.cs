@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.Api.Configuration;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Metadata.Servers;
 using BleepStore.Tests.Processes;

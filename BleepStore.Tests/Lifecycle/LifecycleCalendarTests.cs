@@ -1,5 +1,5 @@
 using System.Globalization;
-using BleepStore.Api.Rules.Expiration;
+using BleepStore.S3.Rules.Expiration;
 
 namespace BleepStore.Tests.Lifecycle;
 

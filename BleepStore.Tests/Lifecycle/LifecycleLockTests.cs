@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Rules.Expiration;
+using BleepStore.S3.Rules.Expiration;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Configurations;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,11 +1,11 @@
 using System.Globalization;
 using System.Text;
-using BleepStore.Api.Maintenance.Lifecycle;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Rules.Expiration;
+using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Expiration;
 using BleepStore.Storage;
 using BleepStore.Tests.Metadata;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,6 +1,6 @@
 using System.Globalization;
-using BleepStore.Api.Maintenance.Lifecycle;
-using BleepStore.Api.Rules.Expiration;
+using BleepStore.Maintenance.Lifecycle;
+using BleepStore.S3.Rules.Expiration;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Configurations;
 using Microsoft.Extensions.DependencyInjection;

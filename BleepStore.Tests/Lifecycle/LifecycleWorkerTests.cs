@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
-using BleepStore.Api.Maintenance.Lifecycle;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Rules.Expiration;
+using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Memory;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Expiration;
 using BleepStore.Storage;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Cosmos;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using BleepStore.Tests.Metadata.Servers;
 using Microsoft.Azure.Cosmos;
 

@@ -4,6 +4,7 @@ using Amazon.Runtime;
 using BleepStore.Emulators;
 using BleepStore.Metadata.DynamoDb;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Tests.Metadata;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 using BleepStore.Cluster.Log;
 using BleepStore.Cluster.Members;
 using BleepStore.Metadata.Etcd;

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using BleepStore.Metadata.Etcd;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using BleepStore.Tests.Metadata.Servers;
 using Grpc.Core;
 

@@ -1,4 +1,6 @@
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Commits;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Tests.Metadata;
 

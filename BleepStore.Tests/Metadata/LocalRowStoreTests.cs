@@ -2,6 +2,7 @@ using BleepStore.Metadata.Local;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Tests.Metadata;
 

@@ -1,7 +1,9 @@
-using BleepStore.Api.Rules.Content;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Metadata.Shared.Rows;
+using BleepStore.S3.Requests;
 
 namespace BleepStore.Tests.Metadata;
 

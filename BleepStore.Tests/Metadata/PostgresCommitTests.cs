@@ -1,5 +1,6 @@
 using BleepStore.Metadata.Postgres;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using BleepStore.Tests.Metadata.Servers;
 using Npgsql;
 

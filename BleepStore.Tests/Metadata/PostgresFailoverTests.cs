@@ -1,6 +1,7 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Postgres;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using BleepStore.Tests.Metadata.Servers;
 
 namespace BleepStore.Tests.Metadata;

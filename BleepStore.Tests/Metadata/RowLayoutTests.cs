@@ -1,6 +1,7 @@
 using System.Globalization;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Tests.Metadata;
 

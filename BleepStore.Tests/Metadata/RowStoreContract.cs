@@ -1,5 +1,6 @@
 using System.Text;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Tests.Metadata;
 

@@ -1,7 +1,7 @@
-using BleepStore.Api.Maintenance.Lifecycle;
-using BleepStore.Api.Rules.Expiration;
+using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.S3.Rules.Expiration;
 using BleepStore.Storage;
 using BleepStore.Tests.Faults;
 using Microsoft.Extensions.Logging.Abstractions;

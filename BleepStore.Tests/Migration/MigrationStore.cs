@@ -1,4 +1,4 @@
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.CommandLine;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Startup;
+using BleepStore.Maintenance.Background;
 using BleepStore.Tests.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 

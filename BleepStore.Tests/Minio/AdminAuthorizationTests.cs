@@ -1,5 +1,5 @@
 using System.Text;
-using BleepStore.Api.Minio.Admin;
+using BleepStore.Minio.Admin;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.QueryApi;
 

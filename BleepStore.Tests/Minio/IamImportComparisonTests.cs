@@ -1,5 +1,5 @@
 using System.Text;
-using BleepStore.Api.Rules.Policies.Minio;
+using BleepStore.S3.Rules.Policies.Minio;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Storage.Gateways;
 

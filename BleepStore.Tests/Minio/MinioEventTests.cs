@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using BleepStore.Api.Maintenance.Events;
-using BleepStore.Api.Minio;
+using BleepStore.Events.Delivery;
+using BleepStore.Minio;
 using BleepStore.Tests.Events;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Http;

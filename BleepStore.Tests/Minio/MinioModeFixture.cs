@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Maintenance.Events;
+using BleepStore.Events.Delivery;
 using BleepStore.Tests.Events;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Http;

@@ -1,4 +1,4 @@
-using BleepStore.Api.Server.Hosting;
+using BleepStore.S3.Pipeline;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Http;
 using BleepStore.Tests.QueryApi;

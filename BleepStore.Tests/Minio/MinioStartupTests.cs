@@ -1,8 +1,8 @@
 using System.Text;
-using BleepStore.Api.Minio;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.CommandLine;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Hosting;
+using BleepStore.Api.Startup;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Http;
 

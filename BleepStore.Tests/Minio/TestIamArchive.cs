@@ -1,6 +1,6 @@
 using System.IO.Compression;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.CommandLine;
 using BleepStore.Tests.Hosting;
 
 namespace BleepStore.Tests.Minio;

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using BleepStore.Api.Rules.Policies;
+using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.Tests.Mutation;
 

@@ -1,7 +1,7 @@
 using System.Collections;
 using System.Reflection;
 using System.Runtime.Loader;
-using BleepStore.Api.Rules.Policies;
+using BleepStore.S3.Rules.Policies;
 using Xunit.Sdk;
 using Xunit.v3;
 

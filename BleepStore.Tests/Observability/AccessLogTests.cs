@@ -1,4 +1,4 @@
-using BleepStore.Api.Server.Observability;
+using BleepStore.Api.Observability;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Tests.Observability;

@@ -1,5 +1,5 @@
 using System.Net;
-using BleepStore.Api.Maintenance;
+using BleepStore.ServiceDefaults;
 using BleepStore.Tests.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 

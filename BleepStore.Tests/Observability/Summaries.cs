@@ -1,4 +1,4 @@
-using BleepStore.Api.Pipeline;
+using BleepStore.S3.Pipeline;
 
 namespace BleepStore.Tests.Observability;
 

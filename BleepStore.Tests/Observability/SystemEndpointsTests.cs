@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Server.Observability;
+using BleepStore.Api.Observability;
 using BleepStore.Storage;
 
 namespace BleepStore.Tests.Observability;

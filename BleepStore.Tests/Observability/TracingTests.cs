@@ -1,8 +1,8 @@
 using System.Diagnostics;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Server.Observability.Tracing;
+using BleepStore.Api.Observability.Tracing;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Pipeline;
 using BleepStore.Storage;
 
 namespace BleepStore.Tests.Observability;

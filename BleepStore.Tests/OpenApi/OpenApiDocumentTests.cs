@@ -2,8 +2,8 @@ using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Operations;
-using BleepStore.Api.Operations.OpenApi;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Operations.OpenApi;
 using BleepStore.Tests.Golden;
 
 namespace BleepStore.Tests.OpenApi;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Amazon.S3.Model;
-using BleepStore.Api.Maintenance.Events;
+using BleepStore.Events.Delivery;
 using BleepStore.Events.Dispatch;
 using BleepStore.Tests.Events;
 using BleepStore.Tests.Hosting;

@@ -1,7 +1,8 @@
 using System.Text.Json.Nodes;
 using Amazon.S3.Model;
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.CommandLine;
+using BleepStore.Api.Startup;
+using BleepStore.Maintenance.Background;
 using BleepStore.Storage;
 using BleepStore.Tests.Hosting;
 using Microsoft.Extensions.DependencyInjection;

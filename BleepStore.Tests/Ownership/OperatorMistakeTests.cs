@@ -1,8 +1,7 @@
 using System.Net;
 using Amazon.S3;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Startup;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Storage;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.QueryApi;

@@ -1,4 +1,4 @@
-using BleepStore.Api.Maintenance;
+using BleepStore.ServiceDefaults;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Metadata.Servers;
 using Microsoft.Extensions.DependencyInjection;

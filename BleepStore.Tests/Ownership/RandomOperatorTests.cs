@@ -1,6 +1,5 @@
 using System.Globalization;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Startup;
 
 namespace BleepStore.Tests.Ownership;
 

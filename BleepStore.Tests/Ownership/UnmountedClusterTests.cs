@@ -1,4 +1,4 @@
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.Startup;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.Storage.Gateways;
 

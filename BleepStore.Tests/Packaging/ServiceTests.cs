@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.CommandLine;
+using BleepStore.Api.Configuration;
 using BleepStore.Tests.Processes;
 using YamlDotNet.Serialization;
 

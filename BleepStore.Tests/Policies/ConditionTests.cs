@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using BleepStore.Api.Rules.Policies;
+using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.Tests.Policies;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Rules.Policies;
-using BleepStore.Api.Rules.Policies.Minio;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Rules.Policies.Minio;
 
 namespace BleepStore.Tests.Policies;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using BleepStore.Api.Rules.Policies;
+using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.Tests.Policies;
 

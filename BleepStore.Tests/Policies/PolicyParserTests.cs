@@ -1,4 +1,4 @@
-using BleepStore.Api.Rules.Policies;
+using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.Tests.Policies;
 

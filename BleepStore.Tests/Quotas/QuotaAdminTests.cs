@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.CommandLine;
+using BleepStore.Api.Startup;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;

@@ -1,7 +1,7 @@
-using BleepStore.Api.Maintenance.Events;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Rules.Quotas;
+using BleepStore.Events.Delivery;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Rules.Quotas;
 using BleepStore.Tests.Api;
 using BleepStore.Tests.Http;
 using Microsoft.Extensions.DependencyInjection;

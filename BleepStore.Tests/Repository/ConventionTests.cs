@@ -1,8 +1,8 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
-using BleepStore.Api.Operations;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Tests.Repository;
 

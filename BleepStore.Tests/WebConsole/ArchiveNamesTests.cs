@@ -1,4 +1,4 @@
-using BleepStore.Api.WebConsole;
+using BleepStore.WebConsole;
 
 namespace BleepStore.Tests.WebConsole;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.Hosting;
 using BleepStore.Tests.Hosting;
 
 namespace BleepStore.Tests.WebConsole;

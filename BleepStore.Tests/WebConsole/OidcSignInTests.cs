@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Identities.Oidc;
 using BleepStore.Tests.QueryApi;

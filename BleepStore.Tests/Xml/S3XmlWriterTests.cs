@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Xml;
-using BleepStore.Api.Wire.Xml;
+using BleepStore.S3.Wire.Xml;
 
 namespace BleepStore.Tests.Xml;
 

@@ -1,12 +1,12 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Rules.Content;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>A blob that a snapshot references.</summary>
 /// <param name="Key">
@@ -37,7 +37,7 @@ internal readonly record struct BackupBlob(UInt128 Key, BlobId Id, long Length, 
 
     public static BackupBlob Of(SnapshotRow row, Segment segment, int format)
     {
-        var blob = BlobWriter.ToBlob(segment);
+        var blob = ContentWriter.ToBlob(segment);
         var eTag = row.Record is PartRecord part ? part.ETag : ((ObjectRecord)row.Record).ETag;
         if (format == 1)
         {

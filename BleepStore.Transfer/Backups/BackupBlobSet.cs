@@ -2,7 +2,7 @@ using BleepStore.Common;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>A thread-safe set of blobs that spills to a temporary SQLite database.</summary>
 internal sealed class BackupBlobSet : IDisposable

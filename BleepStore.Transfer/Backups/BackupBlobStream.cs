@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Security.Cryptography;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>
 /// Reads a blob from packs, the backup's data files. Each piece of the blob is verified before it is returned. If a piece is corrupt,

@@ -1,6 +1,6 @@
-using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Maintenance.Integrity;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>A snapshot cannot be restored because its manifest or one of its metadata files is missing or corrupt.</summary>
 internal sealed class BackupCorruptException(string file)

@@ -1,7 +1,7 @@
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>Runs a server's backups in the background, one at a time.</summary>
 internal sealed partial class BackupJobs : IAsyncDisposable

@@ -3,9 +3,9 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Maintenance.Backups.Targets;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>
 /// An exclusive lease on a backup target. It prevents pruning from deleting data that a concurrent backup is about to reference.

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using BleepStore.Storage.Checksums;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>A blob, or one piece of a large blob, in a pack.</summary>
 /// <param name="Key">The blob's <see cref="BackupBlob.Key"/>.</param>

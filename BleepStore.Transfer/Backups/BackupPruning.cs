@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Maintenance.Backups.Targets;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>The outcome of a prune or dry run. See <see cref="RetentionPlan"/> for the snapshot lists.</summary>
 /// <param name="FreedBytes">An estimate of the space that is freed.</param>

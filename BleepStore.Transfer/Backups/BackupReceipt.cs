@@ -1,11 +1,11 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using BleepStore.Api.Maintenance.Backups.Targets;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>
 /// Records a store's most recent backup to one backup target. The receipt is kept in the store's metadata. Comparing the receipt with the

@@ -5,10 +5,10 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using BleepStore.Api.Maintenance.Backups.Targets;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>Reads and writes the files of <see cref="BackupLayout"/>, and verifies everything it reads.</summary>
 internal sealed class BackupRepository(IBackupTarget target)

@@ -1,15 +1,15 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Maintenance.Ownership;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Shared;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>Options for one backup run.</summary>
 /// <param name="Keep">The number of complete snapshots to keep, including the new one, or null to keep all.</param>

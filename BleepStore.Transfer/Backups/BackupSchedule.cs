@@ -1,7 +1,8 @@
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Maintenance.Presence;
+using BleepStore.Common;
+using BleepStore.Maintenance.Presence;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>
 /// Starts a backup every <c>backup.interval</c> on the maintenance leader, the one server that runs background maintenance. The interval is

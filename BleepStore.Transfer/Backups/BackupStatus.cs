@@ -1,6 +1,7 @@
-using BleepStore.Api.Maintenance.Backups.Targets;
+using BleepStore.ServiceDefaults;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>Tracks backup age and failures for <c>/health</c> and <c>/metrics</c>. Thread-safe.</summary>
 internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : IHealthCondition

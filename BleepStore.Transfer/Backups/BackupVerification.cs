@@ -1,7 +1,7 @@
-using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>Reads all data that the snapshots need. For each snapshot, reports the objects that cannot be restored.</summary>
 internal sealed class BackupVerification(BackupRepository repository)

@@ -1,13 +1,13 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Rules.Content;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>
 /// Copies the blobs that are not yet in the backup target. Large blobs are split into pieces, and the pieces of many blobs are combined
@@ -65,7 +65,7 @@ internal sealed class BlobCopier(PackCatalog catalog, string run, IObjectStorage
                 {
                     foreach (var (offset, length) in missing)
                     {
-                        yield return new Piece(blob.Key, BlobWriter.ToBlob(segment), offset, length, row);
+                        yield return new Piece(blob.Key, ContentWriter.ToBlob(segment), offset, length, row);
                     }
                 }
             }

@@ -1,8 +1,8 @@
-using BleepStore.Api.Maintenance.Backups.Targets;
 using BleepStore.Common;
 using BleepStore.Metadata.Sqlite;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>A pack (a backup file that holds pieces of many blobs) in a <see cref="PackCatalog"/>.</summary>
 internal sealed class CatalogPack(int number, BackupFile file, bool hasIndex)

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Maintenance.Integrity;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>
 /// Reads a set of blobs from a backup. Blobs are stored together in files called packs. Reading each pack whole takes one request per pack

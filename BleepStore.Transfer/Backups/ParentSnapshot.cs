@@ -1,6 +1,6 @@
-using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Maintenance.Integrity;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>
 /// Checks the parent snapshot, which is the snapshot that an incremental backup builds on. Reports any of the parent's data that has since

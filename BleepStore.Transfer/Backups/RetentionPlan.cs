@@ -1,6 +1,6 @@
-using BleepStore.Api.Maintenance.Backups.Targets;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>Selects the snapshots to prune.</summary>
 /// <param name="Keep">

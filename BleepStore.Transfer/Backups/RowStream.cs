@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using BleepStore.Metadata.Snapshots;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>A sequence of encoded rows, each prefixed with its length (u32, little-endian).</summary>
 internal sealed class RowStream

@@ -1,10 +1,10 @@
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Rules.Content;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>Finds the files and objects of a snapshot that cannot be restored.</summary>
 internal static class SnapshotCheck
@@ -49,7 +49,7 @@ internal static class SnapshotCheck
     {
         try
         {
-            _ = InlineBody.Verify(new BlobId(segment.BlobId), row.InlineBody, BlobWriter.ToBlob(segment).Length);
+            _ = InlineBody.Verify(new BlobId(segment.BlobId), row.InlineBody, ContentWriter.ToBlob(segment).Length);
             return true;
         }
         catch (BlobCorruptException)

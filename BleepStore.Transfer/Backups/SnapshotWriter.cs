@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage;
 using BleepStore.Storage.Checksums;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>
 /// Writes a snapshot's metadata rows to files called chunks. The content of the rows determines where each chunk ends. A changed row

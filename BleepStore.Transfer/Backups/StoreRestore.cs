@@ -1,14 +1,14 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Maintenance.Migration;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Storage;
 using BleepStore.Storage.Gateways;
+using BleepStore.Transfer.Migration;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>
 /// Restores a snapshot into an empty store, which can use any metadata engine and storage backend. Restores the metadata rows first,

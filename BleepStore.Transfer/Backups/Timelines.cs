@@ -1,7 +1,7 @@
-using BleepStore.Api.Maintenance.Background;
+using BleepStore.Maintenance.Background;
 using BleepStore.Metadata;
 
-namespace BleepStore.Api.Maintenance.Backups;
+namespace BleepStore.Transfer.Backups;
 
 /// <summary>
 /// Groups snapshots into timelines, one for each copy of the store that wrote them. A cloned, rolled-back or restored store starts a new

@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using BleepStore.Api.Operations.Import;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Operations.Import;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Maintenance.Import;
+namespace BleepStore.Transfer.Import;
 
 /// <summary>
 /// Compares a source bucket with its copy. Both are read in full through the ordinary S3 API, so the result does not depend on anything that an

@@ -1,6 +1,6 @@
-using BleepStore.Api.Operations.Import;
+using BleepStore.S3.Operations.Import;
 
-namespace BleepStore.Api.Maintenance.Import;
+namespace BleepStore.Transfer.Import;
 
 /// <summary>
 /// Imports one bucket in three stages: it applies the bucket settings that protect data, copies the versions of each object key, and then

@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using System.Globalization;
-using BleepStore.Api.Operations.Import;
+using BleepStore.S3.Operations.Import;
 
-namespace BleepStore.Api.Maintenance.Import;
+namespace BleepStore.Transfer.Import;
 
 /// <summary>
 /// Determines why a source version is missing from the target: either a user deleted it from the target ("locally"), or it was never

@@ -3,9 +3,9 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using System.Xml;
 using Amazon.Runtime;
-using BleepStore.Api.CloudCredentials;
+using BleepStore.Storage.CloudCredentials;
 
-namespace BleepStore.Api.Maintenance.Import;
+namespace BleepStore.Transfer.Import;
 
 /// <summary>Retries the steps of an import after throttling, server errors, timeouts and broken connections.</summary>
 internal sealed class ImportRetries(TimeProvider time)

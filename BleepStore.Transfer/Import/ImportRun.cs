@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Threading.Channels;
 
-namespace BleepStore.Api.Maintenance.Import;
+namespace BleepStore.Transfer.Import;
 
 /// <summary>Maps a source bucket, or a prefix in it, to a target bucket.</summary>
 /// <param name="IsTargetNamed">Whether the operator chose the target with <c>--to</c>.</param>

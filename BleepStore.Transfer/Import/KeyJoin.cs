@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Maintenance.Import;
+namespace BleepStore.Transfer.Import;
 
 /// <summary>The versions that one object key has at the source and in the target, newest first.</summary>
 /// <param name="Source">

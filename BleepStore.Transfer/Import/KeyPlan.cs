@@ -1,7 +1,7 @@
-using BleepStore.Api.Operations.Import;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Operations.Import;
 
-namespace BleepStore.Api.Maintenance.Import;
+namespace BleepStore.Transfer.Import;
 
 /// <summary>How a source version relates to the target.</summary>
 internal enum VersionState

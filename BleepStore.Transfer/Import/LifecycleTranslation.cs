@@ -1,10 +1,11 @@
 using System.Globalization;
 using System.Text;
 using System.Xml.Linq;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Maintenance.Import;
+namespace BleepStore.Transfer.Import;
 
 /// <summary>Rewrites another server's lifecycle rules in the forms that the target accepts. A translated rule never deletes more than the original.</summary>
 internal static class LifecycleTranslation
@@ -44,7 +45,7 @@ internal static class LifecycleTranslation
             {
                 try
                 {
-                    LifecycleRule.Parse(Wire.Xml.XmlNode.Parse(Encoding.UTF8.GetBytes(S3Documents.Format(candidate))), isStrict: !isMinioMode);
+                    LifecycleRule.Parse(XmlNode.Parse(Encoding.UTF8.GetBytes(S3Documents.Format(candidate))), isStrict: !isMinioMode);
                     document.Add(candidate);
                 }
                 catch (S3Exception e)

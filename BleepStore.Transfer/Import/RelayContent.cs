@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Net;
 
-namespace BleepStore.Api.Maintenance.Import;
+namespace BleepStore.Transfer.Import;
 
 /// <summary>Streams a response body from the source into a request to the target, without buffering it.</summary>
 /// <param name="size">The exact number of bytes that the source must send.</param>

@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
 using System.Xml.Linq;
-using BleepStore.Api.Operations.Import;
-using BleepStore.Api.Rules.Acl;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Operations.Import;
+using BleepStore.S3.Rules.Acl;
 
-namespace BleepStore.Api.Maintenance.Import;
+namespace BleepStore.Transfer.Import;
 
 /// <summary>Reads the settings and versions of a bucket on any S3 server. Methods that read a version do not retry.</summary>
 internal sealed class RemoteBucket

@@ -1,11 +1,11 @@
 using System.Globalization;
 using System.Text;
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Maintenance.Import;
+namespace BleepStore.Transfer.Import;
 
 /// <summary>The headers of a GetObject or HeadObject response, exactly as the server sent them.</summary>
 internal sealed class RemoteHeaders

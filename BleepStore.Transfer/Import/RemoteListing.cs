@@ -4,7 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Xml.Linq;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Maintenance.Import;
+namespace BleepStore.Transfer.Import;
 
 /// <summary>A version or delete marker in an S3 listing.</summary>
 internal sealed record RemoteVersion(string Key, string VersionId, bool IsDeleteMarker, long Size, string ETag, DateTimeOffset LastModified, bool IsLatest);

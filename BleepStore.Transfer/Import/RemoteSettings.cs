@@ -3,11 +3,11 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Xml.Linq;
-using BleepStore.Api.Operations.Import;
-using BleepStore.Api.Rules.Policies;
-using BleepStore.Api.Rules.Policies.Minio;
+using BleepStore.S3.Operations.Import;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Rules.Policies.Minio;
 
-namespace BleepStore.Api.Maintenance.Import;
+namespace BleepStore.Transfer.Import;
 
 /// <summary>The settings of a bucket on any S3 server, translated to the forms that BleepStore accepts.</summary>
 /// <param name="isMinioMode">Whether the target runs in the MinIO compatibility mode.</param>

@@ -3,9 +3,9 @@ using System.Runtime.CompilerServices;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using BleepStore.Api.Operations.Import;
+using BleepStore.S3.Operations.Import;
 
-namespace BleepStore.Api.Maintenance.Import;
+namespace BleepStore.Transfer.Import;
 
 /// <summary>Sends the import's requests to one bucket on the target server, using <see cref="ImportProtocol"/>.</summary>
 internal sealed class TargetBucket(S3Endpoint endpoint, ImportRetries retries, string name)

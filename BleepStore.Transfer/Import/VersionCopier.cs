@@ -1,12 +1,12 @@
 using System.Globalization;
-using BleepStore.Api.Operations.Import;
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Operations.Import;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Maintenance.Import;
+namespace BleepStore.Transfer.Import;
 
 /// <summary>Copies single versions from the source to the target, and brings existing copies up to date.</summary>
 /// <param name="origin">Identifies the source.</param>

@@ -1,13 +1,13 @@
 using System.Text;
 using System.Text.Json;
-using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.S3.Authentication.Signatures;
 
-namespace BleepStore.Api.Maintenance.Migration;
+namespace BleepStore.Transfer.Migration;
 
 /// <summary>
 /// Validates a metadata export and loads its rows into an <see cref="ImportWorkspace"/>. If another product wrote the export, only its

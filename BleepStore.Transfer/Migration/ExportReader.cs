@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace BleepStore.Api.Maintenance.Migration;
+namespace BleepStore.Transfer.Migration;
 
 /// <summary>
 /// Reads the entries of a metadata export one at a time. An export is a JSON object whose top-level properties are called sections. Most

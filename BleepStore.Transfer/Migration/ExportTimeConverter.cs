@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace BleepStore.Api.Maintenance.Migration;
+namespace BleepStore.Transfer.Migration;
 
 /// <summary>
 /// Reads ISO 8601 timestamps, including two variants that other tools produce: a space instead of the <c>T</c>, and no colon in the offset.

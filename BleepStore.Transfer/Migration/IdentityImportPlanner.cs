@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Rules.Encryption;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Rules.Encryption;
 
-namespace BleepStore.Api.Maintenance.Migration;
+namespace BleepStore.Transfer.Migration;
 
 /// <summary>
 /// Plans the import of accounts, IAM identities, access keys and encryption keys. Secrets are rewrapped: they are decrypted and then

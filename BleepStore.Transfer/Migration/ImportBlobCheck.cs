@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
-using BleepStore.Api.Rules.Content;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Migration;
+namespace BleepStore.Transfer.Migration;
 
 /// <summary>
 /// Finds blobs (stored pieces of object data) that are missing from storage, although the export or the database refers to them.
@@ -37,7 +37,7 @@ internal static class ImportBlobCheck
             var missing = new ConcurrentBag<Segment>();
             await Parallel.ForEachAsync(batch, new ParallelOptions { MaxDegreeOfParallelism = Concurrency, CancellationToken = cancellationToken }, async (segment, token) =>
             {
-                if (!await ExistsAsync(storage, BlobWriter.ToBlob(segment), token))
+                if (!await ExistsAsync(storage, ContentWriter.ToBlob(segment), token))
                 {
                     missing.Add(segment);
                 }

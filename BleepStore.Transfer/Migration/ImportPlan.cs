@@ -1,7 +1,7 @@
-using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.S3.Authentication.Signatures;
 
-namespace BleepStore.Api.Maintenance.Migration;
+namespace BleepStore.Transfer.Migration;
 
 /// <summary>The options of a metadata import.</summary>
 /// <param name="Replace">Whether the export overwrites older rows in the database.</param>

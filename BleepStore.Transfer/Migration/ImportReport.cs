@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace BleepStore.Api.Maintenance.Migration;
+namespace BleepStore.Transfer.Migration;
 
 /// <summary>How many rows an import adds, updates, removes, leaves unchanged and skips.</summary>
 internal readonly record struct ImportCounts(long Added, long Updated, long Removed, long Unchanged, long Skipped);

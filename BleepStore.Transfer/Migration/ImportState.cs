@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 
-namespace BleepStore.Api.Maintenance.Migration;
+namespace BleepStore.Transfer.Migration;
 
 /// <summary>The progress of metadata imports into a database. The database stores this state as JSON in a named property.</summary>
 /// <param name="Baseline">

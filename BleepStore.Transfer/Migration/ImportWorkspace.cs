@@ -4,7 +4,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
 
-namespace BleepStore.Api.Maintenance.Migration;
+namespace BleepStore.Transfer.Migration;
 
 /// <summary>Two copies of one row: one from the export file and one from the target database. Either copy may be null.</summary>
 internal sealed record RowPair(long Id, string Bucket, SnapshotRow? Exported, SnapshotRow? Stored)

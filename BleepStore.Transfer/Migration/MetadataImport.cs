@@ -6,7 +6,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Migration;
+namespace BleepStore.Transfer.Migration;
 
 /// <summary>
 /// Imports a metadata export in two phases. The planning phase changes nothing. It compares the export with the database, and checks that

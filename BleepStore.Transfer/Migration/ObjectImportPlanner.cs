@@ -1,9 +1,9 @@
-using BleepStore.Api.Rules.Encryption;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.S3.Rules.Encryption;
 
-namespace BleepStore.Api.Maintenance.Migration;
+namespace BleepStore.Transfer.Migration;
 
 /// <summary>
 /// Plans the import of buckets, object versions and multipart uploads. A version or upload is imported only if all of its data exists. Its

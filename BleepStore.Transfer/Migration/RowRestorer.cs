@@ -3,7 +3,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Snapshots;
 
-namespace BleepStore.Api.Maintenance.Migration;
+namespace BleepStore.Transfer.Migration;
 
 /// <summary>Writes the rows of a metadata snapshot to an empty store in batches.</summary>
 internal sealed class RowRestorer(IMetadataStore metadata, TimeProvider time)

@@ -1,10 +1,10 @@
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Rules.Encryption;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Rules.Encryption;
 
-namespace BleepStore.Api.Maintenance.Migration;
+namespace BleepStore.Transfer.Migration;
 
 /// <summary>
 /// Re-encrypts secret access keys and store-managed encryption keys for a store that has a different root key (master encryption key).

@@ -2,13 +2,12 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
-using BleepStore.Api.Authentication.Identities.Oidc;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities.Oidc;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.WebConsole.SignIn;
+namespace BleepStore.WebConsole.SignIn;
 
 /// <summary>The parts of an OpenID Connect provider's discovery document that the authorization code flow needs.</summary>
 /// <param name="EndSession">The sign-out page, or null if the provider has none.</param>
@@ -19,7 +18,7 @@ internal sealed record OidcEndpoints(Uri Authorization, Uri Token, Uri? EndSessi
 /// Calls the OpenID Connect provider on behalf of the browser, so that the client secret stays on the server and the provider needs no CORS
 /// configuration. Thread-safe.
 /// </summary>
-internal sealed class OidcClient(BleepStoreOptions options, OidcSettings settings, OidcDiscoveryClient http, IMetadataStore metadata, TimeProvider time)
+internal sealed class OidcClient(ConsoleSettings console, OidcSettings settings, OidcDiscoveryClient http, IMetadataStore metadata, TimeProvider time)
 {
     private const int MaxConcurrentCalls = 32;
 
@@ -29,7 +28,7 @@ internal sealed class OidcClient(BleepStoreOptions options, OidcSettings setting
     private Tuple<OidcEndpoints, DateTimeOffset>? _cached;
     private int _calls;
 
-    private ConsoleOidcOptions Client => options.Console.Oidc ?? throw new InvalidOperationException("console.oidc is not configured.");
+    private ConsoleOidcOptions Client => console.Oidc ?? throw new InvalidOperationException("console.oidc is not configured.");
 
     /// <summary>Returns the provider's endpoints.</summary>
     /// <exception cref="WebIdentityException">The provider is unreachable, or its discovery document is invalid.</exception>

@@ -1,14 +1,14 @@
 using System.Text.Json;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Identities.Oidc;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Operations.QueryApi;
-using BleepStore.Api.Operations.QueryApi.Sts;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Identities.Oidc;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Operations.QueryApi;
+using BleepStore.S3.Operations.QueryApi.Sts;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.WebConsole.SignIn;
+namespace BleepStore.WebConsole.SignIn;
 
 /// <summary>
 /// Finds the roles that a user can assume with an ID token. Only the roles listed in <c>console.oidc.roles</c> are considered. STS repeats

@@ -1,31 +1,30 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Identities.Oidc;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Pipeline.Audit;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Identities.Oidc;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.WebConsole.SignIn;
+namespace BleepStore.WebConsole.SignIn;
 
 /// <summary>
 /// Implements the server side of the console's OpenID Connect sign-in (the authorization code flow). The browser stores the <c>state</c>
 /// value, the nonce and the PKCE verifier, so each step can go to a different server.
 /// </summary>
-internal sealed class OidcSignIn(BleepStoreOptions options, S3RequestParser parser, OidcClient provider, OidcRoles roles, AuditLog audit)
+internal sealed class OidcSignIn(ConsoleSettings console, S3RequestParser parser, OidcClient provider, OidcRoles roles, AuditLog audit)
 {
     private const string StartPath = ConsolePages.Path + "oidc/start";
     private const string TokenPath = ConsolePages.Path + "oidc/token";
     private const int MaxFormBytes = 16 * 1024;
 
     /// <summary>Returns true if the request is for one of these endpoints.</summary>
-    public bool CanHandle(HttpContext context) => options.Console.Oidc is not null && (context.Request.Method, context.Request.Path.Value) is ("POST", StartPath or TokenPath);
+    public bool CanHandle(HttpContext context) => console.Oidc is not null && (context.Request.Method, context.Request.Path.Value) is ("POST", StartPath or TokenPath);
 
     /// <summary>Handles the request and writes a JSON response.</summary>
     public async Task HandleAsync(HttpContext context, string requestId)
     {
-        var client = options.Console.Oidc!;
+        var client = console.Oidc!;
         var record = new AuditRecord(context, requestId, "console") { Action = $"POST {TokenPath}", Resource = client.Issuer, IsFailedSignIn = true };
         JsonObject body;
         try

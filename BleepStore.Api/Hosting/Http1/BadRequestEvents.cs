@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace BleepStore.Api.Server.Hosting.Http1;
+namespace BleepStore.Api.Hosting.Http1;
 
 /// <summary>
 /// Receives Kestrel's bad request events (https://learn.microsoft.com/aspnet/core/fundamentals/servers/kestrel/diagnostics). A dedicated source

@@ -1,6 +1,6 @@
 using System.IO.Pipelines;
 
-namespace BleepStore.Api.Server.Hosting.Http1;
+namespace BleepStore.Api.Hosting.Http1;
 
 /// <summary>A pipe writer that can be muted to discard Kestrel's own error responses.</summary>
 internal sealed class MutedWriter(PipeWriter inner) : PipeWriter

@@ -1,7 +1,7 @@
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 using Microsoft.AspNetCore.Connections;
 
-namespace BleepStore.Api.Server.Hosting.Http1;
+namespace BleepStore.Api.Hosting.Http1;
 
 /// <summary>Detects plain HTTP on a TLS port so that the client gets an error response instead of a failed handshake.</summary>
 internal static class PlainHttp

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 
-namespace BleepStore.Api.Server.Hosting.Http1;
+namespace BleepStore.Api.Hosting.Http1;
 
 /// <summary>
 /// A pipe reader that keeps the bytes that Kestrel failed to parse, and can give Kestrel other bytes in their place. Request bodies pass

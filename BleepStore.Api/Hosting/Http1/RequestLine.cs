@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace BleepStore.Api.Server.Hosting.Http1;
+namespace BleepStore.Api.Hosting.Http1;
 
 /// <summary>Inspects and repairs request lines that Kestrel rejected.</summary>
 internal static class RequestLine

@@ -1,6 +1,6 @@
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Server.Hosting.Http1;
+namespace BleepStore.Api.Hosting.Http1;
 
 /// <summary>Describes a request that Kestrel could not parse.</summary>
 /// <param name="Error">The error returned to the client.</param>

@@ -1,9 +1,9 @@
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Metadata;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace BleepStore.Api.Server.Observability.Health;
+namespace BleepStore.Api.Observability.Health;
 
 /// <summary>Checks that the metadata engine responds and that this server can decrypt the secrets stored in it.</summary>
 internal sealed class MetadataHealthCheck(IMetadataStore store, RootKey? rootKey = null) : IHealthCheck

@@ -1,8 +1,8 @@
-using BleepStore.Api.Maintenance.Events;
+using BleepStore.Events.Delivery;
 using BleepStore.ServiceDefaults;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace BleepStore.Api.Server.Observability.Health;
+namespace BleepStore.Api.Observability.Health;
 
 /// <summary>
 /// Reports the server as degraded while delivery to an event target is paused. The result omits why

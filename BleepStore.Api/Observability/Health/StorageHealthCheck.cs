@@ -1,7 +1,7 @@
 using BleepStore.Storage;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace BleepStore.Api.Server.Observability.Health;
+namespace BleepStore.Api.Observability.Health;
 
 /// <summary>Checks that the storage backend responds.</summary>
 internal sealed class StorageHealthCheck(IObjectStorage storage) : IHealthCheck

@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
-using BleepStore.Api.Operations.Buckets;
-using BleepStore.Api.Pipeline.Admission;
+using BleepStore.S3.Operations.Buckets;
+using BleepStore.S3.Pipeline.Admission;
 
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>Publishes the state of the memory budget, the queue of S3 list requests and the rate limits.</summary>
 internal sealed class AdmissionGauges

@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
-using BleepStore.Api.Maintenance.Backups;
-using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.Transfer.Backups;
 
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>Exposes backup age and failures as metrics.</summary>
 internal sealed class BackupGauges

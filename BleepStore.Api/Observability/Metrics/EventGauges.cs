@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
-using BleepStore.Api.Maintenance.Events;
+using BleepStore.Events.Delivery;
 
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>Publishes event delivery metrics.</summary>
 internal sealed class EventGauges

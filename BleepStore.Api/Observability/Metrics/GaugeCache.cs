@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>
 /// Caches a value that is read from the metadata store, because instrument callbacks are synchronous and cannot await the read. The cache

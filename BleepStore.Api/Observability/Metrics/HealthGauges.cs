@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 using BleepStore.ServiceDefaults;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>Publishes the result of each health check, so that alert rules can see everything that <c>/health</c> reports.</summary>
 internal sealed class HealthGauges

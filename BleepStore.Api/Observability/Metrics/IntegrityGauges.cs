@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Rules.Content;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.S3.Content.Reading;
 
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>Publishes corruption and scrub metrics.</summary>
 internal sealed class IntegrityGauges

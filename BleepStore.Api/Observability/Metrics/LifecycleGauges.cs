@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
-using BleepStore.Api.Maintenance.Lifecycle;
+using BleepStore.Maintenance.Lifecycle;
 
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>Publishes lifecycle metrics.</summary>
 internal sealed class LifecycleGauges

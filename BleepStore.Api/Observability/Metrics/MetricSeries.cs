@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>A time series: one instrument with one set of tags.</summary>
 internal abstract class MetricSeries(string labels)

@@ -2,11 +2,11 @@ using System.Buffers;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Pipeline.Audit;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Wire.Protocol;
 using Microsoft.Net.Http.Headers;
 
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>Access settings for <c>/metrics</c>.</summary>
 /// <param name="IsPublic">Allows unauthenticated access (<c>observability.metrics_public</c>).</param>

@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>
 /// Aggregates the measurements that <c>/metrics</c> serves. Listens to the .NET runtime's meter and to this server's own meters, but not to

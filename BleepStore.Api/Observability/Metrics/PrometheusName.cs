@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>
 /// Converts instrument names using OpenTelemetry's Prometheus naming rules. The names of BleepStore's own instruments already follow these

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>
 /// Writes Prometheus text 0.0.4 (https://prometheus.io/docs/instrumenting/exposition_formats/) or OpenMetrics 1.0

@@ -1,7 +1,7 @@
 using System.Globalization;
-using BleepStore.Api.Pipeline;
+using BleepStore.S3.Pipeline;
 
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>Records metrics for each completed S3 request without allocating.</summary>
 internal sealed class RequestMetrics(StoreInstruments instruments) : IRequestObserver

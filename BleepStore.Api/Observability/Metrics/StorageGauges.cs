@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>Publishes the free space of the storage backend, if the backend has a capacity limit.</summary>
 internal sealed class StorageGauges

@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
 using BleepStore.Metadata;
 
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>Publishes the bucket and object counts of the whole store.</summary>
 internal sealed partial class StoreGauges

@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>The server's request instruments. Their names appear unchanged in <c>/metrics</c> and must remain stable.</summary>
 internal sealed class StoreInstruments

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>A dictionary key that identifies a series by its tags.</summary>
 internal sealed class TagSet(ReadOnlySpan<KeyValuePair<string, object?>> tags)

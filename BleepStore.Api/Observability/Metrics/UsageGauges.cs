@@ -1,10 +1,10 @@
 using System.Diagnostics.Metrics;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Rules.Quotas;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Quotas;
 
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>Publishes the usage of buckets and accounts, and the quotas of buckets.</summary>
 internal sealed partial class UsageGauges

@@ -1,7 +1,7 @@
-using BleepStore.Api.Rules.Quotas;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Quotas;
 
-namespace BleepStore.Api.Server.Observability.Metrics;
+namespace BleepStore.Api.Observability.Metrics;
 
 /// <summary>The usage of a bucket or an account, with the labels of its metric series.</summary>
 internal sealed record UsageSeries(KeyValuePair<string, object?>[] Labels, long Bytes, long Objects, BucketQuota Quota = default);

@@ -1,7 +1,7 @@
 using System.Diagnostics;
-using BleepStore.Api.Pipeline;
+using BleepStore.S3.Pipeline;
 
-namespace BleepStore.Api.Server.Observability.Tracing;
+namespace BleepStore.Api.Observability.Tracing;
 
 /// <summary>
 /// Ends a tracing span when its task completes. The parent span becomes current again immediately, without waiting for the task.

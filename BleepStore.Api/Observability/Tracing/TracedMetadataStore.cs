@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
-using BleepStore.Api.Pipeline;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Pipeline;
 
-namespace BleepStore.Api.Server.Observability.Tracing;
+namespace BleepStore.Api.Observability.Tracing;
 
 /// <summary>
 /// Creates a tracing span for each metadata query and command. If tracing is disabled, the overhead is one conditional branch.

@@ -1,8 +1,8 @@
 using System.Diagnostics;
-using BleepStore.Api.Pipeline;
+using BleepStore.S3.Pipeline;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Server.Observability.Tracing;
+namespace BleepStore.Api.Observability.Tracing;
 
 /// <summary>
 /// Creates a tracing span for each storage call that a request makes. If tracing is disabled, the overhead is one conditional branch.

@@ -1,17 +1,17 @@
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Maintenance.Migration;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.RootKeys;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store.Restore;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Peers;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Sqlite;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.Transfer.Migration;
 
-namespace BleepStore.Api.Server.Clustering;
+namespace BleepStore.Api.Store.Conversion;
 
 /// <summary>
 /// Converts a standalone store into a one-node cluster by copying its metadata rows to the cluster. The object data stays in place. The

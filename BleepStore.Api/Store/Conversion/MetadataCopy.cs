@@ -1,14 +1,14 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Maintenance.Background;
-using BleepStore.Api.Maintenance.Migration;
-using BleepStore.Api.Maintenance.Ownership;
-using BleepStore.Api.Rules.Content;
+using BleepStore.Maintenance.Background;
+using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Content.Writing;
+using BleepStore.Transfer.Migration;
 
-namespace BleepStore.Api.Server.Clustering;
+namespace BleepStore.Api.Store.Conversion;
 
 /// <summary>The steps that both conversions use: from a standalone store to a cluster, and from a cluster to a standalone store.</summary>
 internal static class MetadataCopy

@@ -1,14 +1,13 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.RootKeys;
+using BleepStore.Api.Startup;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Peers;
 using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Sqlite;
+using BleepStore.S3.Authentication.Signatures;
 
-namespace BleepStore.Api.Server.Clustering;
+namespace BleepStore.Api.Store.Conversion;
 
 /// <summary>
 /// Converts a stopped one-node cluster to a standalone store. The conversion starts the node without an S3 listener, so that no client can

@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 using BleepStore.Common;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Sqlite;
@@ -9,7 +9,7 @@ using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Local.Packs;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Store.Restore;
 
 /// <summary>
 /// A restore target for a SQLite database and a single storage directory. The database gets its final name in the last step, so a server

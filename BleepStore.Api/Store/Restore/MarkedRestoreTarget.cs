@@ -1,12 +1,12 @@
 using System.Diagnostics.CodeAnalysis;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Storage;
-using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Store.Restore;
 
 /// <summary>
 /// A restore target for any metadata engine and storage backend. A boot record, which normally records a server start, serves as the

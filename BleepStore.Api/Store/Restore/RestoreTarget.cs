@@ -1,13 +1,12 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Minio;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Storage;
-using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Api.Server.Hosting;
+namespace BleepStore.Api.Store.Restore;
 
 /// <summary>The empty store that a backup is restored into. A server cannot open it until the restore completes.</summary>
 internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage storage) : IAsyncDisposable

@@ -1,17 +1,16 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.RootKeys;
+using BleepStore.Api.Startup;
 using BleepStore.Common;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Files;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
-using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 
-namespace BleepStore.Api.Server.Disks.Snapshots;
+namespace BleepStore.Api.Store.Snapshots;
 
 /// <summary>Restores the metadata and the root key of a stopped server from the newest intact snapshot on its disks.</summary>
 /// <param name="warn">Receives the reason why a disk or a snapshot was skipped.</param>

@@ -1,16 +1,19 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
-using BleepStore.Api.Maintenance;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.RootKeys;
+using BleepStore.Api.Startup;
+using BleepStore.Common;
 using BleepStore.Metadata;
+using BleepStore.S3.Content.Writing;
+using BleepStore.ServiceDefaults;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Api.Server.Disks.Snapshots;
+namespace BleepStore.Api.Store.Snapshots;
 
 /// <summary>The latest snapshot that this process has written.</summary>
 /// <param name="CurrentAt">The latest time at which the snapshot was known to contain all changes.</param>

@@ -3,8 +3,9 @@ using System.Collections.Immutable;
 using BleepStore.Metadata.Files;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Api.Server.Disks.Snapshots;
+namespace BleepStore.Api.Store.Snapshots;
 
 /// <summary>
 /// Writes a metadata snapshot to several disks, using one thread per disk. A write that stops making progress is abandoned.

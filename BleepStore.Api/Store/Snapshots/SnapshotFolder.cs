@@ -4,9 +4,9 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using BleepStore.Metadata.Files;
 using BleepStore.Storage.Local;
-using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 
-namespace BleepStore.Api.Server.Disks.Snapshots;
+namespace BleepStore.Api.Store.Snapshots;
 
 /// <summary>Describes a metadata snapshot. It is stored as <c>snapshot.json</c> next to the snapshot's files.</summary>
 /// <param name="Time">The snapshot contains every change that was acknowledged before this time.</param>

@@ -1,13 +1,13 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.RootKeys;
 using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Local;
 using BleepStore.Metadata.Sqlite;
-using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Api.Server.Disks.Snapshots;
+namespace BleepStore.Api.Store.Snapshots;
 
 /// <summary>
 /// A consistent copy of the metadata and of the root keys that encrypt its secrets. The copy is staged next to the database before it is

@@ -1,6 +1,8 @@
 using BleepStore.Metadata.Engines;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Metadata.Shared.Rows;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Commits;
 
 /// <summary>A command that has been applied in memory and is waiting for its batch to commit.</summary>
 /// <param name="Error">The exception that rolled the command back, or null.</param>

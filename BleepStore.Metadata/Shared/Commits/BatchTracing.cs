@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Commits;
 
 /// <summary>
 /// Traces a database call that serves several requests at once, so that the call's spans can be found from each request's trace.

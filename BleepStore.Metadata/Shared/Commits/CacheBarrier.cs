@@ -1,6 +1,7 @@
 using BleepStore.Metadata.Engines;
+using BleepStore.Metadata.Shared.Lanes;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Commits;
 
 /// <summary>
 /// Delays the acknowledgment of a bucket or identity change until the other servers' cached copies have expired. An acknowledged change is

@@ -1,4 +1,7 @@
-namespace BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Metadata.Shared.Rows;
+
+namespace BleepStore.Metadata.Shared.Commits;
 
 /// <summary>
 /// Collects the locks that isolate the current command from other processes. There are two kinds: guards (rows that act as optimistic
@@ -45,7 +48,7 @@ internal sealed class CommandScope(LaneView view, RowLoader loader)
     {
         if (!IsAlone)
         {
-            Use(Shared.Guards.Of(view.Control.Value.GuardSeed, row));
+            Use(Lanes.Guards.Of(view.Control.Value.GuardSeed, row));
         }
 
         return row;
@@ -84,7 +87,7 @@ internal sealed class CommandScope(LaneView view, RowLoader loader)
         if (!IsAlone)
         {
             UseBucket(bucketId);
-            Use(Shared.Guards.Control);
+            Use(Lanes.Guards.Control);
             _exclusive.Add(bucketId);
         }
     }

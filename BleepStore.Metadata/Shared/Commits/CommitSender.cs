@@ -1,4 +1,7 @@
-namespace BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Metadata.Shared.Rows;
+
+namespace BleepStore.Metadata.Shared.Commits;
 
 /// <summary>
 /// Sends one of this process's commits and determines its outcome, even if responses are lost or requests arrive late. Each commit writes

@@ -1,7 +1,9 @@
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Metadata.Shared.Rows;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Commits;
 
 /// <summary>
 /// Registers the rows that commands expect to read, along with their guards (optimistic locks), so that the loader fetches them before the

@@ -1,6 +1,8 @@
 using BleepStore.Metadata.RecordEncoding;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Metadata.Shared.Rows;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Commits;
 
 /// <summary>Assembles a <see cref="RowCommit"/>.</summary>
 internal sealed class RowCommitBuilder(RecordWriter writer)

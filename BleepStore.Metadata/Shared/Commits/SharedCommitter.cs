@@ -1,7 +1,8 @@
 using System.Diagnostics;
 using BleepStore.Metadata.Engines;
+using BleepStore.Metadata.Shared.Lanes;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Commits;
 
 /// <summary>This process's writer thread for a shared store. It passes queued commands to a <see cref="LaneWriter"/> in batches.</summary>
 internal sealed class SharedCommitter

@@ -1,7 +1,9 @@
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Metadata.Shared.Rows;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Commits;
 
 /// <summary>
 /// Row operations for buckets and their usage. Each writing process records its changes to a bucket's usage in its own row, so that writers

@@ -2,8 +2,10 @@ using System.Text;
 using BleepStore.Metadata.Engines;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Metadata.Shared.Rows;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Commits;
 
 /// <summary>Row operations for accounts, credentials, identities, encryption keys, store properties and events.</summary>
 internal sealed partial class SharedTransaction

@@ -1,8 +1,10 @@
 using System.Globalization;
 using System.Text;
 using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Metadata.Shared.Rows;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Commits;
 
 /// <summary>
 /// Row operations for the disk pool. The pool's epoch is a counter that increases with every pool change that may require moving blobs.

@@ -1,7 +1,8 @@
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Shared.Rows;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Commits;
 
 /// <summary>Row operations for multipart uploads and idempotency records.</summary>
 internal sealed partial class SharedTransaction

@@ -2,8 +2,10 @@ using System.Diagnostics.CodeAnalysis;
 using BleepStore.Metadata.Engines;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Metadata.Shared.Rows;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Commits;
 
 /// <summary>
 /// The transaction in which commands run on a <see cref="SharedMetadataStore"/>. It makes all changes in memory: in a

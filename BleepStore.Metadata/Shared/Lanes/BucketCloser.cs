@@ -1,4 +1,4 @@
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Lanes;
 
 /// <summary>
 /// Keeps other processes from writing to a bucket while this process changes the bucket's settings. This is called closing the bucket. It

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using BleepStore.Metadata.RecordEncoding;
+using BleepStore.Metadata.Shared.Commits;
+using BleepStore.Metadata.Shared.Rows;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Lanes;
 
 /// <summary>A process that is allowed to commit to the store. Each member owns one <see cref="LaneRow"/>.</summary>
 /// <param name="Owner">A random ID that the process generates when it opens the store.</param>

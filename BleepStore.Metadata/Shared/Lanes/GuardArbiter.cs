@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using BleepStore.Metadata.Shared.Commits;
+using BleepStore.Metadata.Shared.Rows;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Lanes;
 
 /// <summary>
 /// Prevents starvation when several processes write the same key. Each key is protected by a guard, a row that acts as an optimistic lock.

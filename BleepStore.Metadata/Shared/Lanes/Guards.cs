@@ -1,4 +1,6 @@
-namespace BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
+
+namespace BleepStore.Metadata.Shared.Lanes;
 
 /// <summary>
 /// Maps data to guards. A guard is a small row that acts as an optimistic lock. A command reads the guard before it reads the protected

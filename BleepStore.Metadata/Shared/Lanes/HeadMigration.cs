@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Lanes;
 
 /// <summary>
 /// Creates or migrates the head row, which holds a store's ID and format version. A store in format 1 is migrated to the current format.

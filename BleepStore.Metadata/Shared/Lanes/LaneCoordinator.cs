@@ -1,6 +1,8 @@
 using BleepStore.Metadata.RecordEncoding;
+using BleepStore.Metadata.Shared.Commits;
+using BleepStore.Metadata.Shared.Rows;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Lanes;
 
 /// <summary>
 /// Tracks the watermark and runs barriers. Both need the lanes of all writing processes. A lane (<see cref="LaneRow"/>) is the row that

@@ -1,6 +1,7 @@
 using BleepStore.Metadata.RecordEncoding;
+using BleepStore.Metadata.Shared.Commits;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Lanes;
 
 /// <summary>
 /// Acquires and releases this process's lane. A lane (<see cref="LaneRow"/>) is the row that records one process's commits, and a process

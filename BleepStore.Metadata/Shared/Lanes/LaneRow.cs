@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using BleepStore.Metadata.RecordEncoding;
+using BleepStore.Metadata.Shared.Rows;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Lanes;
 
 /// <summary>Asks other processes not to use certain guards (optimistic locks) until the reserving process has committed.</summary>
 /// <param name="Ticket">The position in the queue. The lowest ticket goes first.</param>

@@ -1,4 +1,6 @@
-namespace BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
+
+namespace BleepStore.Metadata.Shared.Lanes;
 
 /// <summary>
 /// A <see cref="LaneWriter"/>'s latest copy of the <see cref="ControlRow"/> and of all lanes. A lane (<see cref="LaneRow"/>) is the row

@@ -1,7 +1,9 @@
 using BleepStore.Metadata.Engines;
 using BleepStore.Metadata.RecordEncoding;
+using BleepStore.Metadata.Shared.Commits;
+using BleepStore.Metadata.Shared.Rows;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Lanes;
 
 /// <summary>
 /// Commits this process's commands to a shared store. A batch is applied in memory, and then committed on the condition that its lane and

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using BleepStore.Metadata.RecordEncoding;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Lanes;
 
 /// <summary>A server of an earlier release, as listed in a head row of format 1 (see <see cref="SharedHead"/>).</summary>
 /// <param name="Batch">The number of its last commit.</param>

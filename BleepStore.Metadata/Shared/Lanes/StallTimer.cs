@@ -1,4 +1,4 @@
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Lanes;
 
 /// <summary>
 /// Measures how long a value written by another process has stayed the same. It uses this process's monotonic clock, so timeouts based on

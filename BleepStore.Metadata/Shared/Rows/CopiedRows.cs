@@ -1,6 +1,6 @@
 using BleepStore.Metadata.Sqlite;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Rows;
 
 /// <summary>A local copy of a shared database's rows, stored in a temporary SQLite database that is deleted on disposal.</summary>
 internal sealed class CopiedRows : IRowReader

@@ -1,4 +1,4 @@
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Rows;
 
 /// <summary>
 /// Scans a key range in a database that spreads rows over several hash prefixes (see <see cref="RowLayout"/>). Each prefix is queried

@@ -1,6 +1,7 @@
 using System.Diagnostics;
+using BleepStore.Metadata.Shared.Commits;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Rows;
 
 /// <summary>
 /// Coalesces concurrent reads into batched requests. Reads queue only while other requests are in flight, so batching adds no latency when the

@@ -1,6 +1,6 @@
 using BleepStore.Metadata.Engines;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Rows;
 
 /// <summary>A row reader with its caches and read batchers.</summary>
 internal sealed class ReadSource(IRowReader rows, RowCaches caches, RowStoreRetryPolicy retries)

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
+using BleepStore.Metadata.Shared.Lanes;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Rows;
 
 /// <summary>
 /// Overlays a batch's uncommitted changes on the stored rows. Not thread-safe.

@@ -1,6 +1,8 @@
 using BleepStore.Metadata.RecordEncoding;
+using BleepStore.Metadata.Shared.Commits;
+using BleepStore.Metadata.Shared.Lanes;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Rows;
 
 /// <summary>
 /// Makes a consistent local copy of a database that cannot keep a snapshot open for long. The copier registers in the

@@ -1,6 +1,6 @@
 using BleepStore.Metadata.Listing;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Rows;
 
 /// <summary>
 /// A blocking cursor over one kind of row in a bucket. The page size grows during sequential reads. Seeking within the current page needs

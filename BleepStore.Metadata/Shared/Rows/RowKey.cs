@@ -1,6 +1,6 @@
 #pragma warning disable MA0097 // Keys are compared by CompareTo alone.
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Rows;
 
 /// <summary>A binary row key that sorts lexicographically.</summary>
 /// <param name="bytes">The key bytes. The caller must not modify them afterward.</param>

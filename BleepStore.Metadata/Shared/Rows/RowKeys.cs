@@ -2,8 +2,9 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
 using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Shared.Lanes;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Rows;
 
 /// <summary>The row type, stored as the first byte of the key. The numeric values are persisted.</summary>
 internal enum RowKind : byte

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Rows;
 
 /// <summary>
 /// Assigns a key prefix to each row, for databases that limit the write rate of a partition or key range. A store keeps the layout with

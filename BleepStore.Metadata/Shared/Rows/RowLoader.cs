@@ -1,4 +1,6 @@
-namespace BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Lanes;
+
+namespace BleepStore.Metadata.Shared.Rows;
 
 /// <summary>
 /// Loads and caches stored rows for a <see cref="LaneWriter"/>. Lookups never wait for the database. A lookup that misses the cache is

@@ -1,4 +1,4 @@
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Rows;
 
 /// <summary>A row's value and the version under which the database stored it.</summary>
 internal readonly record struct VersionedValue(ReadOnlyMemory<byte> Value, long Version);

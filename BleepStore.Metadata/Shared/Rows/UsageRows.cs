@@ -1,6 +1,6 @@
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Metadata.Shared;
+namespace BleepStore.Metadata.Shared.Rows;
 
 /// <summary>
 /// Adds up a bucket's usage. Each bucket has a base row, and each writing process records its own changes in a separate row. The usage is

@@ -1,4 +1,6 @@
-namespace BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Commits;
+
+namespace BleepStore.Metadata.Shared.Rows;
 
 /// <summary>A decoded row together with its stored bytes, which a conditional commit uses as the expected value.</summary>
 /// <param name="Stored">

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Forms;
+namespace BleepStore.S3.Authentication.Forms;
 
 /// <summary>The <c>content-length-range</c> condition of a POST policy, in bytes.</summary>
 internal readonly record struct ContentLengthRange(long Min, long Max)

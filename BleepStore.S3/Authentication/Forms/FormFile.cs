@@ -1,7 +1,7 @@
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Authentication.Forms;
+namespace BleepStore.S3.Authentication.Forms;
 
 /// <summary>
 /// Streams the file in a form upload. Before it reports the end of the file, this stream validates the rest of the form. If the form is

@@ -1,7 +1,7 @@
 using System.Text;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Forms;
+namespace BleepStore.S3.Authentication.Forms;
 
 /// <summary>The field name and file name from a form part's Content-Disposition header.</summary>
 /// <param name="Name">Name of the field as sent.</param>

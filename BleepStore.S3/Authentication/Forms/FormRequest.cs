@@ -1,10 +1,10 @@
 using System.Collections.Frozen;
 using System.Globalization;
 using System.Text;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Authentication.Forms;
+namespace BleepStore.S3.Authentication.Forms;
 
 /// <summary>
 /// Converts a form upload to the equivalent PUT request: the fields become headers and the file becomes the body. Form uploads can then

@@ -1,8 +1,8 @@
 using System.Text;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Forms;
+namespace BleepStore.S3.Authentication.Forms;
 
 /// <summary>
 /// Streams a <c>multipart/form-data</c> body through a fixed-size buffer (RFC 7578; RFC 2046, section 5.1). <see cref="NextPartAsync"/>

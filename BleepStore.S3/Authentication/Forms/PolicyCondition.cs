@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace BleepStore.Api.Authentication.Forms;
+namespace BleepStore.S3.Authentication.Forms;
 
 /// <summary>A POST policy condition on one form field.</summary>
 /// <param name="Field">Name of the field without the dollar sign; case does not matter.</param>

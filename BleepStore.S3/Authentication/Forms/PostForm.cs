@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Forms;
+namespace BleepStore.S3.Authentication.Forms;
 
 /// <summary>
 /// A browser form upload with its fields parsed and its file not yet read. See https://docs.aws.amazon.com/AmazonS3/latest/API/RESTObjectPOST.html

@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Forms;
+namespace BleepStore.S3.Authentication.Forms;
 
 /// <summary>
 /// The signed policy of a form upload: its expiration, field conditions and file size range. See

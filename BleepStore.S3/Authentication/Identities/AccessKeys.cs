@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Authentication.Identities;
+namespace BleepStore.S3.Authentication.Identities;
 
 /// <summary>Validates the format of access keys and secret keys.</summary>
 internal static class AccessKeys

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using BleepStore.Metadata;
 
-namespace BleepStore.Api.Authentication.Identities;
+namespace BleepStore.S3.Authentication.Identities;
 
 /// <summary>Resolves 12-digit account numbers to canonical account IDs. Results are cached because the numbers never change.</summary>
 internal sealed class AccountDirectory(IMetadataStore metadata)

@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 
-namespace BleepStore.Api.Authentication.Identities;
+namespace BleepStore.S3.Authentication.Identities;
 
 /// <summary>
 /// Computes the 12-digit account number that appears in ARNs. The number is a hash of the account's canonical ID, so it never changes and

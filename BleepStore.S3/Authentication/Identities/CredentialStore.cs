@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
 
-namespace BleepStore.Api.Authentication.Identities;
+namespace BleepStore.S3.Authentication.Identities;
 
 /// <summary>Manages access keys. Keys that are defined in the configuration cannot be deleted.</summary>
 internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, ConfiguredAccessKeys configured, TimeProvider time)

@@ -1,6 +1,6 @@
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Authentication.Identities;
+namespace BleepStore.S3.Authentication.Identities;
 
 /// <summary>Parses and formats IAM ARNs: https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_identifiers.html#identifiers-arns</summary>
 /// <param name="Account">The account number or canonical ID, or <c>aws</c> for AWS managed policies.</param>

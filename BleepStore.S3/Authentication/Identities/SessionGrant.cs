@@ -1,8 +1,8 @@
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
 
-namespace BleepStore.Api.Authentication.Identities;
+namespace BleepStore.S3.Authentication.Identities;
 
 /// <summary>The contents of a session token: temporary credentials and their session. <see cref="ToString"/> omits the secret.</summary>
 /// <param name="AccountId">The canonical account ID.</param>

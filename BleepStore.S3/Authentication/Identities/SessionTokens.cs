@@ -3,11 +3,11 @@ using System.Collections.Immutable;
 using System.IO.Compression;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using BleepStore.Api.Authentication.Identities.Oidc;
-using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities.Oidc;
+using BleepStore.S3.Authentication.Signatures;
 
-namespace BleepStore.Api.Authentication.Identities;
+namespace BleepStore.S3.Authentication.Identities;
 
 /// <summary>
 /// Encodes and decodes session tokens. Each token contains the entire <see cref="SessionGrant"/>, encrypted and authenticated with the root

@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Identities;
+namespace BleepStore.S3.Authentication.Identities;
 
 /// <summary>
 /// Resolves access keys and session tokens. The key and identity records are read from the metadata store on every request, so changes to

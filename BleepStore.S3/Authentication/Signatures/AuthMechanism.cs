@@ -1,6 +1,6 @@
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>
 /// How a request is signed. One signature parameter, such as <c>X-Amz-Credential</c>, is enough to select a mechanism. A request with an

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>Specifies which requests can use legacy Signature Version 2.</summary>
 internal enum SignatureV2Mode

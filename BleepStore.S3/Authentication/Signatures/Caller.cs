@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Authentication.Identities;
+using BleepStore.S3.Authentication.Identities;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>The identity that sent a verified request.</summary>
 internal abstract record Caller

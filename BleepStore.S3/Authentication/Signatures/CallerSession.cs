@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Authentication.Identities.Oidc;
+using BleepStore.S3.Authentication.Identities.Oidc;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>The STS action that issued temporary credentials. The numeric values are stored in tokens.</summary>
 internal enum SessionKind

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Globalization;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>
 /// Writes the canonical request, which is the text that Signature Version 4 hashes. See

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Wire.Bodies;
+using BleepStore.S3.Wire.Bodies;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>
 /// Verifies the chunk signatures of a streaming upload. Each signature covers the previous one, starting with the request signature. See

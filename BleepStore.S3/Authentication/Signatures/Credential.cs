@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>An access key with its decrypted secret. <see cref="ToString"/> omits the secret.</summary>
 /// <param name="AccountId">The account that the key belongs to.</param>

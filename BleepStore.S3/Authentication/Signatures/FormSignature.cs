@@ -1,6 +1,6 @@
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>The signature fields of a form upload. See https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-post-example.html</summary>
 internal sealed record FormSignature

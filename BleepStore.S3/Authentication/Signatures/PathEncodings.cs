@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Text;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>
 /// Generates equivalent percent-encodings of a path (RFC 3986). SigV2 signs the path as the client encoded it, but a proxy may re-encode

@@ -1,9 +1,9 @@
 using System.Collections.Frozen;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Protocol;
 using Microsoft.Extensions.Primitives;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>Parses and validates <c>x-amz-content-sha256</c>.</summary>
 internal readonly record struct PayloadDeclaration

@@ -1,8 +1,8 @@
 using System.Collections.Frozen;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>
 /// Copies ("promotes") query parameters of a presigned URL into the request headers. When an SDK presigns a URL, it moves signed headers

@@ -1,7 +1,7 @@
 using System.Globalization;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>Parses request timestamps and checks clock skew.</summary>
 internal static class RequestTime

@@ -1,15 +1,14 @@
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Server.RootKeys;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>The root key is unusable or cannot decrypt the data. The message is intended for the operator.</summary>
 internal sealed class RootKeyException(string message, Exception? innerException = null) : Exception(message, innerException);
 
 /// <summary>
 /// The AES-256-GCM key that wraps (encrypts) all secrets and data keys at rest. This class also holds the previous root keys, which are
-/// used only for unwrapping. Only <see cref="ToHex"/> exposes the key bytes, for example so that <see cref="RootKeyFile"/> can save them.
+/// used only for unwrapping. Only <see cref="ToHex"/> exposes the key bytes, for example so that <c>RootKeyFile</c> can save them.
 /// Thread-safe.
 /// </summary>
 internal sealed class RootKey

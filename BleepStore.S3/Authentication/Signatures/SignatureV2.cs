@@ -3,9 +3,9 @@ using System.Collections.Frozen;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>The parsed, unverified fields of a SigV2 signature.</summary>
 /// <param name="Signature">The signature as sent: Base64 of an HMAC-SHA1.</param>

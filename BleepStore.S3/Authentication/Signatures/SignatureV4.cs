@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>Verifies AWS Signature Version 4.</summary>
 internal static class SignatureV4

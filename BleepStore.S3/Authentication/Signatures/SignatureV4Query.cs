@@ -1,7 +1,7 @@
 using System.Globalization;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>Parses a SigV4 presigned URL. See https://docs.aws.amazon.com/AmazonS3/latest/API/sigv4-query-string-auth.html</summary>
 internal static class SignatureV4Query

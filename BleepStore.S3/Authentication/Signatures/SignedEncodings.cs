@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>Handles client differences in signing non-ASCII header values. Most clients sign UTF-8, but some sign ISO 8859-1 or double-encoded UTF-8.</summary>
 internal static class SignedEncodings

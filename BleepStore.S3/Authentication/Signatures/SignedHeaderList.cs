@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>Validates the SigV4 signed header list, which must include the host and all <c>x-amz-*</c> request headers.</summary>
 internal static class SignedHeaderList

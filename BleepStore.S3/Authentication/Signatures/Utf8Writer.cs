@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>Collects the bytes of a canonical request in a pooled buffer, so that hashing does not allocate.</summary>
 internal ref struct Utf8Writer(int initialCapacity) : IDisposable

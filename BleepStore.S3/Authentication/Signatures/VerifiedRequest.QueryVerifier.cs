@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 internal sealed partial class VerifiedRequest
 {

@@ -1,10 +1,10 @@
 using System.Net;
 using System.Text;
-using BleepStore.Api.Authentication.Forms;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Authentication.Forms;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 internal sealed partial class VerifiedRequest
 {

@@ -1,8 +1,8 @@
-using BleepStore.Api.Authentication.Forms;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Authentication.Forms;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Authentication.Signatures;
+namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>An authenticated request. Only the nested <see cref="Verifier"/> can construct one, so handlers cannot bypass signature verification.</summary>
 internal sealed partial class VerifiedRequest

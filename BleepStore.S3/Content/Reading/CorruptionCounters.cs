@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Rules.Content;
+namespace BleepStore.S3.Content.Reading;
 
 /// <summary>The activity that detected data corruption.</summary>
 internal enum CorruptionSource

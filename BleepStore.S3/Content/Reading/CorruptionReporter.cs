@@ -1,7 +1,7 @@
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Rules.Content;
+namespace BleepStore.S3.Content.Reading;
 
 /// <summary>Logs and counts corruption detected by requests. Report each exception once, at the point where it is handled.</summary>
 internal sealed partial class CorruptionReporter(CorruptionCounters counts, ILogger<CorruptionReporter> logger)

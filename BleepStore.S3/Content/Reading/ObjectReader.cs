@@ -1,9 +1,10 @@
-using BleepStore.Api.Rules.Encryption;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Rules.Content;
+namespace BleepStore.S3.Content.Reading;
 
 /// <summary>
 /// Opens a byte range of a single-part or multipart object as one stream. Object data consists of contiguous pieces called segments. Each
@@ -104,7 +105,7 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
     public async ValueTask<Stream> OpenSegmentAsync(Segment segment, long offset, long length, DataKey? dataKey, CancellationToken cancellationToken)
         => segment.Kind == SegmentKind.Inline ? Open(segment, await FindRowAsync(segment, cancellationToken), offset, length, dataKey)
             : dataKey is not null || !segment.KeySalt.IsEmpty ? await OpenEncryptedAsync(segment, offset, length, dataKey, cancellationToken)
-            : await storage.OpenAsync(BlobWriter.ToBlob(segment), offset, length, cancellationToken) ?? throw MissingData(segment);
+            : await storage.OpenAsync(ContentWriter.ToBlob(segment), offset, length, cancellationToken) ?? throw MissingData(segment);
 
     /// <summary>
     /// Returns the object's decryption key for an integrity check. Returns null if the object is unencrypted, if it uses SSE-C, or if its
@@ -118,7 +119,7 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
     /// <exception cref="BlobCorruptException">The segment's data is missing or corrupt.</exception>
     public async ValueTask<Stream> OpenStoredAsync(Segment segment, long offset, long length, CancellationToken cancellationToken)
     {
-        var blob = BlobWriter.ToBlob(segment);
+        var blob = ContentWriter.ToBlob(segment);
         return segment.Kind == SegmentKind.Inline
             ? ToStream(InlineBody.Verify(blob.Id, await FindRowAsync(segment, cancellationToken), blob.Length).Slice((int)offset, (int)length))
             : await storage.OpenAsync(blob, offset, length, cancellationToken) ?? throw MissingData(segment);
@@ -126,7 +127,7 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
 
     private async ValueTask<Stream> OpenEncryptedAsync(Segment segment, long offset, long length, DataKey? dataKey, CancellationToken cancellationToken)
     {
-        var blob = BlobWriter.ToBlob(segment);
+        var blob = ContentWriter.ToBlob(segment);
         var (storedOffset, storedLength) = DecryptingStream.StoredRange(segment.Length, offset, length);
         var stored = await storage.OpenAsync(blob, storedOffset, storedLength, cancellationToken) ?? throw MissingData(segment);
         try
@@ -151,7 +152,7 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
 
     private static MemoryStream Open(Segment segment, ReadOnlyMemory<byte> row, long offset, long length, DataKey? dataKey)
     {
-        var blob = BlobWriter.ToBlob(segment);
+        var blob = ContentWriter.ToBlob(segment);
         var bytes = InlineBody.Verify(blob.Id, row, blob.Length);
         if (dataKey is not null || !segment.KeySalt.IsEmpty)
         {

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Rules.Content;
+namespace BleepStore.S3.Content.Reading;
 
 /// <summary>Reads the part records of a completed multipart object.</summary>
 internal sealed class PartReader(IMetadataStore metadata)

@@ -1,6 +1,6 @@
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Rules.Content;
+namespace BleepStore.S3.Content.Reading;
 
 /// <summary>Reads a buffered prefix followed by the rest of a stream. Does not dispose the underlying stream.</summary>
 internal sealed class ReadAheadReplayStream(ReadOnlyMemory<byte> prefix, Stream rest) : ReadOnlyStream

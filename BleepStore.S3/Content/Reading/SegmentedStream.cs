@@ -1,7 +1,7 @@
-using BleepStore.Api.Rules.Encryption;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Rules.Content;
+namespace BleepStore.S3.Content.Reading;
 
 /// <summary>
 /// Joins byte ranges of an object's segments (its separately stored pieces) into one stream, opening each range on demand.

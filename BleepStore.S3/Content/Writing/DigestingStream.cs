@@ -1,7 +1,7 @@
-using BleepStore.Api.Wire.Checksums;
+using BleepStore.S3.Wire.Checksums;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Rules.Content;
+namespace BleepStore.S3.Content.Writing;
 
 /// <summary>Computes the MD5 and checksum of data as it is read. Used for server-side copies.</summary>
 internal sealed class DigestingStream(Stream source, ChecksumAlgorithm algorithm) : ReadOnlyStream

@@ -1,7 +1,7 @@
 using BleepStore.Metadata;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Rules.Content;
+namespace BleepStore.S3.Content.Writing;
 
 /// <summary>
 /// Rejects writes when free space on the data or metadata file system falls below <c>storage.min_free</c>. Deletes, garbage collection and

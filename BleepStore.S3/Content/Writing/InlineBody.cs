@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using BleepStore.Storage;
 using BleepStore.Storage.Checksums;
 
-namespace BleepStore.Api.Rules.Content;
+namespace BleepStore.S3.Content.Writing;
 
 /// <summary>
 /// The storage format of inline data, which is a small object or part kept in a metadata row. Each row is identified by a blob ID. The row

@@ -1,6 +1,6 @@
-using BleepStore.Api.Rules.Encryption;
+using BleepStore.S3.Rules.Encryption;
 
-namespace BleepStore.Api.Rules.Content;
+namespace BleepStore.S3.Content.Writing;
 
 /// <summary>
 /// The maximum plaintext size of an object or part that is stored inline, that is, in the metadata store. Larger ones are stored as blobs

@@ -1,8 +1,9 @@
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Wire.Checksums;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Wire.Checksums;
 
-namespace BleepStore.Api.Rules.Content;
+namespace BleepStore.S3.Content.Writing;
 
 /// <summary>Copied object data with its ETag and checksum.</summary>
 internal sealed record CopiedContent(WrittenContent Content, string ETag, ChecksumRecord Checksum);
@@ -16,7 +17,7 @@ internal readonly record struct CopyKeys(DataKey? Source, DataKey? Target);
 /// Copies a range of an object. The source data is always verified against its stored checksums. Otherwise, a copy of corrupt data would
 /// get a new checksum and appear intact.
 /// </summary>
-internal sealed class ObjectCopier(ObjectReader reader, BlobWriter blobs)
+internal sealed class ObjectCopier(ObjectReader reader, ContentWriter blobs)
 {
     /// <summary>Copies <paramref name="length"/> bytes from <paramref name="offset"/>.</summary>
     /// <param name="algorithm">The checksum algorithm for the copy.</param>

@@ -1,8 +1,8 @@
 using System.Globalization;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Requests;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Requests;
 
-namespace BleepStore.Api.Rules.Content;
+namespace BleepStore.S3.Content.Writing;
 
 /// <summary>
 /// Reads an object's original modification time from a request header. Earlier releases of <c>bleepstore import</c> send this header. The

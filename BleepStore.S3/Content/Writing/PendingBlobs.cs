@@ -1,6 +1,6 @@
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Rules.Content;
+namespace BleepStore.S3.Content.Writing;
 
 /// <summary>
 /// Counts the pending blobs of this process. A blob (a stored piece of object data) is pending from the moment it may exist in the storage

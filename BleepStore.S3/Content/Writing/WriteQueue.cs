@@ -2,24 +2,12 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Threading.Channels;
-using BleepStore.Api.Rules.Notifications;
+using BleepStore.Events.Delivery;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.S3.Rules.Notifications;
 
-namespace BleepStore.Api.Rules.Content;
-
-/// <summary>Determines when a write is acknowledged (<c>queue.consistency</c>).</summary>
-internal enum WriteMode
-{
-    /// <summary>Commit the object's metadata without using the queue, then respond. Events are published after the commit.</summary>
-    WriteThrough,
-
-    /// <summary>Enqueue the write and respond after it commits.</summary>
-    Sync,
-
-    /// <summary>Respond as soon as the write is enqueued.</summary>
-    Async,
-}
+namespace BleepStore.S3.Content.Writing;
 
 /// <summary>Write queue settings.</summary>
 /// <param name="Mode">When writes are acknowledged.</param>
@@ -29,7 +17,7 @@ internal sealed record WriteQueueSettings(WriteMode Mode);
 /// Commits the metadata of objects whose data is already durable. A commit runs either directly or through a persistent first-in, first-out
 /// queue that survives restarts.
 /// </summary>
-internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataStore metadata, BlobWriter blobs, EventIntents events, TimeProvider time, ILogger<WriteQueue> logger) : BackgroundService
+internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataStore metadata, ContentWriter blobs, EventIntents events, TimeProvider time, ILogger<WriteQueue> logger) : BackgroundService
 {
     /// <summary>The response header that contains the task ID of a queued write. Clients use this ID to look up the outcome.</summary>
     public const string Header = "x-bleepstore-task-id";
@@ -60,7 +48,7 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
         {
             isUnlimited = await metadata.ExecuteAsync(new EnqueueWrite { Time = write.Time, Id = item.Id, Write = write }, cancellationToken);
         }
-        catch (Exception e) when (BlobWriter.IsDefiniteFailure(e))
+        catch (Exception e) when (ContentWriter.IsDefiniteFailure(e))
         {
             await blobs.DiscardAsync(content);
             throw;

@@ -1,9 +1,9 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Rules.Policies;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Access;
+namespace BleepStore.S3.Operations.Access;
 
 /// <summary>DeleteBucketPolicy: https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteBucketPolicy.html</summary>
 internal sealed class DeleteBucketPolicy(BucketConfigurations configurations) : IS3Operation

@@ -1,10 +1,10 @@
 using System.Text;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Policies;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Access;
+namespace BleepStore.S3.Operations.Access;
 
 /// <summary>GetBucketPolicy: https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketPolicy.html</summary>
 internal sealed class GetBucketPolicy(PrincipalBinding binding) : IS3Operation

@@ -1,10 +1,10 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Acl;
-using BleepStore.Api.Rules.Policies;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Acl;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Access;
+namespace BleepStore.S3.Operations.Access;
 
 /// <summary>GetBucketPolicyStatus: https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketPolicyStatus.html</summary>
 internal sealed class GetBucketPolicyStatus : IS3Operation

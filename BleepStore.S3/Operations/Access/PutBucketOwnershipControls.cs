@@ -1,10 +1,10 @@
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Acl;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Acl;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Access;
+namespace BleepStore.S3.Operations.Access;
 
 /// <summary>PutBucketOwnershipControls: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketOwnershipControls.html</summary>
 internal sealed class PutBucketOwnershipControls(BucketConfigurations configurations) : IS3Operation

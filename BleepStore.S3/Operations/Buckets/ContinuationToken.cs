@@ -1,8 +1,8 @@
 using System.Buffers.Text;
 using System.Text;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Buckets;
+namespace BleepStore.S3.Operations.Buckets;
 
 /// <summary>Encodes a listing position as an opaque token.</summary>
 internal static class ContinuationToken

@@ -1,10 +1,10 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 using Commands = BleepStore.Metadata.Commands;
 
-namespace BleepStore.Api.Operations.Buckets;
+namespace BleepStore.S3.Operations.Buckets;
 
 /// <summary>DeleteBucket: https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteBucket.html</summary>
 internal sealed class DeleteBucket(IMetadataStore metadata, TimeProvider time) : IS3Operation

@@ -1,17 +1,17 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Conditions;
-using BleepStore.Api.Rules.Locks;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Conditions;
+using BleepStore.S3.Rules.Locks;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 using Commands = BleepStore.Metadata.Commands;
 
-namespace BleepStore.Api.Operations.Buckets;
+namespace BleepStore.S3.Operations.Buckets;
 
 /// <summary>DeleteObjects: https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteObjects.html</summary>
 internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authorizer, TimeProvider time) : IS3Operation

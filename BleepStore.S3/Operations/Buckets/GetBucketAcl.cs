@@ -1,10 +1,10 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Acl;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Acl;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Buckets;
+namespace BleepStore.S3.Operations.Buckets;
 
 /// <summary>GetBucketAcl: https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketAcl.html</summary>
 internal sealed class GetBucketAcl(IMetadataStore metadata) : IS3Operation

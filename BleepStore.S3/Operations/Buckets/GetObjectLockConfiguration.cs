@@ -1,8 +1,8 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Locks;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Locks;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Buckets;
+namespace BleepStore.S3.Operations.Buckets;
 
 /// <summary>GetObjectLockConfiguration: https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetObjectLockConfiguration.html</summary>
 internal sealed class GetObjectLockConfiguration : IS3Operation

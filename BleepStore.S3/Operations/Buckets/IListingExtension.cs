@@ -1,8 +1,8 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Operations.Buckets;
+namespace BleepStore.S3.Operations.Buckets;
 
 /// <summary>
 /// Adds XML elements to the entries of an object listing. An implementation is registered only in MinIO compatibility mode.

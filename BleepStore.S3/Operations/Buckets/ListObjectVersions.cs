@@ -1,12 +1,12 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Operations.Buckets;
+namespace BleepStore.S3.Operations.Buckets;
 
 /// <summary>ListObjectVersions: https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectVersions.html</summary>
 internal sealed class ListObjectVersions(IMetadataStore metadata, ListingLimiter limiter, IListingExtension? extension = null) : IS3Operation

@@ -1,6 +1,6 @@
-using BleepStore.Api.Requests;
+using BleepStore.S3.Requests;
 
-namespace BleepStore.Api.Operations.Buckets;
+namespace BleepStore.S3.Operations.Buckets;
 
 /// <summary>
 /// Limits how many pages of list results are built concurrently, and shares that capacity fairly among tenants. A <see cref="Tenant"/> is

@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Operations.Buckets;
+namespace BleepStore.S3.Operations.Buckets;
 
 /// <summary>Parses the query parameters and writes the XML elements that the S3 list operations have in common.</summary>
 internal sealed class ObjectListing

@@ -1,12 +1,12 @@
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Acl;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Acl;
+using BleepStore.S3.Wire.Protocol;
 using Commands = BleepStore.Metadata.Commands;
 
-namespace BleepStore.Api.Operations.Buckets;
+namespace BleepStore.S3.Operations.Buckets;
 
 /// <summary>PutBucketAcl: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketAcl.html</summary>
 internal sealed class PutBucketAcl(IMetadataStore metadata, AclReader acls, TimeProvider time) : IS3Operation

@@ -1,12 +1,12 @@
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Rules.Locks;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Locks;
+using BleepStore.S3.Wire.Protocol;
 using Commands = BleepStore.Metadata.Commands;
 
-namespace BleepStore.Api.Operations.Buckets;
+namespace BleepStore.S3.Operations.Buckets;
 
 /// <summary>PutObjectLockConfiguration: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObjectLockConfiguration.html</summary>
 internal sealed class PutObjectLockConfiguration(IMetadataStore metadata, TimeProvider time) : IS3Operation

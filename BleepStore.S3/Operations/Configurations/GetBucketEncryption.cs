@@ -1,9 +1,9 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Configurations;
+namespace BleepStore.S3.Operations.Configurations;
 
 /// <summary>GetBucketEncryption: https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketEncryption.html</summary>
 internal sealed class GetBucketEncryption(EncryptionSettings settings) : IS3Operation

@@ -1,8 +1,8 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Configurations;
+namespace BleepStore.S3.Operations.Configurations;
 
 /// <summary>GetBucketTagging: https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketTagging.html</summary>
 internal sealed class GetBucketTagging : IS3Operation

@@ -1,7 +1,7 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Configurations;
+namespace BleepStore.S3.Operations.Configurations;
 
 /// <summary>ListBucketAnalyticsConfigurations: https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListBucketAnalyticsConfigurations.html</summary>
 internal sealed class ListBucketAnalyticsConfigurations : IS3Operation

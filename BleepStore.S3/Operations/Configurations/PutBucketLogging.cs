@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.AccessLogs;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.AccessLogs;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Configurations;
+namespace BleepStore.S3.Operations.Configurations;
 
 /// <summary>PutBucketLogging: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketLogging.html</summary>
 internal sealed class PutBucketLogging(BucketConfigurations configurations, IMetadataStore metadata, AccessLogPolicy logPolicy, TimeProvider time) : IS3Operation

@@ -1,11 +1,11 @@
 using System.Globalization;
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Rules.Notifications;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Notifications;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Configurations;
+namespace BleepStore.S3.Operations.Configurations;
 
 /// <summary>PutBucketNotificationConfiguration: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketNotificationConfiguration.html</summary>
 internal sealed class PutBucketNotificationConfiguration(

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
-using BleepStore.Api.Requests;
+using BleepStore.S3.Requests;
 
-namespace BleepStore.Api.Operations.Documentation;
+namespace BleepStore.S3.Operations.Documentation;
 
 /// <summary>
 /// Generates the table of supported operations in docs/operations.md. The table is built from the operation definitions, so it always

@@ -1,19 +1,19 @@
 using System.Collections.Immutable;
 using System.Text;
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Operations.Uploads;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Operations.Uploads;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
 using Commands = BleepStore.Metadata.Commands;
 
-namespace BleepStore.Api.Operations.Import;
+namespace BleepStore.S3.Operations.Import;
 
 /// <summary>
 /// Stores the object versions that <c>bleepstore import</c> sends. Verifies the data against the ETag and checksum from the source server.
@@ -21,7 +21,7 @@ namespace BleepStore.Api.Operations.Import;
 /// staged in an ordinary multipart upload.
 /// </summary>
 internal sealed class ImportDataHandler(
-    IMetadataStore metadata, BlobWriter blobs, ObjectKeys keys, EncryptionRules encryptions, EncryptionSettings settings, UploadLimits limits, TimeProvider time)
+    IMetadataStore metadata, ContentWriter blobs, ObjectKeys keys, EncryptionRules encryptions, EncryptionSettings settings, UploadLimits limits, TimeProvider time)
     : IS3Handler
 {
     // The tag that marks multipart uploads started by an import. Clients cannot set it, because '#' is not allowed in their tags.

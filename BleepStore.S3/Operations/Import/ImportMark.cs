@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Operations.Import;
+namespace BleepStore.S3.Operations.Import;
 
 /// <summary>
 /// Short digests of the values that <c>bleepstore import</c> last wrote to an object version. A later import compares the digests with the

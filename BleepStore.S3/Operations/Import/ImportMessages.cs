@@ -2,7 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Operations.Import;
+namespace BleepStore.S3.Operations.Import;
 
 /// <summary>Describes the version that an import request adds, updates or removes.</summary>
 /// <param name="Version">The version at the source. In its ACL, an empty account ID stands for the bucket owner.</param>

@@ -1,16 +1,16 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Import;
+namespace BleepStore.S3.Operations.Import;
 
 /// <summary>
 /// The private protocol between <c>bleepstore import</c> and the server: <c>POST /BUCKET?bleepstore-import=ACTION</c> on the S3 port. It

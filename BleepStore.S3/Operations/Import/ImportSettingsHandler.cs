@@ -1,18 +1,18 @@
 using System.Text;
 using System.Text.Json;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Acl;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Rules.Notifications;
-using BleepStore.Api.Rules.Policies;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Acl;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Notifications;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Import;
+namespace BleepStore.S3.Operations.Import;
 
 /// <summary>
 /// Creates the target bucket for <c>bleepstore import</c> and merges the source bucket's settings into it. A setting is written only if it

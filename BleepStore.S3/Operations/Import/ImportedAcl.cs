@@ -1,9 +1,9 @@
 using System.Globalization;
-using BleepStore.Api.Rules.Acl;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Acl;
 
-namespace BleepStore.Api.Operations.Import;
+namespace BleepStore.S3.Operations.Import;
 
 /// <summary>Converts ACLs to and from a portable form, in which an empty account ID stands for the bucket owner.</summary>
 internal static class ImportedAcl

@@ -2,14 +2,14 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Rules.Locks;
-using BleepStore.Api.Rules.Policies;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Locks;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Operations.Import;
+namespace BleepStore.S3.Operations.Import;
 
 /// <summary>
 /// A bucket setting that <c>bleepstore import</c> copies. The setting's value is normalized text. Null stands for the default value.

@@ -1,12 +1,12 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Conditions;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Conditions;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Operations.Objects;
+namespace BleepStore.S3.Operations.Objects;
 
 /// <summary>Validates the source of CopyObject and UploadPartCopy requests.</summary>
 internal static class CopySourceRules

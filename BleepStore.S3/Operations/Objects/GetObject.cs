@@ -1,8 +1,8 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Objects;
+namespace BleepStore.S3.Operations.Objects;
 
 /// <summary>GetObject: https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetObject.html</summary>
 internal sealed class GetObject(ObjectReadHandler read) : IS3Operation

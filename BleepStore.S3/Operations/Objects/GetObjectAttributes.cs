@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Operations.Objects;
+namespace BleepStore.S3.Operations.Objects;
 
 /// <summary>GetObjectAttributes: https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetObjectAttributes.html</summary>
 internal sealed class GetObjectAttributes(PartReader parts, EncryptionRules encryptions) : IS3Operation

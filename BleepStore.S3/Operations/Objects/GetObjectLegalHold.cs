@@ -1,10 +1,10 @@
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Locks;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Locks;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Objects;
+namespace BleepStore.S3.Operations.Objects;
 
 /// <summary>GetObjectLegalHold: https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetObjectLegalHold.html</summary>
 internal sealed class GetObjectLegalHold : IS3Operation

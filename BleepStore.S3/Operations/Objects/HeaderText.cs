@@ -1,8 +1,8 @@
 using System.Buffers;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Objects;
+namespace BleepStore.S3.Operations.Objects;
 
 /// <summary>
 /// Prevents header injection by validating request text that will appear in response headers. The HTTP parser alone is not enough, because

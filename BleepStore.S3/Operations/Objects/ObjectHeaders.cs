@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Expiration;
-using BleepStore.Api.Rules.Locks;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Expiration;
+using BleepStore.S3.Rules.Locks;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Operations.Objects;
+namespace BleepStore.S3.Operations.Objects;
 
 /// <summary>Parses object metadata from request headers and writes it to response headers.</summary>
 internal static class ObjectHeaders

@@ -1,19 +1,19 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Conditions;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Rules.Locks;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Conditions;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Locks;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Operations.Objects;
+namespace BleepStore.S3.Operations.Objects;
 
 /// <summary>The shared implementation of GetObject and HeadObject.</summary>
 internal sealed class ObjectReadHandler(

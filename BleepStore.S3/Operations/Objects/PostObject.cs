@@ -1,9 +1,9 @@
 using System.Globalization;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Objects;
+namespace BleepStore.S3.Operations.Objects;
 
 /// <summary>PostObject: https://docs.aws.amazon.com/AmazonS3/latest/API/RESTObjectPOST.html</summary>
 internal sealed class PostObject(PutObject put, UploadLimits limits) : IS3Operation

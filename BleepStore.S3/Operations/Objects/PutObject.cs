@@ -1,23 +1,23 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Acl;
-using BleepStore.Api.Rules.Conditions;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Rules.Expiration;
-using BleepStore.Api.Rules.Locks;
-using BleepStore.Api.Rules.Quotas;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Acl;
+using BleepStore.S3.Rules.Conditions;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Expiration;
+using BleepStore.S3.Rules.Locks;
+using BleepStore.S3.Rules.Quotas;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 using Commands = BleepStore.Metadata.Commands;
 
-namespace BleepStore.Api.Operations.Objects;
+namespace BleepStore.S3.Operations.Objects;
 
 /// <summary>PutObject: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObject.html</summary>
 internal sealed class PutObject(
-    IMetadataStore metadata, BlobWriter blobs, WriteQueue writes, QuotaGuard quotas, EncryptionRules encryptions, AclReader acls, UploadLimits limits, TimeProvider time)
+    IMetadataStore metadata, ContentWriter blobs, WriteQueue writes, QuotaGuard quotas, EncryptionRules encryptions, AclReader acls, UploadLimits limits, TimeProvider time)
     : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("PutObject", "PUT", S3Resource.Object)

@@ -1,11 +1,11 @@
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Locks;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Locks;
+using BleepStore.S3.Wire.Protocol;
 using Commands = BleepStore.Metadata.Commands;
 
-namespace BleepStore.Api.Operations.Objects;
+namespace BleepStore.S3.Operations.Objects;
 
 /// <summary>PutObjectRetention: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObjectRetention.html</summary>
 internal sealed class PutObjectRetention(IMetadataStore metadata, TimeProvider time) : IS3Operation

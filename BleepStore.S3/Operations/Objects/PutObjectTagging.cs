@@ -1,10 +1,10 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 using Commands = BleepStore.Metadata.Commands;
 
-namespace BleepStore.Api.Operations.Objects;
+namespace BleepStore.S3.Operations.Objects;
 
 /// <summary>PutObjectTagging: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObjectTagging.html</summary>
 internal sealed class PutObjectTagging(IMetadataStore metadata, TimeProvider time) : IS3Operation

@@ -1,13 +1,13 @@
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Conditions;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Conditions;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Objects;
+namespace BleepStore.S3.Operations.Objects;
 
 /// <summary>
 /// Detects SDK retries of conditional writes. For example, a PUT with <c>If-None-Match: *</c> succeeds, but its response is lost, and the

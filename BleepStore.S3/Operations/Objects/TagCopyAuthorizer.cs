@@ -1,7 +1,7 @@
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Requests;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Requests;
 
-namespace BleepStore.Api.Operations.Objects;
+namespace BleepStore.S3.Operations.Objects;
 
 /// <summary>
 /// Authorizes copying an object's tags, so that CopyObject cannot bypass tagging permissions. See

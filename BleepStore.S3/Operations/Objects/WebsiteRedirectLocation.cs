@@ -1,7 +1,7 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Objects;
+namespace BleepStore.S3.Operations.Objects;
 
 /// <summary>Parses an object's website redirect, which is a path on the same site or an absolute URL.</summary>
 internal static class WebsiteRedirectLocation

@@ -5,7 +5,7 @@ using System.Text;
 using Microsoft.Net.Http.Headers;
 using Swashbuckle.AspNetCore.SwaggerUI;
 
-namespace BleepStore.Api.Operations.OpenApi;
+namespace BleepStore.S3.Operations.OpenApi;
 
 /// <summary>A static asset for the API documentation page.</summary>
 /// <param name="ContentType">The media type.</param>

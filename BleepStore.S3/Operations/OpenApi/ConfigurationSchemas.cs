@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using static BleepStore.Api.Operations.OpenApi.XmlSchemas;
+using static BleepStore.S3.Operations.OpenApi.XmlSchemas;
 
-namespace BleepStore.Api.Operations.OpenApi;
+namespace BleepStore.S3.Operations.OpenApi;
 
 /// <summary>OpenAPI schemas for bucket configuration documents.</summary>
 internal static class ConfigurationSchemas

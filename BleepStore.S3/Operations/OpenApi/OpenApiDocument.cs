@@ -2,9 +2,9 @@ using System.Buffers;
 using System.Collections.Immutable;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using BleepStore.Api.Requests;
+using BleepStore.S3.Requests;
 
-namespace BleepStore.Api.Operations.OpenApi;
+namespace BleepStore.S3.Operations.OpenApi;
 
 /// <summary>Generates and caches the OpenAPI 3.1.0 document from the operation definitions. Only the server URL varies by request.</summary>
 internal sealed class OpenApiDocument(ImmutableArray<S3OperationDefinition> operations)

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.OpenApi;
+namespace BleepStore.S3.Operations.OpenApi;
 
 /// <summary>Writes one operation into the API document.</summary>
 internal static class OpenApiOperation

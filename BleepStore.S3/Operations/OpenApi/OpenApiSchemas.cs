@@ -1,7 +1,7 @@
 using System.Text.Json;
-using BleepStore.Api.Wire.Xml;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Operations.OpenApi;
+namespace BleepStore.S3.Operations.OpenApi;
 
 /// <summary>Writes the schemas of XML bodies into the API document.</summary>
 internal static class OpenApiSchemas

@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
-using BleepStore.Api.Wire.Checksums;
+using BleepStore.S3.Wire.Checksums;
 
-namespace BleepStore.Api.Operations.OpenApi;
+namespace BleepStore.S3.Operations.OpenApi;
 
 /// <summary>Describes a query parameter or header. A parameter that has no description is documented as a string.</summary>
 /// <param name="Description">One sentence.</param>

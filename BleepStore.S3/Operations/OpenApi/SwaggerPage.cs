@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Operations.OpenApi;
+namespace BleepStore.S3.Operations.OpenApi;
 
 /// <summary>The HTML page that loads Swagger UI. It has no inline scripts, because the content security policy forbids them.</summary>
 internal static class SwaggerPage

@@ -1,7 +1,7 @@
 using System.Text.Encodings.Web;
 using Microsoft.Net.Http.Headers;
 
-namespace BleepStore.Api.Operations.OpenApi;
+namespace BleepStore.S3.Operations.OpenApi;
 
 /// <summary>The landing page shown when a browser opens the S3 endpoint. Other clients receive the normal S3 response.</summary>
 internal static class WelcomePage

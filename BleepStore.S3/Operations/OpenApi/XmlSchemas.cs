@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Wire.Checksums;
+using BleepStore.S3.Wire.Checksums;
 
-namespace BleepStore.Api.Operations.OpenApi;
+namespace BleepStore.S3.Operations.OpenApi;
 
 /// <summary>An element of an XML body.</summary>
 /// <param name="Name">Element name.</param>

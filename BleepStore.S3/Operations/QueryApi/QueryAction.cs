@@ -1,8 +1,8 @@
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Operations.QueryApi;
+namespace BleepStore.S3.Operations.QueryApi;
 
 /// <summary>Handles an IAM or STS request.</summary>
 internal delegate ValueTask<QueryResponse> QueryHandler(QueryRequest request, CancellationToken cancellationToken);

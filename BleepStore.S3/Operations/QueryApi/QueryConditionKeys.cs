@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Rules.Policies;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Rules.Policies;
 
-namespace BleepStore.Api.Operations.QueryApi;
+namespace BleepStore.S3.Operations.QueryApi;
 
 /// <summary>Provides policy condition keys for IAM and STS requests.</summary>
 internal sealed class QueryConditionKeys(QueryRequest request, TimeProvider time) : IConditionKeys

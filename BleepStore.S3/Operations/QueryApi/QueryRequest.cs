@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Operations.QueryApi.Iam;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Operations.QueryApi.Iam;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.QueryApi;
+namespace BleepStore.S3.Operations.QueryApi;
 
 /// <summary>An IAM or STS request.</summary>
 /// <param name="form">The request parameters.</param>

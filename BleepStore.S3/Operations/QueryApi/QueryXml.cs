@@ -1,8 +1,8 @@
 using System.Globalization;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Operations.QueryApi;
+namespace BleepStore.S3.Operations.QueryApi;
 
 /// <summary>Writes the XML response envelope and common elements for IAM and STS.</summary>
 internal static class QueryXml

@@ -1,6 +1,6 @@
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.QueryApi;
+namespace BleepStore.S3.Operations.QueryApi;
 
 /// <summary>Maps S3 authentication errors to IAM and STS errors, omitting S3's signature diagnostics.</summary>
 internal static class SignatureErrors

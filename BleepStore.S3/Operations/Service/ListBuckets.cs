@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using BleepStore.Api.Operations.Buckets;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Operations.Buckets;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Service;
+namespace BleepStore.S3.Operations.Service;
 
 /// <summary>ListBuckets: https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListBuckets.html</summary>
 internal sealed class ListBuckets(IMetadataStore metadata, StoreRegion storeRegion, ListingLimiter limiter) : IS3Operation

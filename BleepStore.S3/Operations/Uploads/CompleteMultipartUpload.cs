@@ -1,19 +1,19 @@
 using System.Globalization;
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Conditions;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Rules.Expiration;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Conditions;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Expiration;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
 using Commands = BleepStore.Metadata.Commands;
 
-namespace BleepStore.Api.Operations.Uploads;
+namespace BleepStore.S3.Operations.Uploads;
 
 /// <summary>CompleteMultipartUpload: https://docs.aws.amazon.com/AmazonS3/latest/API/API_CompleteMultipartUpload.html</summary>
 internal sealed class CompleteMultipartUpload(

@@ -1,20 +1,20 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Acl;
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Rules.Expiration;
-using BleepStore.Api.Rules.Locks;
-using BleepStore.Api.Rules.Quotas;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Acl;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Expiration;
+using BleepStore.S3.Rules.Locks;
+using BleepStore.S3.Rules.Quotas;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 using Commands = BleepStore.Metadata.Commands;
 
-namespace BleepStore.Api.Operations.Uploads;
+namespace BleepStore.S3.Operations.Uploads;
 
 /// <summary>CreateMultipartUpload: https://docs.aws.amazon.com/AmazonS3/latest/API/API_CreateMultipartUpload.html</summary>
 internal sealed class CreateMultipartUpload(IMetadataStore metadata, QuotaGuard quotas, EncryptionRules encryptions, AclReader acls, TimeProvider time) : IS3Operation

@@ -1,12 +1,12 @@
-using BleepStore.Api.Operations.Buckets;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Operations.Buckets;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Uploads;
+namespace BleepStore.S3.Operations.Uploads;
 
 /// <summary>ListMultipartUploads: https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListMultipartUploads.html</summary>
 internal sealed class ListMultipartUploads(IMetadataStore metadata, ListingLimiter limiter) : IS3Operation

@@ -1,14 +1,14 @@
 using System.Globalization;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Operations.Buckets;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Expiration;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.Buckets;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Expiration;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Uploads;
+namespace BleepStore.S3.Operations.Uploads;
 
 /// <summary>ListParts: https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListParts.html</summary>
 internal sealed class ListParts(IMetadataStore metadata, Authorizer authorizer, ListingLimiter limiter) : IS3Operation

@@ -2,15 +2,15 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Rules.Conditions;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Rules.Conditions;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Operations.Uploads;
+namespace BleepStore.S3.Operations.Uploads;
 
 /// <summary>A part listed in a CompleteMultipartUpload request.</summary>
 /// <param name="Number">1 to 10,000.</param>

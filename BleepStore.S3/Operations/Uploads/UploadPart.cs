@@ -1,19 +1,19 @@
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Rules.Quotas;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Quotas;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Operations.Uploads;
+namespace BleepStore.S3.Operations.Uploads;
 
 /// <summary>UploadPart: https://docs.aws.amazon.com/AmazonS3/latest/API/API_UploadPart.html</summary>
-internal sealed class UploadPart(IMetadataStore metadata, BlobWriter blobs, QuotaGuard quotas, EncryptionRules encryptions, UploadLimits limits, TimeProvider time) : IS3Operation
+internal sealed class UploadPart(IMetadataStore metadata, ContentWriter blobs, QuotaGuard quotas, EncryptionRules encryptions, UploadLimits limits, TimeProvider time) : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("UploadPart", "PUT", S3Resource.Object)
     {

@@ -1,20 +1,20 @@
 using System.Globalization;
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Conditions;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Rules.Quotas;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Conditions;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Quotas;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Uploads;
+namespace BleepStore.S3.Operations.Uploads;
 
 /// <summary>UploadPartCopy: https://docs.aws.amazon.com/AmazonS3/latest/API/API_UploadPartCopy.html</summary>
 internal sealed class UploadPartCopy(
-    IMetadataStore metadata, ObjectCopier copier, BlobWriter blobs, QuotaGuard quotas, EncryptionRules encryptions, DeferredResponses deferred, TimeProvider time) : IS3Operation
+    IMetadataStore metadata, ObjectCopier copier, ContentWriter blobs, QuotaGuard quotas, EncryptionRules encryptions, DeferredResponses deferred, TimeProvider time) : IS3Operation
 {
     private const string RangeHeader = "x-amz-copy-source-range";
 

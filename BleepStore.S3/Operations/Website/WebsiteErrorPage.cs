@@ -1,10 +1,10 @@
 using System.Net;
 using System.Text;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
+using BleepStore.S3.Wire.Protocol;
 using Microsoft.AspNetCore.WebUtilities;
 
-namespace BleepStore.Api.Operations.Website;
+namespace BleepStore.S3.Operations.Website;
 
 /// <summary>The default website error page, used when no custom error document is available.</summary>
 internal static class WebsiteErrorPage

@@ -1,12 +1,12 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Operations.Objects;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Website;
+namespace BleepStore.S3.Operations.Website;
 
 /// <summary>
 /// Serves a bucket as a static website. Each object is read with the permissions of an anonymous caller. See

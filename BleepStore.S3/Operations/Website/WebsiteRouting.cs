@@ -1,7 +1,7 @@
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.Website;
+namespace BleepStore.S3.Operations.Website;
 
 /// <summary>Applies website routing rules and builds redirects.</summary>
 internal static class WebsiteRouting

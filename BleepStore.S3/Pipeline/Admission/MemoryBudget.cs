@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
-using BleepStore.Api.Requests;
+using BleepStore.S3.Requests;
 
-namespace BleepStore.Api.Pipeline.Admission;
+namespace BleepStore.S3.Pipeline.Admission;
 
 /// <summary>
 /// Limits the memory that requests use for buffers. A request reserves all of its memory in one step and never waits for more, so requests

@@ -1,6 +1,6 @@
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Pipeline.Admission;
+namespace BleepStore.S3.Pipeline.Admission;
 
 /// <summary>The memory that a request needs.</summary>
 /// <param name="Bytes">The maximum number of bytes that the request buffers while it runs.</param>

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Threading.RateLimiting;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Requests;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Requests;
 
-namespace BleepStore.Api.Pipeline.Admission;
+namespace BleepStore.S3.Pipeline.Admission;
 
 /// <summary>The rates allowed for one account. Zero means unlimited.</summary>
 internal readonly record struct Rates(int RequestsPerSecond, int ListingsPerSecond);

@@ -1,9 +1,9 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Protocol;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace BleepStore.Api.Pipeline.Admission;
+namespace BleepStore.S3.Pipeline.Admission;
 
 /// <summary>
 /// Applies the rate limits and the memory budget to S3 requests. Each memory reservation is stored in <see cref="Exchange.Memory"/>, and

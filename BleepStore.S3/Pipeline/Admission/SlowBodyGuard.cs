@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Pipeline.Admission;
+namespace BleepStore.S3.Pipeline.Admission;
 
 /// <summary>
 /// Wraps a request body. Fails the request if the client sends the body too slowly while other requests are waiting for memory. Time spent

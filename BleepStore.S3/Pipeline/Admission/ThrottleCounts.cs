@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Pipeline.Admission;
+namespace BleepStore.S3.Pipeline.Admission;
 
 /// <summary>The limit that caused a <c>SlowDown</c> response.</summary>
 internal enum ThrottleReason

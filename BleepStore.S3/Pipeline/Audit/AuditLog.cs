@@ -1,7 +1,7 @@
 using System.Globalization;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Pipeline.Audit;
+namespace BleepStore.S3.Pipeline.Audit;
 
 /// <summary>
 /// Logs changes to identities, bucket configurations and the server. Also logs failed sign-ins, which are requests whose credentials were

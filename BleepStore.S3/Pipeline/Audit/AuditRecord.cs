@@ -1,8 +1,8 @@
 using System.Net;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Pipeline.Audit;
+namespace BleepStore.S3.Pipeline.Audit;
 
 /// <summary>
 /// Describes one change or sign-in attempt for the <see cref="AuditLog"/>. Values may contain untrusted text, because the log escapes and

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace BleepStore.Api.Pipeline.Audit;
+namespace BleepStore.S3.Pipeline.Audit;
 
 /// <summary>Limits the number of audit records per minute for clients without valid credentials, and counts the suppressed records. Thread-safe.</summary>
 /// <param name="report">

@@ -1,7 +1,7 @@
-using BleepStore.Api.Operations.QueryApi;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Operations.QueryApi;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Pipeline.Audit;
+namespace BleepStore.S3.Pipeline.Audit;
 
 /// <summary>Selects the parameters of an IAM or STS request that appear in its audit record.</summary>
 internal static class QueryAudit

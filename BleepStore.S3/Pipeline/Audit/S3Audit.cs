@@ -1,6 +1,6 @@
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Pipeline.Audit;
+namespace BleepStore.S3.Pipeline.Audit;
 
 /// <summary>
 /// Writes the audit record of an S3 request that creates, deletes or configures a bucket, or that has invalid credentials.

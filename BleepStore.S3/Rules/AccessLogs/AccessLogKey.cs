@@ -1,8 +1,8 @@
 using System.Globalization;
-using BleepStore.Api.Rules.Configurations;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Configurations;
 
-namespace BleepStore.Api.Rules.AccessLogs;
+namespace BleepStore.S3.Rules.AccessLogs;
 
 /// <summary>
 /// Builds the object keys of access logs. See

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Rules.Policies;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Rules.AccessLogs;
+namespace BleepStore.S3.Rules.AccessLogs;
 
 /// <summary>
 /// Checks whether the target bucket's policy denies access log delivery. Unlike AWS, BleepStore requires no explicit Allow, because the

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Rules.Acl;
+namespace BleepStore.S3.Rules.Acl;
 
 /// <summary>Server-wide ACL behavior.</summary>
 /// <param name="BucketOwnerOwnsObjects">Whether a new object belongs to the bucket owner even if another account or an anonymous client writes it.</param>

@@ -1,9 +1,9 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Rules.Acl;
+namespace BleepStore.S3.Rules.Acl;
 
 /// <summary>Reads the ACL for PutBucketAcl and PutObjectAcl from either the headers or the body.</summary>
 internal static class AclRequest

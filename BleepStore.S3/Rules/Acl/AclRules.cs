@@ -1,7 +1,7 @@
-using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
 
-namespace BleepStore.Api.Rules.Acl;
+namespace BleepStore.S3.Rules.Acl;
 
 /// <summary>Evaluates ACL grants for a caller's account. Identity policies are evaluated separately.</summary>
 internal static class AclRules

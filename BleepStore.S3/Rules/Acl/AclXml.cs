@@ -1,8 +1,8 @@
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Rules.Acl;
+namespace BleepStore.S3.Rules.Acl;
 
 /// <summary>Serializes an ACL as S3 XML.</summary>
 internal static class AclXml

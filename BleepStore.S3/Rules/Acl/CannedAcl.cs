@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Rules.Acl;
+namespace BleepStore.S3.Rules.Acl;
 
 /// <summary>The canned ACLs: https://docs.aws.amazon.com/AmazonS3/latest/userguide/acl-overview.html#canned-acl</summary>
 internal static class CannedAcl

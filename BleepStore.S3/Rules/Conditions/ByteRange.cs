@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Api.Rules.Conditions;
+namespace BleepStore.S3.Rules.Conditions;
 
 /// <summary>One byte range of an object.</summary>
 /// <param name="Offset">The offset of the first byte.</param>

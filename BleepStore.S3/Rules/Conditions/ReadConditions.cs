@@ -1,7 +1,7 @@
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Rules.Conditions;
+namespace BleepStore.S3.Rules.Conditions;
 
 /// <summary>
 /// Evaluates read preconditions. If-Match takes precedence over If-Unmodified-Since, and If-None-Match takes precedence over

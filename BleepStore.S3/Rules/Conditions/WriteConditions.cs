@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Locks;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Locks;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Rules.Conditions;
+namespace BleepStore.S3.Rules.Conditions;
 
 /// <summary>Parses write preconditions. They are checked before the body is read and again in the metadata transaction.</summary>
 internal static class WriteConditions

@@ -1,11 +1,11 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Bodies;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Protocol;
 using Commands = BleepStore.Metadata.Commands;
 
-namespace BleepStore.Api.Rules.Configurations;
+namespace BleepStore.S3.Rules.Configurations;
 
 /// <summary>Reads and stores configuration documents for bucket subresource operations.</summary>
 internal sealed class BucketConfigurations(IMetadataStore metadata, TimeProvider time)

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using ObjectTags = BleepStore.Api.Wire.Xml.Tags;
+using ObjectTags = BleepStore.S3.Wire.Xml.Tags;
 
-namespace BleepStore.Api.Rules.Configurations;
+namespace BleepStore.S3.Rules.Configurations;
 
 /// <summary>The tags of a bucket.</summary>
 /// <param name="Tags">The tags, in request order.</param>

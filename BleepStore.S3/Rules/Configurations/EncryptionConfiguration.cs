@@ -1,7 +1,7 @@
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Rules.Configurations;
+namespace BleepStore.S3.Rules.Configurations;
 
 /// <summary>A bucket's default encryption: https://docs.aws.amazon.com/AmazonS3/latest/userguide/bucket-encryption.html</summary>
 /// <param name="Algorithm"><c>AES256</c> or <c>aws:kms</c>.</param>

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Rules.Configurations;
+namespace BleepStore.S3.Rules.Configurations;
 
 /// <summary>
 /// Parses a bucket configuration from a request body. The default parser follows AWS's rules. To replace it, register an implementation of

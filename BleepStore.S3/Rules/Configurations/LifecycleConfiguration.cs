@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Rules.Configurations;
+namespace BleepStore.S3.Rules.Configurations;
 
 /// <summary>A bucket's lifecycle rules: https://docs.aws.amazon.com/AmazonS3/latest/userguide/intro-lifecycle-rules.html</summary>
 /// <param name="Rules">The rules, in request order.</param>

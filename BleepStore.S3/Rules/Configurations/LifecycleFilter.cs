@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Text;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Rules.Configurations;
+namespace BleepStore.S3.Rules.Configurations;
 
 /// <summary>Selects the objects to which a lifecycle rule applies.</summary>
 internal sealed record LifecycleFilter

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Rules.Configurations;
+namespace BleepStore.S3.Rules.Configurations;
 
 /// <summary>One rule of a lifecycle configuration.</summary>
 internal sealed record LifecycleRule

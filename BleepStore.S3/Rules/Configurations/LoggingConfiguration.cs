@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Rules.Acl;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Acl;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Rules.Configurations;
+namespace BleepStore.S3.Rules.Configurations;
 
 /// <summary>A bucket's access logging settings: https://docs.aws.amazon.com/AmazonS3/latest/userguide/ServerLogs.html</summary>
 internal sealed record LoggingConfiguration

@@ -1,7 +1,7 @@
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Rules.Configurations;
+namespace BleepStore.S3.Rules.Configurations;
 
 /// <summary>Determines who owns uploaded objects and whether ACLs apply.</summary>
 internal enum ObjectOwnership

@@ -1,6 +1,6 @@
-using BleepStore.Api.Wire.Xml;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Rules.Configurations;
+namespace BleepStore.S3.Rules.Configurations;
 
 /// <summary>A bucket's Requester Pays setting: https://docs.aws.amazon.com/AmazonS3/latest/userguide/RequesterPaysBuckets.html</summary>
 /// <param name="Payer"><c>BucketOwner</c> or <c>Requester</c>.</param>

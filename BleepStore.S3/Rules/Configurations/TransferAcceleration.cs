@@ -1,6 +1,6 @@
-using BleepStore.Api.Wire.Xml;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Rules.Configurations;
+namespace BleepStore.S3.Rules.Configurations;
 
 /// <summary>A bucket's Transfer Acceleration state. It is stored for client compatibility and has no effect.</summary>
 /// <param name="Status"><c>Enabled</c> or <c>Suspended</c>; null for a bucket that was never configured.</param>

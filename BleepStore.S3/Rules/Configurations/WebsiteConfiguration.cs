@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Rules.Configurations;
+namespace BleepStore.S3.Rules.Configurations;
 
 /// <summary>Static website settings: https://docs.aws.amazon.com/AmazonS3/latest/userguide/WebsiteHosting.html</summary>
 internal sealed record WebsiteConfiguration

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Rules.Cors;
+namespace BleepStore.S3.Rules.Cors;
 
 /// <summary>The origins allowed for buckets that have no CORS configuration.</summary>
 /// <param name="Origins">Origin patterns with at most one wildcard each. Empty by default.</param>

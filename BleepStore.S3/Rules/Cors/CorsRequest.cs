@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Rules.Cors;
+namespace BleepStore.S3.Rules.Cors;
 
 /// <summary>The CORS properties of a request.</summary>
 /// <param name="Origin">The value of the Origin header.</param>

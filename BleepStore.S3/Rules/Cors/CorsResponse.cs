@@ -1,7 +1,7 @@
 using System.Globalization;
-using BleepStore.Api.Rules.Configurations;
+using BleepStore.S3.Rules.Configurations;
 
-namespace BleepStore.Api.Rules.Cors;
+namespace BleepStore.S3.Rules.Cors;
 
 /// <summary>The result of evaluating CORS rules for a request.</summary>
 /// <param name="Request">The cross-origin request.</param>

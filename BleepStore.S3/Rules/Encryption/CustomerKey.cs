@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Rules.Encryption;
+namespace BleepStore.S3.Rules.Encryption;
 
 /// <summary>An SSE-C key, held only for the duration of a request. It is never stored or logged.</summary>
 /// <param name="key">The 32-byte encryption key.</param>

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Rules.Encryption;
+namespace BleepStore.S3.Rules.Encryption;
 
 /// <summary>
 /// The random encryption key of an object or multipart upload. Each segment (a separately stored piece of the data) is encrypted with a

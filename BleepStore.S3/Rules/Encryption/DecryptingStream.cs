@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Runtime.CompilerServices;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Rules.Encryption;
+namespace BleepStore.S3.Rules.Encryption;
 
 /// <summary>
 /// Decrypts a range of a segment (a separately stored piece of an object). The ciphertext consists of 64 KiB blocks called frames. Each

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Rules.Encryption;
+namespace BleepStore.S3.Rules.Encryption;
 
 /// <summary>
 /// The layout of encrypted data: a sequence of 64 KiB blocks called frames. Each frame holds ciphertext and ends with an authentication

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Runtime.CompilerServices;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Rules.Encryption;
+namespace BleepStore.S3.Rules.Encryption;
 
 /// <summary>
 /// Encrypts a stream in 64 KiB blocks called frames. The final frame is emitted only after the source has ended. If the source throws on

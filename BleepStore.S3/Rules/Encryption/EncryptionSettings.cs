@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Rules.Encryption;
+namespace BleepStore.S3.Rules.Encryption;
 
 /// <summary>Server-wide encryption settings.</summary>
 /// <param name="KmsKeys">The SSE-KMS keys.</param>

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Rules.Encryption;
+namespace BleepStore.S3.Rules.Encryption;
 
 /// <summary>
 /// Encrypts (wraps) an object's data key under a 32-byte wrapping key. The resulting envelope holds a salt, a commitment (a check value for

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace BleepStore.Api.Rules.Encryption;
+namespace BleepStore.S3.Rules.Encryption;
 
 /// <summary>A key configured in <c>encryption.kms.keys</c>.</summary>
 internal sealed class KmsKey(string id, byte[] material)

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Rules.Encryption;
+namespace BleepStore.S3.Rules.Encryption;
 
 /// <summary>An object's encryption settings and unwrapped data key.</summary>
 /// <param name="Record">The encryption metadata stored with the object.</param>

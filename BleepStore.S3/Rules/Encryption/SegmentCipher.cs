@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 
-namespace BleepStore.Api.Rules.Encryption;
+namespace BleepStore.S3.Rules.Encryption;
 
 /// <summary>
 /// Encrypts a segment (a separately stored piece of an object) in 64 KiB blocks called frames, using AES-256-GCM and a per-segment key. The

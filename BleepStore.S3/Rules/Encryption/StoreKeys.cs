@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Security.Cryptography;
-using BleepStore.Api.Authentication.Signatures;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.S3.Authentication.Signatures;
 
-namespace BleepStore.Api.Rules.Encryption;
+namespace BleepStore.S3.Rules.Encryption;
 
 /// <summary>
 /// Manages store keys, which encrypt (wrap) the per-object data keys of SSE-S3. Store keys are kept in the metadata store and are

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Rules.Expiration;
+namespace BleepStore.S3.Rules.Expiration;
 
 /// <summary>Converts the day counts in lifecycle rules to due dates.</summary>
 /// <param name="Day">The length of a day: normally 24 hours, but it can be shortened to test lifecycle rules.</param>

@@ -1,7 +1,7 @@
-using BleepStore.Api.Rules.Configurations;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Configurations;
 
-namespace BleepStore.Api.Rules.Expiration;
+namespace BleepStore.S3.Rules.Expiration;
 
 /// <summary>Pure functions that determine when lifecycle actions are due for object versions and uploads.</summary>
 internal static class LifecycleEvaluator

@@ -1,8 +1,8 @@
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Rules.Expiration;
+namespace BleepStore.S3.Rules.Expiration;
 
 /// <summary>
 /// Adds expiration and abort dates to responses. The dates always use 24-hour days, even if the server is configured with shorter days to

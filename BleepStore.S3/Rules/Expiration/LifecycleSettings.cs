@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Rules.Expiration;
+namespace BleepStore.S3.Rules.Expiration;
 
 /// <summary>Server-wide lifecycle settings.</summary>
 /// <param name="IsEnabled">If false, lifecycle rules are stored but not applied.</param>

@@ -1,7 +1,7 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Rules.Locks;
+namespace BleepStore.S3.Rules.Locks;
 
 /// <summary>
 /// Handles the governance retention bypass header. The permission check and the operation both read the header through this class, so a

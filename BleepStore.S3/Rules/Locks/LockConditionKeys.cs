@@ -1,10 +1,10 @@
 using System.Globalization;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Rules.Locks;
+namespace BleepStore.S3.Rules.Locks;
 
 /// <summary>
 /// Provides Object Lock condition keys for policies. For PutObjectRetention and PutObjectLegalHold, the values come from the XML body. For

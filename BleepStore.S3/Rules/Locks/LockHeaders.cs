@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Rules.Locks;
+namespace BleepStore.S3.Rules.Locks;
 
 /// <summary>Parses Object Lock request headers and writes the corresponding response headers.</summary>
 internal static class LockHeaders

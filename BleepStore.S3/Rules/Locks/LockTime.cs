@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Api.Rules.Locks;
+namespace BleepStore.S3.Rules.Locks;
 
 /// <summary>Parses and formats retain-until dates.</summary>
 internal static class LockTime

@@ -1,9 +1,9 @@
 using System.Globalization;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Rules.Locks;
+namespace BleepStore.S3.Rules.Locks;
 
 /// <summary>Parses and writes Object Lock configuration, retention and legal hold XML.</summary>
 internal static class LockXml

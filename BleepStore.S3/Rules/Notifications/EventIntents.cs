@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Events.Messages;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Rules.Notifications;
+namespace BleepStore.S3.Rules.Notifications;
 
 /// <summary>The available event targets (destinations such as webhooks) and the state of the event queue.</summary>
 /// <param name="Names">The target names allowed in bucket notification configurations.</param>

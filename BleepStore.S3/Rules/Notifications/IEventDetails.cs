@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Authentication.Signatures;
+using BleepStore.S3.Authentication.Signatures;
 
-namespace BleepStore.Api.Rules.Notifications;
+namespace BleepStore.S3.Rules.Notifications;
 
 /// <summary>
 /// Supplies extra values to store with each event. Non-AWS event formats, such as MinIO's, need these values. No implementation is

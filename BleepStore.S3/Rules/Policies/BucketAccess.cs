@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
-using BleepStore.Api.Rules.Configurations;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Configurations;
 
-namespace BleepStore.Api.Rules.Policies;
+namespace BleepStore.S3.Rules.Policies;
 
 /// <summary>A bucket's access control settings. Each stored document is compiled once and cached.</summary>
 /// <param name="Policy">The bucket policy, or null.</param>

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Rules.Policies;
+namespace BleepStore.S3.Rules.Policies;
 
 /// <summary>
 /// Validates a bucket policy. Its resources must belong to the bucket, and its actions and conditions must apply to those resources.

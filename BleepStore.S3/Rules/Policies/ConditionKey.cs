@@ -1,6 +1,6 @@
 using System.Collections.Frozen;
 
-namespace BleepStore.Api.Rules.Policies;
+namespace BleepStore.S3.Rules.Policies;
 
 /// <summary>Normalizes condition key names and lists the keys allowed in bucket policies.</summary>
 internal static class ConditionKey

@@ -1,6 +1,6 @@
 using System.Collections.Frozen;
 
-namespace BleepStore.Api.Rules.Policies;
+namespace BleepStore.S3.Rules.Policies;
 
 /// <summary>The type of comparison that a condition performs.</summary>
 internal enum Comparison

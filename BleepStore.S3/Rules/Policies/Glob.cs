@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Rules.Policies;
+namespace BleepStore.S3.Rules.Policies;
 
 /// <summary>
 /// Matches wildcard patterns: <c>*</c> matches any sequence and <c>?</c> matches one character. The caller marks which characters of the

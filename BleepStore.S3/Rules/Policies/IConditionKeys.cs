@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace BleepStore.Api.Rules.Policies;
+namespace BleepStore.S3.Rules.Policies;
 
 /// <summary>
 /// Supplies request values to policy conditions and variables. Implementations must return only values that the server knows or has verified. An

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace BleepStore.Api.Rules.Policies;
+namespace BleepStore.S3.Rules.Policies;
 
 /// <summary>A single operator and key in a statement's <c>Condition</c> block.</summary>
 /// <param name="Operator">The condition operator.</param>

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace BleepStore.Api.Rules.Policies;
+namespace BleepStore.S3.Rules.Policies;
 
 /// <summary>The policy type, which determines the required and allowed elements.</summary>
 internal enum PolicyKind

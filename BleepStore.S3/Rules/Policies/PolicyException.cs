@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Rules.Policies;
+namespace BleepStore.S3.Rules.Policies;
 
 /// <summary>Thrown when a policy document is invalid. The message matches the AWS error text.</summary>
 internal sealed class PolicyException(string message, string? detail = null, Exception? innerException = null) : Exception(message, innerException)

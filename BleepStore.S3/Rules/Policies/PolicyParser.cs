@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 
-namespace BleepStore.Api.Rules.Policies;
+namespace BleepStore.S3.Rules.Policies;
 
 /// <summary>Parses all policy types: https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_grammar.html</summary>
 internal static class PolicyParser

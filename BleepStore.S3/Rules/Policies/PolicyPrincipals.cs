@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace BleepStore.Api.Rules.Policies;
+namespace BleepStore.S3.Rules.Policies;
 
 /// <summary>The type of an entry in a <c>Principal</c> element.</summary>
 internal enum PrincipalKind

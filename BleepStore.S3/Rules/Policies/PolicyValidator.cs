@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Rules.Policies;
+namespace BleepStore.S3.Rules.Policies;
 
 /// <summary>Validates policy elements, using S3 error messages for bucket policies and IAM messages for other types.</summary>
 internal sealed class PolicyValidator(PolicyKind kind)

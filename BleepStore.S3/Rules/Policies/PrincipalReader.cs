@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using BleepStore.Api.Authentication.Identities;
+using BleepStore.S3.Authentication.Identities;
 
-namespace BleepStore.Api.Rules.Policies;
+namespace BleepStore.S3.Rules.Policies;
 
 /// <summary>Reads <c>Principal</c> and <c>NotPrincipal</c>: https://docs.aws.amazon.com/AmazonS3/latest/userguide/s3-bucket-user-policy-specifying-principal-intro.html</summary>
 internal static partial class PrincipalReader

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace BleepStore.Api.Rules.Policies;
+namespace BleepStore.S3.Rules.Policies;
 
 /// <summary>
 /// Determines whether a bucket policy is public. As in AWS, a policy counts as non-public only if all of its grants are limited to fixed

@@ -1,6 +1,6 @@
 using System.Collections.Frozen;
 
-namespace BleepStore.Api.Rules.Policies;
+namespace BleepStore.S3.Rules.Policies;
 
 /// <summary>The resource types to which an S3 action applies.</summary>
 [Flags]

@@ -1,9 +1,9 @@
-using BleepStore.Api.Rules.Content;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
 
-namespace BleepStore.Api.Rules.Quotas;
+namespace BleepStore.S3.Rules.Quotas;
 
 /// <summary>A bucket with its quota and current usage.</summary>
 internal sealed record QuotaStatus(BucketRecord Bucket, BucketQuota Quota, BucketUsage Usage);

@@ -1,10 +1,10 @@
-using BleepStore.Api.Requests;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Rules.Quotas;
+namespace BleepStore.S3.Rules.Quotas;
 
 /// <summary>
 /// Checks a write against its bucket's quota before any data is transferred. The check reserves nothing; the metadata command that commits

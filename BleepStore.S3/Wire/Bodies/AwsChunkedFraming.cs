@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 
-namespace BleepStore.Api.Wire.Bodies;
+namespace BleepStore.S3.Wire.Bodies;
 
 /// <summary>
 /// Decodes an <c>aws-chunked</c> body directly into the caller's buffer. Each chunk is verified only after it has been read, so callers

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Wire.Bodies;
+namespace BleepStore.S3.Wire.Bodies;
 
 /// <summary>The checksum of a fully read body.</summary>
 /// <param name="Algorithm">The algorithm chosen by the client or the multipart upload. Defaults to CRC64NVME.</param>

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Wire.Bodies;
+namespace BleepStore.S3.Wire.Bodies;
 
 /// <summary>Decodes a request body's framing and returns its payload.</summary>
 internal abstract class BodyFraming(Stream source) : IDisposable

@@ -1,8 +1,8 @@
 using System.Globalization;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Wire.Bodies;
+namespace BleepStore.S3.Wire.Bodies;
 
 /// <summary>An operation's constraints on its request body.</summary>
 /// <param name="MaxLengthBytes">The maximum length of the body, after <c>aws-chunked</c> decoding.</param>

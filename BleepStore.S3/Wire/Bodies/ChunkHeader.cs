@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace BleepStore.Api.Wire.Bodies;
+namespace BleepStore.S3.Wire.Bodies;
 
 /// <summary>
 /// Parses a chunk header of an <c>aws-chunked</c> body. The header is the chunk size in hex, followed by a signature if the chunk is

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Wire.Bodies;
+namespace BleepStore.S3.Wire.Bodies;
 
 /// <summary>Collects and verifies the trailers of an <c>aws-chunked</c> body.</summary>
 /// <param name="declared">The lowercase names from <c>x-amz-trailer</c>.</param>

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using BleepStore.Api.Wire.Checksums;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Wire.Bodies;
+namespace BleepStore.S3.Wire.Bodies;
 
 /// <summary>
 /// The length and digests declared in the request headers. The body is verified against these values after it has been read to the end.

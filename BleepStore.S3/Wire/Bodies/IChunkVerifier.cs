@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Wire.Bodies;
+namespace BleepStore.S3.Wire.Bodies;
 
 /// <summary>Verifies the chunk signatures of one body. Calls must be in chunk order and must not be concurrent.</summary>
 internal interface IChunkVerifier

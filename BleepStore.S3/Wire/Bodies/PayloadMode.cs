@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Wire.Bodies;
+namespace BleepStore.S3.Wire.Bodies;
 
 /// <summary>Specifies how a request body is verified against the request signature.</summary>
 internal abstract record PayloadMode

@@ -1,6 +1,6 @@
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Wire.Bodies;
+namespace BleepStore.S3.Wire.Bodies;
 
 /// <summary>
 /// A request body that is verified as it is read. <see cref="Open"/> validates the headers, and the final read validates the length and

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Wire.Bodies;
+namespace BleepStore.S3.Wire.Bodies;
 
 /// <summary>
 /// Measures and hashes a request body as it is read into the caller's buffer. If the length or a digest does not match, the final read

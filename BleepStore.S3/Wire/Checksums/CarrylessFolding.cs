@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
 
-namespace BleepStore.Api.Wire.Checksums;
+namespace BleepStore.S3.Wire.Checksums;
 
 /// <summary>
 /// Uses carry-less multiplication to reduce a long message to 16 bytes that have the same CRC remainder. This is called folding. Processes

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Wire.Checksums;
+namespace BleepStore.S3.Wire.Checksums;
 
 /// <summary>
 /// The supported S3 checksum algorithms. The numeric values are persisted. See

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Wire.Checksums;
+namespace BleepStore.S3.Wire.Checksums;
 
 /// <summary>The names and capabilities of a checksum algorithm.</summary>
 /// <param name="Name">The name used in <c>x-amz-checksum-algorithm</c> and in XML.</param>

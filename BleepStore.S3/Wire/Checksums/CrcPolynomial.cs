@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Numerics;
 using System.Runtime.Intrinsics.X86;
 
-namespace BleepStore.Api.Wire.Checksums;
+namespace BleepStore.S3.Wire.Checksums;
 
 /// <summary>
 /// Computes and combines CRCs for one polynomial. Values use reflected bit order: the coefficient of x^j is bit (width - 1 - j). Both the

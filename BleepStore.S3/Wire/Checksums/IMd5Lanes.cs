@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 
-namespace BleepStore.Api.Wire.Checksums;
+namespace BleepStore.S3.Wire.Checksums;
 
 /// <summary>
 /// A SIMD vector of 32-bit words. Each element ("lane") belongs to a separate MD5 computation. Function names follow RFC 1321.

@@ -1,7 +1,7 @@
 using System.Runtime.Intrinsics;
 using System.Runtime.Intrinsics.X86;
 
-namespace BleepStore.Api.Wire.Checksums;
+namespace BleepStore.S3.Wire.Checksums;
 
 /// <summary>
 /// Computes the MD5 of several request bodies at once with SIMD. A single MD5 is inherently sequential, but computing several in parallel,

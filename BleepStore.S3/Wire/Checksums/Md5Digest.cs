@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Threading.Tasks.Sources;
 
-namespace BleepStore.Api.Wire.Checksums;
+namespace BleepStore.S3.Wire.Checksums;
 
 /// <summary>
 /// Computes an MD5 (RFC 1321) incrementally. A large buffer may go to the <see cref="Md5Batcher"/>, which uses SIMD to hash it together

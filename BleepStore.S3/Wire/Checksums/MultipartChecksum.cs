@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Api.Wire.Checksums;
+namespace BleepStore.S3.Wire.Checksums;
 
 /// <summary>Computes a multipart object's checksum from its part checksums without reading object data.</summary>
 internal sealed class MultipartChecksum(ChecksumAlgorithm algorithm, ChecksumType type) : IDisposable

@@ -1,6 +1,6 @@
 using System.IO.Pipelines;
 
-namespace BleepStore.Api.Wire.Checksums;
+namespace BleepStore.S3.Wire.Checksums;
 
 /// <summary>
 /// Computes the MD5 of a request body. MD5 is the slowest step of a large upload, so this class hashes a copy of the data on another thread

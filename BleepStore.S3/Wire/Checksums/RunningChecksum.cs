@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Security.Cryptography;
 
-namespace BleepStore.Api.Wire.Checksums;
+namespace BleepStore.S3.Wire.Checksums;
 
 /// <summary>An incremental checksum. An instance is not thread-safe and cannot be reused.</summary>
 internal abstract class RunningChecksum : IDisposable

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Net;
 
-namespace BleepStore.Api.Wire.Protocol;
+namespace BleepStore.S3.Wire.Protocol;
 
 /// <summary>The rules for bucket names: https://docs.aws.amazon.com/AmazonS3/latest/userguide/bucketnamingrules.html</summary>
 internal static class BucketName

@@ -1,6 +1,6 @@
 using System.Reflection;
 
-namespace BleepStore.Api.Wire.Protocol;
+namespace BleepStore.S3.Wire.Protocol;
 
 /// <summary>Version information for this build.</summary>
 internal static class BuildInformation

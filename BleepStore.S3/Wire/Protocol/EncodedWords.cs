@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace BleepStore.Api.Wire.Protocol;
+namespace BleepStore.S3.Wire.Protocol;
 
 /// <summary>
 /// Encodes and decodes non-ASCII user metadata as RFC 2047 encoded words. See

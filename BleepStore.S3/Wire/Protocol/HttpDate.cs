@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Api.Wire.Protocol;
+namespace BleepStore.S3.Wire.Protocol;
 
 /// <summary>Parses and formats HTTP dates, which have one-second resolution.</summary>
 internal static class HttpDate

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 
-namespace BleepStore.Api.Wire.Protocol;
+namespace BleepStore.S3.Wire.Protocol;
 
 /// <summary>Escapes untrusted text so that it cannot forge log entries or send control sequences to a terminal.</summary>
 internal static class LogText

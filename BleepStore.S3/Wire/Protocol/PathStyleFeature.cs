@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Wire.Protocol;
+namespace BleepStore.S3.Wire.Protocol;
 
 /// <summary>
 /// Marks a request as path-style. Its host is never treated as a bucket name, even if the host is a subdomain of a configured S3 or website

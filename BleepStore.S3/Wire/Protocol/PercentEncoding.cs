@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 
-namespace BleepStore.Api.Wire.Protocol;
+namespace BleepStore.S3.Wire.Protocol;
 
 /// <summary>
 /// Percent-encoding for S3 signatures and listings. Unreserved characters are kept. Every other UTF-8 byte is written as uppercase

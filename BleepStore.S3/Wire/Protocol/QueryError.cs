@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Wire.Protocol;
+namespace BleepStore.S3.Wire.Protocol;
 
 /// <summary>An IAM or STS error.</summary>
 /// <param name="Code">The error code that clients branch on.</param>

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Wire.Protocol;
+namespace BleepStore.S3.Wire.Protocol;
 
 /// <summary>An AWS service that uses the Query protocol: form-encoded requests and XML responses.</summary>
 /// <param name="Name">The service name used in SigV4 credential scopes and as the prefix of policy actions, such as <c>iam</c>.</param>

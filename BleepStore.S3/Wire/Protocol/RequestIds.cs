@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
 
-namespace BleepStore.Api.Wire.Protocol;
+namespace BleepStore.S3.Wire.Protocol;
 
 /// <summary>
 /// Generates request IDs with the SplitMix64 pseudorandom generator and a random seed. An instance never repeats an ID, and IDs from

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace BleepStore.Api.Wire.Protocol;
+namespace BleepStore.S3.Wire.Protocol;
 
 /// <summary>
 /// An S3 error. Handlers return it as a value. Parsers, authentication code and body streams throw it wrapped in an

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Wire.Protocol;
+namespace BleepStore.S3.Wire.Protocol;
 
 /// <summary>S3 protocol limits: https://docs.aws.amazon.com/AmazonS3/latest/userguide/qfacts.html</summary>
 internal static class S3Limits

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Api.Wire.Protocol;
+namespace BleepStore.S3.Wire.Protocol;
 
 /// <summary>Parses integers strictly. <c>int.TryParse</c> alone is too lenient, because it ignores trailing NUL characters.</summary>
 internal static class S3Number

@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
 
-namespace BleepStore.Api.Wire.Protocol;
+namespace BleepStore.S3.Wire.Protocol;
 
 /// <summary>A query string parameter, with one level of percent-encoding removed.</summary>
 /// <param name="Name">Decoded name; case matters.</param>

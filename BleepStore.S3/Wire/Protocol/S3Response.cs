@@ -1,10 +1,10 @@
 using System.IO.Pipelines;
 using System.Runtime.InteropServices;
-using BleepStore.Api.Pipeline;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Wire.Protocol;
+namespace BleepStore.S3.Wire.Protocol;
 
 /// <summary>A handler's response, which <see cref="S3ResponseWriter"/> sends.</summary>
 internal sealed class S3Response

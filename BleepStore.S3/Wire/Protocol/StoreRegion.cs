@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Wire.Protocol;
+namespace BleepStore.S3.Wire.Protocol;
 
 /// <summary>The store's configured region.</summary>
 /// <param name="Name">The region name, such as <c>us-east-1</c>.</param>

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Wire.Xml;
+namespace BleepStore.S3.Wire.Xml;
 
 /// <summary>S3 XML namespaces and ETag formatting.</summary>
 internal static class S3Xml

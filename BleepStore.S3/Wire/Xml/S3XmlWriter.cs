@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 
-namespace BleepStore.Api.Wire.Xml;
+namespace BleepStore.S3.Wire.Xml;
 
 /// <summary>
 /// A minimal UTF-8 XML writer. .NET's XmlWriter is too slow: for a list response of 10,000 elements, writing the XML would take as long as

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Wire.Xml;
+namespace BleepStore.S3.Wire.Xml;
 
 /// <summary>Parses, validates and writes tags: https://docs.aws.amazon.com/AmazonS3/latest/userguide/object-tagging.html</summary>
 internal static class Tags

@@ -2,9 +2,9 @@ using System.Buffers;
 using System.Collections.Immutable;
 using System.Text;
 using System.Xml;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Wire.Xml;
+namespace BleepStore.S3.Wire.Xml;
 
 /// <summary>An element of a small XML request body, parsed with DTDs and external entities disabled.</summary>
 /// <param name="Name">Local name.</param>

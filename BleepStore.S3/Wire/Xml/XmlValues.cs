@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Wire.Protocol;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Wire.Xml;
+namespace BleepStore.S3.Wire.Xml;
 
 /// <summary>Reads typed values from configuration XML and validates them as S3 does.</summary>
 internal static class XmlValues

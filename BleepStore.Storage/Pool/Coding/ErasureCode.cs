@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Coding;
 
 /// <summary>
 /// The number of data and parity shards of a blob, written as <c>4+2</c>. Any <paramref name="Data"/> shards are enough to restore the

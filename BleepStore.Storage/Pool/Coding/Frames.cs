@@ -1,7 +1,7 @@
 using System.Buffers;
 using BleepStore.Storage.Local;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Coding;
 
 /// <summary>
 /// Pools the buffers for frames. A frame is a block of up to 64 KiB of one shard, with its own checksum on disk. A stripe consists of one

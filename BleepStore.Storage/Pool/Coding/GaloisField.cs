@@ -1,4 +1,4 @@
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Coding;
 
 /// <summary>Arithmetic in GF(2^8) with the polynomial 0x11D. Addition is XOR.</summary>
 internal static class GaloisField

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Coding;
 
 /// <summary>
 /// Computes a stripe's parity frames from its k data frames, or restores lost data frames from any k intact frames. A stripe consists of

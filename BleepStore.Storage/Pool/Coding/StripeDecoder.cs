@@ -1,4 +1,6 @@
-namespace BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Streaming;
+
+namespace BleepStore.Storage.Pool.Coding;
 
 /// <summary>
 /// Provides the data frames that a read needs from a stripe. A stripe consists of one block, called a frame, from each shard. If a needed

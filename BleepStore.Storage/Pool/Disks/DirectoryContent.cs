@@ -1,7 +1,7 @@
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// Describes the content of a directory that is expected to be a disk. In a storage pool, a disk is a directory that stores shards and is

@@ -1,4 +1,4 @@
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>Finds the device that holds a directory.</summary>
 internal static class DiskDevice

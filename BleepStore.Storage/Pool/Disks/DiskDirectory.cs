@@ -1,6 +1,6 @@
 using BleepStore.Storage.FileSystem;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// A directory where a node expects to find a disk of the storage pool, typically a mount point. Each directory has its own thread, so that

@@ -2,8 +2,9 @@ using System.Collections.Immutable;
 using System.Runtime.ExceptionServices;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// Finds and opens a node's disks at startup. It searches the configured directories and the directories that are recorded in

@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// Writes one shard to its own file. File system calls run on the disk's dedicated I/O threads. The source stream is read on other threads,

@@ -3,7 +3,7 @@ using System.Text;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// A counter on a disk that increases while the disk receives shards. Cluster nodes record it in the metadata. A disk whose counter is

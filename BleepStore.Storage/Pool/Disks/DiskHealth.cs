@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using BleepStore.Storage.FileSystem;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// Tracks the file system calls on an open disk and decides when the disk has failed. A failed disk stays failed until it is reopened with

@@ -1,7 +1,7 @@
 using System.Text.Json.Serialization;
 using BleepStore.Storage.FileSystem;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// The content of <c>disk.json</c>, which marks a directory as a disk of the storage pool. The file is written once and never changed.

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// Opens a node's disks. The disk ID stored in each directory determines which disk the directory holds. Methods with a directory parameter

@@ -1,7 +1,7 @@
 using System.Buffers;
 using BleepStore.Storage.Local;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// Reads a range of a shard, using the disk's dedicated I/O threads. The data passes through a private buffer. Otherwise, a hung read could

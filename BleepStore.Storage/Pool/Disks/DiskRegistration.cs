@@ -1,4 +1,7 @@
-namespace BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Status;
+
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// Updates the <see cref="PoolMap"/> from what the online disks report. Every node runs this update, so the result must be the same on

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// Represents a disk from the time it is opened until it fails. All file calls (calls to the file system) run on the session's own threads.

@@ -1,4 +1,4 @@
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// Keeps a disk's free space above a minimum (the reserve). A write must first be admitted (<see cref="TryAdmit"/>), which deducts its size

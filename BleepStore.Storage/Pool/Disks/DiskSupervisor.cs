@@ -1,7 +1,10 @@
 using System.Collections.Concurrent;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
+using BleepStore.Storage.Pool.Status;
 using Microsoft.Extensions.Logging;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// Changes the states of disks. If a disk stays offline or its node leaves the cluster, this class starts rebuilding the disk's shards on

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>The result of reading a whole shard.</summary>
 internal enum ShardState

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Local.Packs;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// A disk of this node. It stores each shard as a blob of <see cref="LocalObjectStorage"/>. When the disk fails and is reopened, this

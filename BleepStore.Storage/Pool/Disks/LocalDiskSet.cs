@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>The disks of this node. A periodic probe takes hung, unmounted and failing disks offline, and reopens the disks that return.</summary>
 internal sealed class LocalDiskSet : IDiskSet

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local.Packs;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>What a process may do to its disks.</summary>
 internal enum DiskAccess

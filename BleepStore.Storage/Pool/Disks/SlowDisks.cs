@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// Remembers the disks that were recently too slow for a read, so that later reads avoid them. Without this list, a read of a multipart

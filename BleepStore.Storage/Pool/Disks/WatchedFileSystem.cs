@@ -1,6 +1,6 @@
 using BleepStore.Storage.FileSystem;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// Wraps a file system so that <see cref="DiskHealth"/> can track the duration and errors of every call. Rejects all calls once the disk

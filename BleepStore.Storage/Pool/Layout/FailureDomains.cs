@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Layout;
 
 /// <summary>
 /// Groups disks into failure domains, and decides which erasure codes are usable with those domains. A failure domain is a set of disks

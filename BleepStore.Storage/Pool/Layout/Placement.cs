@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
+using BleepStore.Storage.Pool.Coding;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Layout;
 
 /// <summary>The location of one shard of a blob.</summary>
 /// <param name="Disk">The disk, or the default ID if the shard is missing.</param>

@@ -1,6 +1,9 @@
 using System.Collections.Immutable;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Layout;
 
 /// <summary>
 /// Decides where shards belong, given one version of the pool map. A layout is immutable, except that it sees the live status of each disk.

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using BleepStore.Storage.Pool.Status;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Layout;
 
 /// <summary>A disk's entry in the <see cref="PoolMap"/>, with its last known location.</summary>
 internal sealed record DiskEntry(uint Number, string Node, string? Zone, string Path, string Device, bool HasLegacyBlobs)

@@ -1,6 +1,9 @@
 using System.Collections.Immutable;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Streaming;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Repair;
 
 /// <summary>
 /// Repairs or moves one blob, or converts it to another erasure code. It writes the shards that the blob lacks, and then replaces the

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Repair;
 
 /// <summary>Enumerates blobs for background work.</summary>
 internal static class BlobScans

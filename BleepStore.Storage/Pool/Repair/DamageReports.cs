@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
+using BleepStore.Storage.Pool.Layout;
 using Microsoft.Extensions.Logging;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Repair;
 
 /// <summary>
 /// Records corrupt and missing shards in the metadata. Each such shard is marked as suspect in the blob's <see cref="Placement"/>, which

@@ -1,6 +1,7 @@
+using BleepStore.Storage.Pool.Status;
 using Microsoft.Extensions.Logging;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Repair;
 
 /// <summary>
 /// Runs a pool's background tasks. Every node watches the pool map for changes, records damaged shards, and deletes unneeded shards from

@@ -1,4 +1,7 @@
-namespace BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Status;
+
+namespace BleepStore.Storage.Pool.Repair;
 
 /// <summary>
 /// Moves shards from nearly full disks to emptier ones. A new blob needs free space on several disks, so the space on a newly added disk is

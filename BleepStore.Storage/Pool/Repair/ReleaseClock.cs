@@ -1,4 +1,4 @@
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Repair;
 
 /// <summary>
 /// Provides the timestamps for releases. A release is a queued request to delete the old copy of a moved shard. It gets its timestamp

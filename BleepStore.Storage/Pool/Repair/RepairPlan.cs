@@ -1,6 +1,9 @@
 using System.Collections.Immutable;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Repair;
 
 /// <summary>A request to move a blob's shard off a disk, although the placement rules allow the shard to stay there.</summary>
 /// <param name="Excluded">The disks that must not receive the shard, including <paramref name="Source"/>.</param>

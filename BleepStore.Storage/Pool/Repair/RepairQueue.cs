@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Repair;
 
 /// <summary>
 /// Works through the repair queue, starting with the blobs that have the least redundancy left. The cost of a pass depends on the queue's

@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Repair;
 
 /// <summary>
 /// Deletes unneeded shards from this node's disks. A release is a queued request to delete one shard. The shard is deleted only after the

@@ -1,4 +1,9 @@
-namespace BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Status;
+
+namespace BleepStore.Storage.Pool.Repair;
 
 /// <summary>
 /// Searches all disks for the shards of blobs that cannot be read from their recorded locations. For example, metadata that is restored

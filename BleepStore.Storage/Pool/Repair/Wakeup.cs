@@ -1,6 +1,6 @@
 using System.Threading.Tasks.Sources;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Repair;
 
 /// <summary>
 /// An auto-reset event for one waiter. Waiting does not allocate. The waiter must recheck its condition, because a signal may be left over

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
+using BleepStore.Storage.Pool.Layout;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Status;
 
 /// <summary>The counts from the repair queue that concern one node.</summary>
 /// <param name="Missing">The number of under-replicated blobs whose missing shard could be placed on the node.</param>

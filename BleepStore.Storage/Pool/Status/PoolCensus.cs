@@ -1,6 +1,9 @@
 using System.Globalization;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Status;
 
 /// <summary>Counts the blobs that lack shards, and describes the state of the pool for operators.</summary>
 internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, BlobRepairer repairer)

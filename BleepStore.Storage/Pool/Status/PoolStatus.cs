@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Disks;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Status;
 
 /// <summary>The role of a disk in the pool. The names are persisted.</summary>
 internal enum DiskState

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Status;
 
 /// <summary>
 /// Runs the survey, which checks every blob once after the pool map has changed and queues the misplaced blobs for repair. If a blob was

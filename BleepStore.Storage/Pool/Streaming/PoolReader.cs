@@ -1,4 +1,7 @@
-namespace BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
+
+namespace BleepStore.Storage.Pool.Streaming;
 
 /// <summary>
 /// Reads blobs. A blob can move to other disks after a request has looked up its locator (the record of where its shards are). If a read

@@ -1,7 +1,10 @@
 using System.Collections.Immutable;
 using BleepStore.Storage.Local;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Streaming;
 
 /// <summary>
 /// Writes new blobs. A write succeeds only if the synced shards are enough to restore the blob after the loss of any one failure domain.

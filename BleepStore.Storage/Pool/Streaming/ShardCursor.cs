@@ -1,4 +1,9 @@
-namespace BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
+
+namespace BleepStore.Storage.Pool.Streaming;
 
 /// <summary>The result of fetching one frame of a shard.</summary>
 internal enum FrameState

@@ -1,4 +1,8 @@
-namespace BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+
+namespace BleepStore.Storage.Pool.Streaming;
 
 /// <summary>
 /// Reads a range of a blob from its shards, stripe by stripe. A stripe consists of one block, called a frame, from each shard. Only the

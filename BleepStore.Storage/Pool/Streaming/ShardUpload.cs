@@ -1,4 +1,8 @@
-namespace BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
+
+namespace BleepStore.Storage.Pool.Streaming;
 
 /// <summary>
 /// Writes one shard to one disk. This object is also the content stream that is passed to <see cref="IDisk.WriteAsync"/>. The stream copies

@@ -1,4 +1,9 @@
-namespace BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
+
+namespace BleepStore.Storage.Pool.Streaming;
 
 /// <summary>
 /// Feeds the stripes of one blob to its target disks, and drops targets that lag behind the others. A stripe consists of one block from

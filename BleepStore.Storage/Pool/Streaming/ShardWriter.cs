@@ -1,8 +1,11 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Globalization;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
 
-namespace BleepStore.Storage.Pool;
+namespace BleepStore.Storage.Pool.Streaming;
 
 /// <summary>The result of writing a blob's shards.</summary>
 /// <param name="Length">The blob's length. If all targets failed, this is only the number of bytes that were read before then.</param>

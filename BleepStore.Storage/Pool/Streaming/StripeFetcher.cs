@@ -1,4 +1,8 @@
-namespace BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
+
+namespace BleepStore.Storage.Pool.Streaming;
 
 /// <summary>The data frames that a read needs from one stripe. A stripe consists of one block, called a frame, from each shard.</summary>
 /// <param name="First">The index of the first data shard.</param>

@@ -1,4 +1,6 @@
-namespace BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Coding;
+
+namespace BleepStore.Storage.Pool.Streaming;
 
 /// <summary>
 /// A ring buffer for the most recent stripes of a blob that is being written. A stripe consists of one block, called a frame, from each

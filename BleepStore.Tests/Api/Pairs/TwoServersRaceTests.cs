@@ -3,8 +3,8 @@ using System.Net;
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
+using BleepStore.Api.CommandLine;
+using BleepStore.Api.Configuration;
 
 namespace BleepStore.Tests.Api.Pairs;
 

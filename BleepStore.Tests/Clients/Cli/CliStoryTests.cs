@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
-using BleepStore.Api.Operations;
-using BleepStore.Api.Operations.QueryApi;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Operations.QueryApi;
 
 namespace BleepStore.Tests.Clients.Cli;
 
@@ -81,7 +81,7 @@ public sealed class CliStoryTests(CliServer fixture) : IClassFixture<CliServer>
     private static IEnumerable<string> Actions()
         => typeof(IQueryActions).Assembly.GetTypes()
             .Where(type => type is { IsClass: true, IsAbstract: false } && type.IsAssignableTo(typeof(IQueryActions)))
-            .Where(type => type != typeof(BleepStore.Api.Minio.MinioAssumeRole)) // It wraps the actions of another class.
+            .Where(type => type != typeof(BleepStore.Minio.MinioAssumeRole)) // It wraps the actions of another class.
             .SelectMany(type => ((IQueryActions)RuntimeHelpers.GetUninitializedObject(type)).Actions)
             .Select(action => action.Name);
 }

@@ -1,10 +1,13 @@
-using BleepStore.Api.Maintenance.Pool;
 using BleepStore.Cluster;
+using BleepStore.Maintenance.Pool;
 using BleepStore.Metadata.Etcd;
 using BleepStore.Metadata.Shared;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
 
 namespace BleepStore.Tests.Cluster.Faults;
 

@@ -2,6 +2,7 @@ using BleepStore.Cluster.Log;
 using BleepStore.Metadata;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using Microsoft.Extensions.Logging.Abstractions;
 using static BleepStore.Tests.Cluster.Log.ReplicaCommits;
 

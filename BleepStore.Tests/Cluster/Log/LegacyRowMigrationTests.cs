@@ -4,6 +4,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Etcd;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Lanes;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
 using Microsoft.Extensions.Logging.Abstractions;

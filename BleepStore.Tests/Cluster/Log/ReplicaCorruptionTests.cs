@@ -3,6 +3,7 @@ using BleepStore.Cluster;
 using BleepStore.Cluster.Log;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using BleepStore.Tests.Metadata;
 
 namespace BleepStore.Tests.Cluster.Log;

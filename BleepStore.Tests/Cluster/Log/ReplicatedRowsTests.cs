@@ -1,6 +1,7 @@
 using System.Text;
 using BleepStore.Cluster.Log;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Cluster.Log;

@@ -1,11 +1,11 @@
 using System.Text;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Rules.Encryption;
-using BleepStore.Api.Server.Hosting;
-using BleepStore.Api.Server.RootKeys;
+using BleepStore.Api.RootKeys;
+using BleepStore.Api.Store;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Metadata;
 

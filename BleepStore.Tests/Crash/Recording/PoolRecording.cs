@@ -1,8 +1,12 @@
 using System.Globalization;
 using System.Text.Json;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.CommandLine;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
 using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Crash.Recording;

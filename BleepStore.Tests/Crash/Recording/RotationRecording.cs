@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.CommandLine;
 using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Crash.Recording;

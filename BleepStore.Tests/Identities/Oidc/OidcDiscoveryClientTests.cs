@@ -3,9 +3,9 @@ using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using BleepStore.Api.Authentication.Identities.Oidc;
 using BleepStore.Events.Http;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities.Oidc;
 
 namespace BleepStore.Tests.Identities.Oidc;
 

@@ -1,5 +1,6 @@
 using BleepStore.Metadata.Cosmos;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Tests.Metadata.Partitioned;
 

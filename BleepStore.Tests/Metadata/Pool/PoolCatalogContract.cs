@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Rules.Encryption;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
 
 namespace BleepStore.Tests.Metadata.Pool;
 
@@ -116,7 +118,7 @@ public abstract class PoolCatalogContract<TEngine> : PoolCatalogTest<TEngine>
     public async Task A_relocation_of_a_moved_overwritten_or_unknown_blob_changes_nothing()
     {
         var (moved, overwritten) = (await PutAsync("moved", PoolBlob(0)), await PutAsync("overwritten", PoolBlob(0)));
-        await Catalog.RelocateAsync(BlobWriter.ToBlob(moved), Locator(0, 1), [], Cancellation);
+        await Catalog.RelocateAsync(ContentWriter.ToBlob(moved), Locator(0, 1), [], Cancellation);
         await PutAsync("overwritten", NewBlob());
         await ExecuteAsync(Initiate("multi", "upload"));
         var replaced = await PutPartAsync(1, PoolBlob(0));
@@ -194,7 +196,7 @@ public abstract class PoolCatalogContract<TEngine> : PoolCatalogTest<TEngine>
         var rest = await Catalog.ListBlobsAsync(first.Cursor.ShouldNotBeNull(), limit: 4, Cancellation);
 
         first.Blobs.ShouldBeEmpty();
-        rest.Blobs.ShouldBe(live.Select(BlobWriter.ToBlob));
+        rest.Blobs.ShouldBe(live.Select(ContentWriter.ToBlob));
         rest.Cursor.ShouldBeNull();
     }
 
@@ -264,7 +266,7 @@ public abstract class PoolCatalogContract<TEngine> : PoolCatalogTest<TEngine>
 
         await RelocateAsync(blob, Locator(1, 1));
 
-        (await CatalogOf(snapshot).ListBlobsAsync(after: null, 10, Cancellation)).Blobs.ShouldBe([BlobWriter.ToBlob(blob)]);
+        (await CatalogOf(snapshot).ListBlobsAsync(after: null, 10, Cancellation)).Blobs.ShouldBe([ContentWriter.ToBlob(blob)]);
         (await CatalogOf(snapshot).FindAsync(IdOf(deleted), Cancellation)).Blob.ShouldBeNull();
         (await CatalogOf(snapshot).ListRepairsAsync(after: null, 10, Cancellation)).Single().Locator.ShouldBe(blob.Locator);
     }

@@ -1,12 +1,14 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using BleepStore.Api.Maintenance.Pool;
-using BleepStore.Api.Rules.Content;
+using BleepStore.Maintenance.Pool;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
 
 namespace BleepStore.Tests.Metadata.Pool;
 
@@ -45,7 +47,7 @@ public abstract class PoolCatalogTest<TEngine> : StoreTest<TEngine>
     private protected async Task SetEpochAsync(long epoch)
         => (await Catalog.UpdateMapAsync(await Catalog.ReadMapAsync(Cancellation), epoch.ToString(CultureInfo.InvariantCulture), epoch, Cancellation)).ShouldBeTrue();
 
-    private protected ValueTask<bool> RelocateAsync(Segment segment, string locator) => Catalog.RelocateAsync(BlobWriter.ToBlob(segment), locator, [Release(segment)], Cancellation);
+    private protected ValueTask<bool> RelocateAsync(Segment segment, string locator) => Catalog.RelocateAsync(ContentWriter.ToBlob(segment), locator, [Release(segment)], Cancellation);
 
     private protected async Task<string?> FindLocatorAsync(Segment segment) => (await Catalog.FindAsync(IdOf(segment), Cancellation)).Blob?.Locator;
 

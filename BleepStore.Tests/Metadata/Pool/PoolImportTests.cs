@@ -1,8 +1,8 @@
-using BleepStore.Api.Maintenance.Migration;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.Storage;
 using BleepStore.Storage.Memory;
+using BleepStore.Transfer.Migration;
 
 namespace BleepStore.Tests.Metadata.Pool;
 

@@ -1,6 +1,8 @@
-using BleepStore.Api.Rules.Content;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Metadata.Shared.Rows;
+using BleepStore.S3.Content.Writing;
 
 namespace BleepStore.Tests.Metadata.Pool;
 
@@ -26,7 +28,7 @@ public sealed class SharedPoolCatalogTests : PoolCatalogTest<ObservedEngine>
         var blob = await PutAsync("key", PoolBlob(0));
         await using var other = await OpenOtherAsync();
 
-        (await RaceAsync(() => CatalogOf(other).RelocateAsync(BlobWriter.ToBlob(blob), Locator(1, 1), [], Cancellation), () => SetEpochAsync(2))).ShouldBeTrue();
+        (await RaceAsync(() => CatalogOf(other).RelocateAsync(ContentWriter.ToBlob(blob), Locator(1, 1), [], Cancellation), () => SetEpochAsync(2))).ShouldBeTrue();
 
         (await RepairsAsync()).ShouldBe([IdOf(blob)]);
     }
@@ -38,7 +40,7 @@ public sealed class SharedPoolCatalogTests : PoolCatalogTest<ObservedEngine>
         var blob = await PutAsync("key", PoolBlob(0));
         await using var other = await OpenOtherAsync();
 
-        var results = await Task.WhenAll(CatalogOf(other).RelocateAsync(BlobWriter.ToBlob(blob), Locator(1, 1), [], Cancellation).AsTask(), RelocateAsync(blob, Locator(1, 2)).AsTask());
+        var results = await Task.WhenAll(CatalogOf(other).RelocateAsync(ContentWriter.ToBlob(blob), Locator(1, 1), [], Cancellation).AsTask(), RelocateAsync(blob, Locator(1, 2)).AsTask());
 
         results.Order().ShouldBe([false, true]);
         (await FindLocatorAsync(blob)).ShouldBe(Locator(1, results[0] ? 1 : 2));

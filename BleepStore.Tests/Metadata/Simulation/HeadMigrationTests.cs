@@ -3,6 +3,8 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Tests.Metadata.Simulation;
 

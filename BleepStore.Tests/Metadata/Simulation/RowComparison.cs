@@ -1,6 +1,8 @@
 using System.Text;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Metadata.Shared.Rows;
 using MemoryState = BleepStore.Metadata.Memory.MemoryState;
 
 namespace BleepStore.Tests.Metadata.Simulation;

@@ -1,5 +1,8 @@
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Commits;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Tests.Metadata.Simulation;
 

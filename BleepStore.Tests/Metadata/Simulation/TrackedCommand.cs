@@ -2,6 +2,8 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Engines;
 using BleepStore.Metadata.Shared;
+using BleepStore.Metadata.Shared.Commits;
+using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Tests.Metadata.Simulation;
 

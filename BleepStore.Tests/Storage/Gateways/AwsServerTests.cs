@@ -1,6 +1,7 @@
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Api.Server.CommandLine;
+using BleepStore.Api.CommandLine;
+using BleepStore.Api.Startup;
 using BleepStore.Storage;
 using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Processes;

@@ -2,6 +2,8 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Tests.Storage.Pool;
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Repair;
 
 namespace BleepStore.Tests.Storage.Pool;
 

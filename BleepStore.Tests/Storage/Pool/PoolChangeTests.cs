@@ -1,4 +1,6 @@
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Repair;
+using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Tests.Storage.Pool;
 

@@ -1,5 +1,7 @@
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Tests.Storage.Pool;
 

@@ -1,6 +1,9 @@
 using System.Globalization;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Repair;
+using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Tests.Storage.Pool;
 

@@ -3,6 +3,8 @@ using BleepStore.Cluster.Disks;
 using BleepStore.Storage;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Tests.Storage.Pool;
 

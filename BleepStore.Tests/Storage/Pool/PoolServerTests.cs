@@ -1,12 +1,14 @@
 using System.Globalization;
 using System.Net;
 using Amazon.S3.Model;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Server.CommandLine;
-using BleepStore.Api.Server.Configuration;
-using BleepStore.Api.Server.Hosting;
+using BleepStore.Api.CommandLine;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
 using BleepStore.Tests.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 

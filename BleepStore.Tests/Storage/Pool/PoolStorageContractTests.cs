@@ -1,7 +1,9 @@
-using BleepStore.Api.Maintenance.Pool;
+using BleepStore.Maintenance.Pool;
 using BleepStore.Metadata.Memory;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Layout;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Storage.Pool;

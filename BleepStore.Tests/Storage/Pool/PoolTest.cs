@@ -1,11 +1,17 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using BleepStore.Api.Maintenance.Pool;
-using BleepStore.Api.Rules.Content;
+using BleepStore.Maintenance.Pool;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
+using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
+using BleepStore.Storage.Pool.Status;
 using BleepStore.Tests.Metadata;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -110,12 +116,12 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
         _written.Remove(key);
         foreach (var entry in await GarbageAsync())
         {
-            await Pool.DeleteAsync(BlobWriter.ToBlob(entry.Segment!), Cancellation);
+            await Pool.DeleteAsync(ContentWriter.ToBlob(entry.Segment!), Cancellation);
             await ExecuteAsync(new CollectGarbage { Time = Now(), Rows = [(entry.Sequence, entry.Ordinal)], Blobs = [entry.Segment!.BlobId] });
         }
     }
 
-    private protected async Task<StoredBlob> CurrentAsync(string key) => BlobWriter.ToBlob((await FindAsync(key))!.Segments.Single());
+    private protected async Task<StoredBlob> CurrentAsync(string key) => ContentWriter.ToBlob((await FindAsync(key))!.Segments.Single());
 
     private protected async Task<Placement> PlacementAsync(string key) => Pool.Context.Layout.PlacementOf(await CurrentAsync(key));
 

@@ -1,6 +1,10 @@
 using System.Collections.Concurrent;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Streaming;
 
 namespace BleepStore.Tests.Storage.Pool;
 

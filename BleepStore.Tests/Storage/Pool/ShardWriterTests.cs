@@ -1,5 +1,9 @@
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Coding;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Streaming;
 
 namespace BleepStore.Tests.Storage.Pool;
 

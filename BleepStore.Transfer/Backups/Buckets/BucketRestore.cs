@@ -1,12 +1,13 @@
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Maintenance.Integrity;
-using BleepStore.Api.Rules.Acl;
-using BleepStore.Api.Rules.Content;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Rules.Acl;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Maintenance.Backups.Buckets;
+namespace BleepStore.Transfer.Backups.Buckets;
 
 /// <summary>Options for a bucket restore.</summary>
 /// <param name="Snapshot">A snapshot name, name prefix or time. See <see cref="BackupRepository.SelectSnapshotAsync"/>.</param>
@@ -19,7 +20,7 @@ internal sealed record BucketRestoreSettings(
 /// Restores one bucket or prefix into a running store. Each object version is committed separately, and only if no client has changed the
 /// object in the meantime. Clients can therefore keep writing during a restore, and an interrupted restore can be run again.
 /// </summary>
-internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, ObjectReader reader, RestoreKeys keys, BackupRunner backups, TimeProvider time)
+internal sealed class BucketRestore(IMetadataStore metadata, ContentWriter blobs, ObjectReader reader, RestoreKeys keys, BackupRunner backups, TimeProvider time)
 {
     private const int LargeObjectBytes = 1 << 20;
     private const int ConcurrentSmallKeys = 32;

@@ -1,7 +1,7 @@
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Maintenance.Backups.Buckets;
+namespace BleepStore.Transfer.Backups.Buckets;
 
 /// <summary>Runs a server's bucket restores in the background, one at a time.</summary>
 internal sealed partial class BucketRestoreJobs(BucketRestore restore, TimeProvider time, ILogger<BucketRestoreJobs> logger) : IAsyncDisposable

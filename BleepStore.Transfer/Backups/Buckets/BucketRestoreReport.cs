@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using BleepStore.Api.Maintenance.Integrity;
+using BleepStore.Maintenance.Integrity;
 
-namespace BleepStore.Api.Maintenance.Backups.Buckets;
+namespace BleepStore.Transfer.Backups.Buckets;
 
 /// <summary>What a bucket restore has done so far, or would do in a dry run. The counts are object versions.</summary>
 /// <param name="Unchanged">Versions that the store already has.</param>

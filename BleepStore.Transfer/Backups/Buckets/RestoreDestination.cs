@@ -1,13 +1,13 @@
-using BleepStore.Api.Maintenance.Backups.Targets;
-using BleepStore.Api.Operations.Import;
-using BleepStore.Api.Requests;
-using BleepStore.Api.Rules.Configurations;
-using BleepStore.Api.Rules.Policies;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Operations.Import;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Maintenance.Backups.Buckets;
+namespace BleepStore.Transfer.Backups.Buckets;
 
 /// <summary>Validates or creates the bucket to restore into. The settings of an existing bucket are never changed.</summary>
 internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider time)

@@ -1,8 +1,8 @@
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Rules.Encryption;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Rules.Encryption;
 
-namespace BleepStore.Api.Maintenance.Backups.Buckets;
+namespace BleepStore.Transfer.Backups.Buckets;
 
 /// <summary>Makes sure that this store can decrypt a restored object.</summary>
 internal sealed class RestoreKeys(ObjectKeys keys, StoreKeys storeKeys, RootKey rootKey)

@@ -1,11 +1,12 @@
-using BleepStore.Api.Rules.Content;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Backups.Buckets;
+namespace BleepStore.Transfer.Backups.Buckets;
 
 /// <summary>One write of a bucket restore.</summary>
 /// <param name="Order">Identifies the version to insert or repair by its position in the object's history. Higher is newer.</param>
@@ -91,7 +92,7 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
         {
             await foreach (var (segment, _, _) in reader.SegmentsAsync(version, 0, version.Size, cancellationToken))
             {
-                await using var content = await reader.OpenStoredAsync(segment, 0, BlobWriter.ToBlob(segment).Length, cancellationToken);
+                await using var content = await reader.OpenStoredAsync(segment, 0, ContentWriter.ToBlob(segment).Length, cancellationToken);
                 await content.CopyToAsync(Stream.Null, cancellationToken);
             }
 

@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
-using BleepStore.Api.Maintenance.Backups.Targets;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Api.Maintenance.Backups.Buckets;
+namespace BleepStore.Transfer.Backups.Buckets;
 
 /// <summary>An object version or delete marker in a snapshot, with the rows of its parts.</summary>
 internal sealed record SnapshotVersion(SnapshotRow Row, ObjectRecord Record, List<SnapshotRow> Parts);

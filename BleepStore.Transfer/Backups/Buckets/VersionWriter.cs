@@ -1,19 +1,20 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
-using BleepStore.Api.Rules.Content;
-using BleepStore.Api.Rules.Encryption;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Operations.Uploads;
+using BleepStore.S3.Rules.Encryption;
 
-namespace BleepStore.Api.Maintenance.Backups.Buckets;
+namespace BleepStore.Transfer.Backups.Buckets;
 
 /// <summary>
 /// Copies one version from a backup into a live bucket. Blobs and uploads get new IDs, because the original IDs may still be in use or be
 /// queued for garbage collection. Encrypted data is copied as ciphertext.
 /// </summary>
-internal sealed class VersionWriter(IMetadataStore metadata, BlobWriter blobs, PackCatalog catalog, int format, BucketRecord bucket, TimeProvider time)
+internal sealed class VersionWriter(IMetadataStore metadata, ContentWriter blobs, PackCatalog catalog, int format, BucketRecord bucket, TimeProvider time)
 {
     /// <summary>Writes the data and commits the version.</summary>
     /// <exception cref="InvalidDataException">
@@ -38,7 +39,7 @@ internal sealed class VersionWriter(IMetadataStore metadata, BlobWriter blobs, P
     {
         var upload = new UploadRecord
         {
-            UploadId = Operations.Uploads.CreateMultipartUpload.NewUploadId(time.GetUtcNow()),
+            UploadId = CreateMultipartUpload.NewUploadId(time.GetUtcNow()),
             BucketId = bucket.BucketId,
             Key = version.Key,
             InitiatorId = version.Acl.OwnerId,
@@ -84,7 +85,7 @@ internal sealed class VersionWriter(IMetadataStore metadata, BlobWriter blobs, P
             return row.Segments.IsEmpty ? WrittenContent.Empty : throw new InvalidDataException("its data is stored in several segments, which a bucket restore does not support; restore the whole store instead");
         }
 
-        var stored = BlobWriter.ToBlob(segment);
+        var stored = ContentWriter.ToBlob(segment);
         await using Stream content = segment.Kind == SegmentKind.Inline
             ? new MemoryStream(InlineBody.Verify(stored.Id, row.InlineBody, stored.Length).ToArray())
             : new BackupBlobStream(catalog, BackupBlob.Of(row, segment, format));

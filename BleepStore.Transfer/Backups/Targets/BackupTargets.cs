@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Maintenance.Backups.Targets;
+namespace BleepStore.Transfer.Backups.Targets;
 
 /// <summary>Opens a backup target by name: <c>s3://bucket/prefix</c> or a folder.</summary>
 internal static class BackupTargets

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using BleepStore.Storage.FileSystem;
 
-namespace BleepStore.Api.Maintenance.Backups.Targets;
+namespace BleepStore.Transfer.Backups.Targets;
 
 /// <summary>
 /// A backup target in a local folder. Files are written under a temporary name, synced and renamed, so a partial file is never visible. A

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Maintenance.Backups.Targets;
+namespace BleepStore.Transfer.Backups.Targets;
 
 /// <summary>
 /// Stores backup files. File names are relative to the target and consist of lowercase letters, digits, <c>-</c>, <c>.</c> and <c>/</c>.

@@ -2,9 +2,9 @@ using Amazon;
 using Amazon.Runtime;
 using Amazon.Runtime.Internal.Endpoints.StandardLibrary;
 using Amazon.S3;
-using BleepStore.Api.CloudCredentials;
+using BleepStore.Storage.CloudCredentials;
 
-namespace BleepStore.Api.Maintenance.Backups.Targets;
+namespace BleepStore.Transfer.Backups.Targets;
 
 /// <summary>The endpoint and credentials for an S3 server.</summary>
 /// <param name="EndpointUrl">The server URL, or null for AWS.</param>

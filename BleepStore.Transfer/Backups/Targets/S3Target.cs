@@ -6,7 +6,7 @@ using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Maintenance.Backups.Targets;
+namespace BleepStore.Transfer.Backups.Targets;
 
 /// <summary>A backup target in a bucket or prefix of any S3 server. Each file is written with one atomic PUT.</summary>
 internal sealed class S3Target : IBackupTarget

@@ -4,7 +4,7 @@ using System.Text.Json;
 using BleepStore.Events.Http;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Authentication.Identities.Oidc;
+namespace BleepStore.S3.Authentication.Identities.Oidc;
 
 /// <summary>
 /// Fetches an OIDC provider's discovery document and JWKS (https://openid.net/specs/openid-connect-discovery-1_0.html). Unauthenticated

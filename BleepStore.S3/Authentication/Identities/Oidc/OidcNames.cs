@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace BleepStore.Api.Authentication.Identities.Oidc;
+namespace BleepStore.S3.Authentication.Identities.Oidc;
 
 /// <summary>
 /// Parses the URLs and ARNs of OpenID Connect providers. A token contains the provider's full URL. ARNs and condition keys contain the URL

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace BleepStore.Api.Authentication.Identities.Oidc;
+namespace BleepStore.S3.Authentication.Identities.Oidc;
 
 /// <summary>Exceptions to the rule that OIDC providers must use HTTPS and public addresses.</summary>
 /// <param name="RootAccountId">The operator's account. Its providers may use private addresses. They may also use HTTP if the host is a

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Microsoft.IdentityModel.Tokens;
 
-namespace BleepStore.Api.Authentication.Identities.Oidc;
+namespace BleepStore.S3.Authentication.Identities.Oidc;
 
 /// <summary>
 /// A thread-safe cache of one OIDC provider's signing keys. Keys are fetched on first use, after an hour, and when a token names an unknown

@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
 
-namespace BleepStore.Api.Authentication.Identities.Oidc;
+namespace BleepStore.S3.Authentication.Identities.Oidc;
 
 /// <summary>
 /// An identity that an OIDC provider has verified. Policies read its claims through condition keys such as <c>idp.example.com:sub</c>.

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Authentication.Identities.Oidc;
+namespace BleepStore.S3.Authentication.Identities.Oidc;
 
 /// <summary>Reasons for rejecting a web identity token: https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html</summary>
 internal enum WebIdentityError

@@ -4,7 +4,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
 
-namespace BleepStore.Api.Authentication.Identities.Oidc;
+namespace BleepStore.S3.Authentication.Identities.Oidc;
 
 /// <summary>A parsed but unverified JWT. <see cref="WebIdentityValidator"/> verifies it.</summary>
 internal sealed class WebIdentityToken

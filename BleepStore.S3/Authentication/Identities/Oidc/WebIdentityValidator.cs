@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
 
-namespace BleepStore.Api.Authentication.Identities.Oidc;
+namespace BleepStore.S3.Authentication.Identities.Oidc;
 
 /// <summary>Validates OpenID Connect ID tokens (https://openid.net/specs/openid-connect-core-1_0.html#IDTokenValidation). Thread-safe.</summary>
 internal sealed class WebIdentityValidator(OidcDiscoveryClient documents, TimeProvider time)

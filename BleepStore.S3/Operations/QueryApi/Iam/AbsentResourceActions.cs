@@ -1,8 +1,8 @@
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.QueryApi.Iam;
+namespace BleepStore.S3.Operations.QueryApi.Iam;
 
 /// <summary>
 /// Returns an empty list or a not-found error for IAM resource types that this server does not support, such as MFA devices. Clients look

@@ -1,8 +1,8 @@
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.QueryApi.Iam;
+namespace BleepStore.S3.Operations.QueryApi.Iam;
 
 /// <summary>Account-level IAM actions: https://docs.aws.amazon.com/IAM/latest/APIReference/API_GetAccountSummary.html</summary>
 internal sealed class AccountActions(IMetadataStore metadata) : IQueryActions

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.QueryApi.Iam;
+namespace BleepStore.S3.Operations.QueryApi.Iam;
 
 /// <summary>IAM policy attachment actions: https://docs.aws.amazon.com/IAM/latest/APIReference/API_AttachUserPolicy.html</summary>
 internal sealed class AttachmentActions(IMetadataStore metadata, TimeProvider time) : IQueryActions

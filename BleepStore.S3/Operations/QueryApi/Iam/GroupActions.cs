@@ -1,9 +1,9 @@
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.QueryApi.Iam;
+namespace BleepStore.S3.Operations.QueryApi.Iam;
 
 /// <summary>IAM group and membership actions: https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateGroup.html</summary>
 internal sealed class GroupActions(IMetadataStore metadata, IamPaginator pages, TimeProvider time) : IQueryActions

@@ -1,6 +1,6 @@
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Operations.QueryApi.Iam;
+namespace BleepStore.S3.Operations.QueryApi.Iam;
 
 /// <summary>An IAM entity type that can have policies.</summary>
 /// <param name="Kind">User, group or role.</param>

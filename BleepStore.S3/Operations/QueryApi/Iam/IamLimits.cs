@@ -1,6 +1,6 @@
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Api.Operations.QueryApi.Iam;
+namespace BleepStore.S3.Operations.QueryApi.Iam;
 
 /// <summary>IAM quotas, matching AWS: https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_iam-quotas.html</summary>
 internal static class IamLimits

@@ -1,11 +1,11 @@
 using System.Buffers.Text;
 using System.Collections.Immutable;
 using System.Text;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.QueryApi.Iam;
+namespace BleepStore.S3.Operations.QueryApi.Iam;
 
 /// <summary>Paginates IAM list responses.</summary>
 internal sealed class IamPaginator(IMetadataStore metadata)

@@ -1,10 +1,10 @@
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.QueryApi.Iam;
+namespace BleepStore.S3.Operations.QueryApi.Iam;
 
 /// <summary>IAM managed policy actions: https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreatePolicy.html</summary>
 internal sealed class ManagedPolicyActions(IMetadataStore metadata, TimeProvider time) : IQueryActions

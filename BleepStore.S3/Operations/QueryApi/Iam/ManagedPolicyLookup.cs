@@ -1,10 +1,10 @@
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authorization;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.QueryApi.Iam;
+namespace BleepStore.S3.Operations.QueryApi.Iam;
 
 /// <summary>Resolves managed policies by ARN.</summary>
 internal static class ManagedPolicyLookup

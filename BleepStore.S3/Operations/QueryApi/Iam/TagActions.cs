@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.QueryApi.Iam;
+namespace BleepStore.S3.Operations.QueryApi.Iam;
 
 /// <summary>Tagging actions for users, roles, managed policies and OIDC providers: https://docs.aws.amazon.com/IAM/latest/APIReference/API_TagUser.html</summary>
 internal sealed class TagActions(IMetadataStore metadata, AccountDirectory accounts, TimeProvider time) : IQueryActions

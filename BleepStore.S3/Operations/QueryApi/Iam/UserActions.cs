@@ -1,10 +1,10 @@
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.QueryApi.Iam;
+namespace BleepStore.S3.Operations.QueryApi.Iam;
 
 /// <summary>IAM user actions: https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateUser.html</summary>
 internal sealed class UserActions(IMetadataStore metadata, IamPaginator pages, TimeProvider time) : IQueryActions

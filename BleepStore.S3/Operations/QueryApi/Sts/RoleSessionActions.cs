@@ -1,14 +1,14 @@
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Rules.Policies;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.QueryApi.Sts;
+namespace BleepStore.S3.Operations.QueryApi.Sts;
 
 /// <summary>AssumeRole: https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRole.html</summary>
-internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirectory accounts, QueryAuthorizer authorizer, RoleSessions sessions) : IQueryActions
+internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirectory accounts, QueryAuthorizer authorizer, RoleSessions sessions) : IRoleSessionActions
 {
     private const string AssumeRole = "sts:AssumeRole";
     private const string TagSession = "sts:TagSession";
@@ -77,3 +77,6 @@ internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirecto
         return identityDecision == PolicyDecision.Allow || (identityDecision != PolicyDecision.Deny && isTrustSufficient);
     }
 }
+
+/// <summary>The STS actions that assume a role with AWS credentials. An adapter can wrap the default implementation.</summary>
+internal interface IRoleSessionActions : IQueryActions;

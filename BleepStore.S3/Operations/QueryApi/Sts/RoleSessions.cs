@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Identities.Oidc;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Rules.Policies;
-using BleepStore.Api.Wire.Protocol;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Identities.Oidc;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Operations.QueryApi.Sts;
+namespace BleepStore.S3.Operations.QueryApi.Sts;
 
 /// <summary>Options for a new role session.</summary>
 /// <param name="Name">The session name.</param>

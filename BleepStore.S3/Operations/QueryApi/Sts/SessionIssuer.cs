@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Signatures;
-using BleepStore.Api.Wire.Xml;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Api.Operations.QueryApi.Sts;
+namespace BleepStore.S3.Operations.QueryApi.Sts;
 
 /// <summary>Issues temporary credentials and writes them to STS responses. Only that response reveals the secret access key.</summary>
 internal sealed class SessionIssuer(SessionTokens tokens, TimeProvider time)

@@ -1,4 +1,4 @@
-namespace BleepStore.Api.Operations.QueryApi.Sts;
+namespace BleepStore.S3.Operations.QueryApi.Sts;
 
 /// <summary>STS limits, matching AWS: https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRole.html</summary>
 internal static class StsLimits

@@ -1,11 +1,11 @@
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Identities.Oidc;
-using BleepStore.Api.Rules.Policies;
-using BleepStore.Api.Wire.Protocol;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Identities.Oidc;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Api.Operations.QueryApi.Sts;
+namespace BleepStore.S3.Operations.QueryApi.Sts;
 
 /// <summary>
 /// Implements AssumeRoleWithWebIdentity. The request is unsigned; an OIDC token authenticates the caller. See

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using BleepStore.Api.Authentication.Identities.Oidc;
-using BleepStore.Api.Operations.QueryApi.Iam;
+using BleepStore.S3.Authentication.Identities.Oidc;
+using BleepStore.S3.Operations.QueryApi.Iam;
 
-namespace BleepStore.Api.Operations.QueryApi.Sts;
+namespace BleepStore.S3.Operations.QueryApi.Sts;
 
 /// <summary>
 /// Reads session tags and the source identity from token claims. Supports both nested and flattened tag claims. See

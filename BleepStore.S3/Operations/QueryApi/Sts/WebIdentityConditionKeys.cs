@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Rules.Policies;
+using BleepStore.S3.Rules.Policies;
 
-namespace BleepStore.Api.Operations.QueryApi.Sts;
+namespace BleepStore.S3.Operations.QueryApi.Sts;
 
 /// <summary>
 /// Provides trust policy condition keys for a web identity. Tags and the source identity come from the token's claims, never from request

@@ -1,6 +1,6 @@
 using System.Collections.Frozen;
 
-namespace BleepStore.Api.Rules.Policies.Minio;
+namespace BleepStore.S3.Rules.Policies.Minio;
 
 /// <summary>
 /// Translates a MinIO statement's actions into the AWS actions that cover the same requests. The tables record the observed behavior of a MinIO server.

@@ -2,7 +2,7 @@ using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 
-namespace BleepStore.Api.Rules.Policies.Minio;
+namespace BleepStore.S3.Rules.Policies.Minio;
 
 /// <summary>Translates the conditions of a MinIO policy statement.</summary>
 internal static class MinioConditions

@@ -3,7 +3,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace BleepStore.Api.Rules.Policies.Minio;
+namespace BleepStore.S3.Rules.Policies.Minio;
 
 /// <summary>A MinIO policy in AWS form.</summary>
 /// <param name="Document">A valid policy that never allows more than the original did on MinIO. If no change was needed, this is the

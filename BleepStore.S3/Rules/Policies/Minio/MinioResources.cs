@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace BleepStore.Api.Rules.Policies.Minio;
+namespace BleepStore.S3.Rules.Policies.Minio;
 
 /// <summary>
 /// Translates the resources of a statement. For a bucket action, MinIO appends a slash to the bucket name before it matches the resource

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 
-namespace BleepStore.Api.Rules.Policies.Minio;
+namespace BleepStore.S3.Rules.Policies.Minio;
 
 /// <summary>One operator and key in the condition block of a MinIO policy.</summary>
 internal sealed record MinioCondition(string Operator, string Key, ImmutableArray<string> Values);

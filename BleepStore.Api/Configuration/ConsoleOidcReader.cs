@@ -1,15 +1,12 @@
-using System.Collections.Immutable;
-using BleepStore.Api.Authentication.Identities;
-using BleepStore.Api.Authentication.Identities.Oidc;
-using BleepStore.Api.Operations.QueryApi.Iam;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Identities.Oidc;
+using BleepStore.S3.Operations.QueryApi.Iam;
+using BleepStore.WebConsole;
 
-namespace BleepStore.Api.Server.Configuration;
+namespace BleepStore.Api.Configuration;
 
-/// <summary>The <c>console.oidc</c> section, which enables console sign-in with an OpenID Connect provider.</summary>
-/// <param name="ClientSecret">The secret of a confidential client, or null for a public client.</param>
-/// <param name="Roles">The roles that users can assume. Each is a role ARN or the name of a role in the root account.</param>
-/// <param name="DisplayName">The provider's name on the sign-in page.</param>
-internal sealed record ConsoleOidcOptions(string Issuer, string ClientId, string? ClientSecret, ImmutableArray<string> Roles, ImmutableArray<string> Scopes, string DisplayName)
+/// <summary>Reads the <c>console.oidc</c> section.</summary>
+internal static class ConsoleOidcReader
 {
     private const string Section = "console.oidc.";
 
@@ -37,7 +34,4 @@ internal sealed record ConsoleOidcOptions(string Issuer, string ClientId, string
 
         return new(issuer, clientId ?? "", string.IsNullOrEmpty(secret) ? null : secret, roles, scopes.IsEmpty ? ["profile", "email"] : scopes, displayName);
     }
-
-    /// <summary>Returns only the issuer, so that the client secret is never printed.</summary>
-    public override string ToString() => Issuer;
 }

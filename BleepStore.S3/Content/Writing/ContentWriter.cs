@@ -1,14 +1,15 @@
-using BleepStore.Api.Rules.Encryption;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.Storage;
 
-namespace BleepStore.Api.Rules.Content;
+namespace BleepStore.S3.Content.Writing;
 
 /// <summary>Writes object data before its metadata is committed, and deletes the data if the commit is known to have failed.</summary>
-internal sealed partial class BlobWriter(
-    IObjectStorage storage, BlobIdSource ids, FreeSpaceGuard freeSpace, InlineLimit inline, PendingBlobs pending, ILogger<BlobWriter> logger)
+internal sealed partial class ContentWriter(
+    IObjectStorage storage, BlobIdSource ids, FreeSpaceGuard freeSpace, InlineLimit inline, PendingBlobs pending, ILogger<ContentWriter> logger)
 {
     /// <summary>
     /// Consumes <paramref name="content"/>. A small body is buffered so that it can be stored inline, that is, in the metadata store. A

@@ -1,0 +1,41 @@
+using BleepStore.Api.Accounts;
+using BleepStore.Minio;
+using BleepStore.S3.Authentication.Identities;
+
+namespace BleepStore.Api.Admin;
+
+/// <summary>Registers the admin API.</summary>
+internal static class AdminRegistration
+{
+    public static IServiceCollection AddAdmin(this IServiceCollection services, bool hasMetrics)
+    {
+        services.AddSingleton<AdminAuthenticator>();
+        services.AddSingleton<AdminPipeline>();
+        services.AddSingleton<CredentialStore>();
+        services.AddSingleton<IAdminRoutes, RestoreRoutes>();
+        services.AddSingleton<IAdminRoutes, DiskRoutes>();
+        services.AddSingleton<IAdminRoutes, ServerRoutes>();
+        services.AddSingleton<IAdminRoutes, CredentialRoutes>();
+        services.AddSingleton<IAdminRoutes, IntegrityRoutes>();
+        services.AddSingleton<IAdminRoutes, StorageRoutes>();
+        services.AddSingleton<IAdminRoutes, BackupRoutes>();
+        services.AddSingleton<IAdminRoutes, EventRoutes>();
+        services.AddSingleton<AdminAccounts>();
+        services.AddSingleton<IAdminRoutes, IdentityRoutes>();
+        services.AddSingleton<MinioKeys>();
+        services.AddSingleton<IAdminRoutes, IamImportRoutes>();
+        services.AddSingleton<IAdminRoutes, PolicyRoutes>();
+        services.AddSingleton<IAdminRoutes, RootKeyRoutes>();
+        services.AddSingleton<BucketReassignment>();
+        services.AddSingleton<IAdminRoutes, BucketOwnerRoutes>();
+        services.AddSingleton<IAdminRoutes, QuotaRoutes>();
+        services.AddSingleton<IAdminRoutes, TaskRoutes>();
+        services.AddSingleton<IAdminRoutes, ClusterRoutes>();
+        if (hasMetrics)
+        {
+            services.AddSingleton<IAdminRoutes, MetricsRoutes>();
+        }
+
+        return services;
+    }
+}

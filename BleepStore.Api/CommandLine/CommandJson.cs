@@ -1,0 +1,18 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using BleepStore.Api.Admin;
+
+namespace BleepStore.Api.CommandLine;
+
+/// <summary>Source-generated JSON metadata for command output that the admin API does not return.</summary>
+[JsonSourceGenerationOptions(
+    JsonSerializerDefaults.Strict, PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(BackupCommand.SnapshotView))]
+[JsonSerializable(typeof(BucketCommands.BucketPage))]
+[JsonSerializable(typeof(BucketCommands.BucketView))]
+[JsonSerializable(typeof(RestoreMetadataCommand.RestoredMetadata))]
+internal sealed partial class CommandJson : JsonSerializerContext
+{
+    /// <summary>The admin API's options, with these types in place of its own.</summary>
+    public static JsonSerializerOptions Output => field ??= new(AdminResponse.Json) { TypeInfoResolver = Default };
+}

@@ -1,0 +1,66 @@
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Observability;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
+using BleepStore.Maintenance;
+using BleepStore.Minio;
+using BleepStore.S3;
+using BleepStore.S3.Rules.AccessLogs;
+using BleepStore.Transfer;
+using BleepStore.Transfer.Backups.Targets;
+using BleepStore.WebConsole;
+
+namespace BleepStore.Api.Hosting;
+
+/// <summary>Translates the server's configuration into the settings of each library.</summary>
+internal static class LibrarySettings
+{
+    public static S3Settings ForS3(BleepStoreOptions options)
+        => new(options.Server.Region, options.Server.Domains, options.Server.MaxObjectSize, options.Auth.SignatureV2)
+        {
+            AccessLogs = new AccessLogSettings(options.Logging.DeliveryInterval),
+            Lifecycle = options.Lifecycle,
+            WebsiteDomains = options.Server.WebsiteDomains,
+            CorsDefaultOrigins = options.Server.CorsDefaultOrigins,
+            AllowDefaultCredentials = options.Auth.AllowDefaultCredentials,
+        };
+
+    public static MinioOptions ForMinio(BleepStoreOptions options, OpenedStore store) => new(
+        ForS3(options),
+        store.StoreId,
+        options.Auth.AccessKey,
+        IsRegionConfigured: options.Effective.Any(setting => setting is { Key: "server.region", Origin: not null }),
+        options.Auth.HasWellKnownSecret);
+
+    public static MaintenanceSettings ForMaintenance(BleepStoreOptions options)
+        => new(options.Limits.UploadLease, IsWritable: !options.Server.IsReadOnly) { Scrub = options.Scrub };
+
+    public static TransferSettings ForTransfer(BleepStoreOptions options, HostEnvironmentValues environment)
+    {
+        return new(options.Backup, BackupLocations.LocationOf(options), OpenTarget, IsWritable: !options.Server.IsReadOnly);
+
+        IBackupTarget OpenTarget() => BackupLocations.OpenTarget(
+            options.Backup.Target ?? "",
+            options,
+            () => S3Access.Read(endpointUrl: null, region: null, options.Backup.UseManagedIdentity, environment.Variables));
+    }
+
+    public static ConsoleSettings ForConsole(BleepStoreOptions options)
+        => new(options.Console.IsEnabled, options.Server.AdminPort, () => ListenAddress.IsLoopback(options.Server.AdminHost), options.Server.Region)
+        {
+            Url = options.Console.Url,
+            S3Url = options.Console.S3Url,
+            Oidc = options.Console.Oidc,
+        };
+
+    public static ObservabilitySettings ForObservability(BleepStoreOptions options) => new(
+        options.Observability.Metrics,
+        options.Observability.MetricsPublic,
+        options.Observability.HealthCheck,
+        options.Logging.AccessLog,
+        options.Server.AdminToken,
+        options.Server.Region)
+    {
+        UsageSeries = options.Observability.UsageSeries,
+    };
+}

@@ -1,0 +1,76 @@
+using BleepStore.Api.Clustering;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Observability;
+using BleepStore.Api.Observability.Tracing;
+using BleepStore.Api.RootKeys;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.Metadata;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Requests;
+using BleepStore.ServiceDefaults;
+using BleepStore.Storage;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace BleepStore.Api.Hosting;
+
+/// <summary>Registers an opened store. The caller remains responsible for disposing it.</summary>
+internal static class OpenedStoreRegistration
+{
+    public static IServiceCollection AddStore(
+        this IServiceCollection services, OpenedStore store, BleepStoreOptions options, HostEnvironmentValues environment)
+    {
+        services.AddSingleton(store);
+        services.AddSingleton(environment.Time);
+        services.AddSingleton<IMetadataStore>(_ => new TracedMetadataStore(store.Metadata));
+        services.AddSingleton<IObjectStorage>(_ => new TracedObjectStorage(store.Storage));
+        if (store is { Pool: { } pool, Disks: { } disks })
+        {
+            services.AddSingleton(pool);
+            services.AddSingleton(disks);
+            var directory = options.Server.IsReadOnly ? null : options.Cluster?.Directory ?? Path.GetDirectoryName(new DiskLocations(options).ListPath);
+            services.AddSingleton(_ => new ScrubProgress(directory is null ? null : Path.Join(directory, "scrub.json"), environment.Time));
+        }
+
+        if (store.Cluster is { } node)
+        {
+            services.AddCluster(node);
+        }
+
+        if (store.Metadata.IsShared)
+        {
+            services.AddHealthChecks().AddCheck<ClockCheck>("clock", failureStatus: HealthStatus.Degraded);
+        }
+
+        if (new MissingChecksumsCondition(store) is var checksums && checksums.FindProblem() is not null)
+        {
+            services.AddSingleton<IHealthCondition>(checksums);
+        }
+
+        services.AddSingleton(store.Boot);
+        services.AddSingleton(store.Ownership);
+        services.AddSingleton(options.Deletion);
+        services.AddSingleton(new ReadOnlyMode(options.Server.IsReadOnly));
+        services.AddSingleton(store.RootKey);
+        services.AddSingleton(_ => RootKeyRotation.Of(options, environment, store.Metadata, store.RootKey));
+        services.AddSingleton(new BlobIdSource(store.Boot.Node, store.Boot.Boot, store.Boot.SequenceBase));
+        services.AddSingleton(InlineLimit.Create(options.Storage.EffectiveInlineThreshold, store.Metadata.MaxInlineBytes));
+        services.AddSingleton(environment.CrashPoints);
+        services.AddSingleton(new FallbackRootSecret(options.Auth.UsesFallbackKeys ? options.Auth.SecretKey : null));
+        services.AddSingleton<ICredentialLookup, StoreCredentialLookup>();
+        services.AddSingleton<IPrincipalPolicies, IdentityPolicies>();
+        services.AddSingleton(options.Encryption.ToSettings());
+        services.AddSingleton(FreeSpaceGuard.Create(
+            store.Storage,
+            store.Pool is null ? options.Storage.Directory : null,
+            store.Metadata,
+            options.Metadata.Directory,
+            options.Storage.MinFree,
+            environment.Time));
+        return services;
+    }
+}

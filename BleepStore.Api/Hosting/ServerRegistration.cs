@@ -1,0 +1,80 @@
+using System.Diagnostics;
+using BleepStore.Api.Accounts;
+using BleepStore.Api.Admin;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Disks;
+using BleepStore.Api.Hosting.Http1;
+using BleepStore.Api.Observability;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
+using BleepStore.Events.Delivery;
+using BleepStore.Maintenance;
+using BleepStore.Maintenance.Background;
+using BleepStore.Minio;
+using BleepStore.S3;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Identities.Oidc;
+using BleepStore.S3.Pipeline;
+using BleepStore.Transfer;
+using BleepStore.WebConsole;
+
+namespace BleepStore.Api.Hosting;
+
+/// <summary>The composition root, which assembles a server from the libraries.</summary>
+internal static class ServerRegistration
+{
+    /// <summary>Background services start in the order of these calls, and stop in reverse.</summary>
+    public static void AddServer(this IServiceCollection services, BleepStoreOptions options, HostEnvironmentValues environment, OpenedStore store)
+    {
+        services.AddStore(store, options, environment);
+        services.AddAdmission(options, store.Pool?.Status.Code, environment.Time);
+        if (options.Server.Compatibility == Compatibility.Minio)
+        {
+            services.AddMinio(LibrarySettings.ForMinio(options, store));
+        }
+
+        services.AddS3(LibrarySettings.ForS3(options));
+        services.AddEventDelivery(options.Queue);
+        services.AddMaintenance(LibrarySettings.ForMaintenance(options));
+        services.AddTransfer(LibrarySettings.ForTransfer(options, environment), store.Metadata, store.Storage);
+        services.AddDiskOperations(store, options);
+        services.AddWebConsole(LibrarySettings.ForConsole(options));
+        services.AddAdmin(hasMetrics: options.Observability.Metrics);
+        services.AddObservability(LibrarySettings.ForObservability(options), provider => () => provider.GetRequiredService<DrainState>().IsReady);
+        AddIdentities(services, options);
+        AddHosting(services, options, environment);
+        environment.ConfigureServices?.Invoke(services);
+    }
+
+    private static void AddIdentities(IServiceCollection services, BleepStoreOptions options)
+    {
+        services.AddSingleton(new ConfiguredAccessKeys([options.Auth.AccessKey, .. options.Auth.Users.Select(user => user.AccessKey)]));
+        services.AddSingleton(provider => new OidcSettings(provider.GetRequiredService<RootAccount>().Id, options.Auth.TrustedHosts));
+        services.AddHostedService<InaccessibleBucketWarning>();
+    }
+
+    private static void AddHosting(IServiceCollection services, BleepStoreOptions options, HostEnvironmentValues environment)
+    {
+        services.AddSingleton<IHostLifetime, NoLifetime>();
+        services.AddSingleton(options);
+        services.AddSingleton(environment);
+        services.AddSingleton<DrainState>();
+        services.AddSingleton<ForwardedHeadersResolver>();
+        services.AddSingleton<DiagnosticSource, BadRequestEvents>();
+        services.AddSingleton<ReadConsistencySelector>();
+        services.AddSingleton<RequestDispatcher>();
+        if (environment.OwnsProcess)
+        {
+            services.AddHostedService(provider => new IdleMemoryTrimmer(provider.GetRequiredService<TimeProvider>()));
+        }
+    }
+
+    /// <summary>Disables the host's signal handling so that only the caller stops the server.</summary>
+    private sealed class NoLifetime : IHostLifetime
+    {
+        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}

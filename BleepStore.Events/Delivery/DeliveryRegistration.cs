@@ -1,0 +1,20 @@
+using Microsoft.Extensions.DependencyInjection;
+
+namespace BleepStore.Events.Delivery;
+
+/// <summary>Registers event delivery.</summary>
+internal static class DeliveryRegistration
+{
+    /// <summary>
+    /// The caller must register <c>IMetadataStore</c>, <see cref="IServerPresence"/> and <c>S3EventRecord</c>, and start
+    /// <see cref="EventDelivery"/> if the server is writable.
+    /// </summary>
+    public static IServiceCollection AddEventDelivery(this IServiceCollection services, DeliverySettings settings)
+    {
+        services.AddSingleton(settings);
+        services.AddSingleton<DeliveryCounts>();
+        services.AddSingleton<LiveEvents>();
+        services.AddSingleton<EventDelivery>();
+        return services;
+    }
+}

@@ -1,0 +1,82 @@
+using BleepStore.Events.Delivery;
+using BleepStore.Maintenance.AccessLogs;
+using BleepStore.Maintenance.Background;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.Maintenance.Lifecycle;
+using BleepStore.Maintenance.Ownership;
+using BleepStore.Maintenance.Presence;
+using BleepStore.Metadata;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Pipeline;
+using BleepStore.ServiceDefaults;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+
+namespace BleepStore.Maintenance;
+
+/// <summary>Settings of the background work.</summary>
+/// <param name="UploadLease">The idle time after which a multipart upload is aborted. Zero disables expiry.</param>
+/// <param name="IsWritable">False on a read-only server, which starts nothing that changes the store.</param>
+internal sealed record MaintenanceSettings(TimeSpan UploadLease, bool IsWritable = true)
+{
+    /// <summary>The scrub schedule, or null for none.</summary>
+    public ScrubOptions? Scrub { get; init; }
+}
+
+/// <summary>Registers the background work.</summary>
+internal static class MaintenanceRegistration
+{
+    /// <summary>The caller must also add the S3 pipeline and event delivery.</summary>
+    public static IServiceCollection AddMaintenance(this IServiceCollection services, MaintenanceSettings settings)
+    {
+        services.AddSingleton<Heartbeat>();
+        services.AddSingleton<IServerPresence>(provider => provider.GetRequiredService<Heartbeat>());
+        services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<Heartbeat>());
+        services.TryAddSingleton(provider => StorageOwnership.Untracked(provider.GetRequiredService<IMetadataStore>()));
+        services.AddSingleton<IHealthCondition, OwnershipCondition>();
+        services.AddSingleton<OwnershipRenewal>();
+        services.AddSingleton<IRequestObserver>(provider => provider.GetRequiredService<OwnershipRenewal>());
+
+        // PendingBlobs tracks blobs that the metadata does not reference yet, so that the server can skip the scan for unreferenced blobs
+        // after a clean shutdown. Tracking is enabled only for cloud storage, where that scan is slow and billed per request.
+        services.AddSingleton(provider
+            => new PendingBlobs(provider.GetRequiredService<StorageOwnership>().Settings is { IsRemote: true, IsReadOnly: false }));
+        services.TryAddSingleton(DeletionSettings.Default);
+        services.AddSingleton<OrphanScanner>();
+        services.AddSingleton<BlobSweeper>();
+        services.AddSingleton<GarbageCollector>();
+        services.AddSingleton(provider => new UploadReaper(
+            provider.GetRequiredService<IMetadataStore>(), settings.UploadLease, provider.GetRequiredService<TimeProvider>()));
+        services.TryAddSingleton<LifecycleCounts>();
+        services.AddSingleton<LifecycleWorker>();
+        services.AddSingleton<AccessLogDelivery>();
+        services.TryAddSingleton<IntegrityChecks>();
+        services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<IntegrityChecks>());
+        if (settings.Scrub is { } scrub)
+        {
+            services.AddSingleton(scrub);
+        }
+
+        if (settings.IsWritable)
+        {
+            AddWriters(services, settings);
+        }
+
+        return services;
+    }
+
+    // These services start in this order and stop in reverse. The heartbeat must outlive the others, because they write to the store.
+    private static void AddWriters(IServiceCollection services, MaintenanceSettings settings)
+    {
+        services.AddHostedService(provider => provider.GetRequiredService<Heartbeat>());
+        services.AddHostedService(provider => provider.GetRequiredService<OwnershipRenewal>());
+        services.AddHostedService<CleanShutdown>();
+        services.AddHostedService(provider => provider.GetRequiredService<EventDelivery>());
+        services.AddHostedService(provider => provider.GetRequiredService<WriteQueue>());
+        services.AddHostedService<BackgroundWork>();
+        services.AddHostedService(provider => provider.GetRequiredService<AccessLogDelivery>());
+        if (settings.Scrub is not null)
+        {
+            services.AddHostedService<ScrubSchedule>();
+        }
+    }
+}

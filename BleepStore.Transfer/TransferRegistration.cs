@@ -1,0 +1,52 @@
+using BleepStore.Maintenance.Ownership;
+using BleepStore.Metadata;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Content.Writing;
+using BleepStore.ServiceDefaults;
+using BleepStore.Storage;
+using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Backups.Buckets;
+using BleepStore.Transfer.Backups.Targets;
+
+namespace BleepStore.Transfer;
+
+/// <summary>Settings of backups and restores.</summary>
+/// <param name="Location">The value of <see cref="BackupRunner.Location"/>.</param>
+/// <param name="OpenTarget">Opens the target of scheduled backups.</param>
+/// <param name="IsWritable">False on a read-only server, which takes no scheduled backups.</param>
+internal sealed record TransferSettings(BackupOptions Backup, string Location, Func<IBackupTarget> OpenTarget, bool IsWritable);
+
+/// <summary>Registers backups and bucket restores.</summary>
+internal static class TransferRegistration
+{
+    /// <summary>The caller must also add the S3 pipeline and the background work.</summary>
+    /// <param name="metadata">The store that backups read, without the tracing wrapper.</param>
+    public static IServiceCollection AddTransfer(this IServiceCollection services, TransferSettings settings, IMetadataStore metadata, IObjectStorage storage)
+    {
+        services.AddSingleton(settings.Backup);
+        services.AddSingleton(provider => new BackupRunner(
+            metadata,
+            storage,
+            provider.GetRequiredService<ReaderRegistry>(),
+            provider.GetRequiredService<RootKey>(),
+            provider.GetRequiredService<TimeProvider>())
+        {
+            Location = settings.Location,
+            Ownership = provider.GetRequiredService<StorageOwnership>(),
+            Writes = settings.IsWritable ? provider.GetRequiredService<WriteQueue>() : null,
+        });
+        services.AddSingleton(settings.OpenTarget);
+        services.AddSingleton<BackupStatus>();
+        services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<BackupStatus>());
+        services.AddSingleton<BackupJobs>();
+        services.AddSingleton<RestoreKeys>();
+        services.AddSingleton<BucketRestore>();
+        services.AddSingleton<BucketRestoreJobs>();
+        if (settings.IsWritable)
+        {
+            services.AddHostedService<BackupSchedule>();
+        }
+
+        return services;
+    }
+}
