@@ -61,7 +61,8 @@ internal sealed record HostSettings
         {
             Profile = profile,
             IsPublishing = isPublishing,
-            UsesContainers = isPublishing || (ReadSwitch(configuration["containers"], "containers") ?? (profile != Profiles.Embedded && ContainerEngine.IsAvailable())),
+            UsesContainers = isPublishing
+                || (ReadSwitch(configuration["containers"], "containers") ?? (profile != Profiles.Embedded && ContainerEngine.IsAvailable())),
             AzureDeployment = configuration["azure:deployment"] is { Length: > 0 } deployment ? deployment : null,
             ShutdownTimeout = ReadShutdownTimeout(configuration["shutdown:seconds"]),
             DataDirectory = configuration["data:directory"] is { Length: > 0 } directory ? Path.GetFullPath(directory) : null,
@@ -77,7 +78,9 @@ internal sealed record HostSettings
                     : ReadPort(configuration, "admin:port", "BLEEPSTORE:SERVER:ADMIN_PORT", "9001"),
                 DashboardPort = configuration["no-dashboard"] is null or "false" ? ReadDashboardPort(configuration["dashboard:port"]) : null,
             };
-        return settings.Ports.Distinct().Count() == settings.Ports.Count ? settings : throw new SettingException("Use different ports for s3:port, admin:port and dashboard:port.");
+        return settings.Ports.Distinct().Count() == settings.Ports.Count
+            ? settings
+            : throw new SettingException("Use different ports for s3:port, admin:port and dashboard:port.");
     }
 
     /// <summary>Returns a copy with newly allocated S3 and admin ports, for use by an additional server.</summary>
@@ -128,7 +131,9 @@ internal sealed record HostSettings
     private static string[] NormalizeSwitches(string[] args) => [.. args.Select(argument => argument == "--no-dashboard" ? "--no-dashboard=true" : argument)];
 
     private static bool? ReadSwitch(string? text, string setting)
-        => text is null ? null : bool.TryParse(text, out var value) ? value : throw new SettingException($"Invalid value '{text}' for {setting}. Use true or false.");
+        => text is null ? null
+            : bool.TryParse(text, out var value) ? value
+            : throw new SettingException($"Invalid value '{text}' for {setting}. Use true or false.");
 
     private static int ReadPort(IConfiguration configuration, string setting, string serverKey, string fallback)
         => LoopbackPort.Claim(LoopbackPort.Parse(configuration[setting] ?? configuration[serverKey] ?? fallback, setting), setting);

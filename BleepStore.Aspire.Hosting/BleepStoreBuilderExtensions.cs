@@ -101,7 +101,11 @@ public static class BleepStoreBuilderExtensions
     {
         var isPublished = builder.ApplicationBuilder.ExecutionContext.IsPublishMode;
         return builder
-            .WithHttpEndpoint(isPublished ? null : port, isPublished ? targetPort : null, name, $"BLEEPSTORE__SERVER__{(name == BleepStoreResource.S3EndpointName ? "PORT" : "ADMIN_PORT")}")
+            .WithHttpEndpoint(
+                isPublished ? null : port,
+                isPublished ? targetPort : null,
+                name,
+                $"BLEEPSTORE__SERVER__{(name == BleepStoreResource.S3EndpointName ? "PORT" : "ADMIN_PORT")}")
 
             // AWS clients automatically use path-style addressing when the host is an IP address.
             .WithEndpoint(name, endpoint => endpoint.TargetHost = "127.0.0.1");

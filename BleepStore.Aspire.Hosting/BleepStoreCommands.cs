@@ -21,7 +21,13 @@ internal static class BleepStoreCommands
             context =>
             {
                 var name = context.Arguments["name"].Value?.Trim() ?? "";
-                return SendAsync(credentials, store.GetEndpoint(BleepStoreResource.S3EndpointName), HttpMethod.Put, "/" + Uri.EscapeDataString(name), $"Created bucket '{name}'.", context);
+                return SendAsync(
+                    credentials,
+                    store.GetEndpoint(BleepStoreResource.S3EndpointName),
+                    HttpMethod.Put,
+                    "/" + Uri.EscapeDataString(name),
+                    $"Created bucket '{name}'.",
+                    context);
             },
             new()
             {
@@ -38,7 +44,12 @@ internal static class BleepStoreCommands
             "scrub",
             "Verify object data",
             context => SendAsync(
-                credentials, store.GetEndpoint(BleepStoreResource.AdminEndpointName), HttpMethod.Post, "/admin/scrub", "Scrub started. See /metrics for progress and the log for the result.", context),
+                credentials,
+                store.GetEndpoint(BleepStoreResource.AdminEndpointName),
+                HttpMethod.Post,
+                "/admin/scrub",
+                "Scrub started. See /metrics for progress and the log for the result.",
+                context),
             new()
             {
                 Description = "Starts a scrub, which reads and verifies all object data.",
@@ -73,7 +84,8 @@ internal static class BleepStoreCommands
         var (uri, now) = (request.RequestUri!, TimeProvider.System.GetUtcNow().UtcDateTime);
         var time = now.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
         var canonical =
-            $"{request.Method}\n{uri.AbsolutePath}\n\nhost:{uri.Authority}\nx-amz-content-sha256:{UnsignedPayload}\nx-amz-date:{time}\n\n{SignedHeaders}\n{UnsignedPayload}";
+            $"{request.Method}\n{uri.AbsolutePath}\n\nhost:{uri.Authority}\nx-amz-content-sha256:{UnsignedPayload}\nx-amz-date:{time}\n\n"
+            + $"{SignedHeaders}\n{UnsignedPayload}";
         var signature = AWS4Signer.ComputeSignature(
             await credentials.AccessKey.GetValueAsync(cancellationToken),
             await credentials.SecretKey.GetValueAsync(cancellationToken),

@@ -121,7 +121,8 @@ internal static unsafe partial class ChecksumVfs
     {
         var state = StateOf(file);
         var code = state->Inner->Read(file, buffer, count, offset);
-        if (count == WalFrameHeaderBytes + PageBytes && state->IsWal && state->HasChecksums && !PageChecksum.IsValidFrame(new ReadOnlySpan<byte>(buffer, count)))
+        var isChecksummedFrame = count == WalFrameHeaderBytes + PageBytes && state->IsWal && state->HasChecksums;
+        if (isChecksummedFrame && !PageChecksum.IsValidFrame(new ReadOnlySpan<byte>(buffer, count)))
         {
             // Only SQLite's crash recovery reads a whole WAL frame at once.
             // Clearing the frame's salt marks it as invalid, so recovery stops at the previous commit, as it does for any partly written frame.
@@ -161,7 +162,8 @@ internal static unsafe partial class ChecksumVfs
             // can overwrite the page of an earlier frame without rewriting the frame's header. In that case, read the page number from the
             // header on disk.
             var framePage = state->FramePage;
-            if (state->IsWal && offset != state->FramePageOffset && state->Inner->Read(file, (byte*)&framePage, sizeof(uint), offset - WalFrameHeaderBytes) != raw.SQLITE_OK)
+            var needsFrameHeader = state->IsWal && offset != state->FramePageOffset;
+            if (needsFrameHeader && state->Inner->Read(file, (byte*)&framePage, sizeof(uint), offset - WalFrameHeaderBytes) != raw.SQLITE_OK)
             {
                 return raw.SQLITE_IOERR_WRITE;
             }

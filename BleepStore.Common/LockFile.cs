@@ -62,7 +62,8 @@ internal sealed class LockFile : IDisposable
         try
         {
             // On Unix, only FileShare.None takes an exclusive lock. That lock also stops other .NET processes from reading the holder's ID from the file.
-            return new LockFile(File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, OperatingSystem.IsWindows() ? FileShare.Read : FileShare.None));
+            return new LockFile(
+                File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, OperatingSystem.IsWindows() ? FileShare.Read : FileShare.None));
         }
         catch (IOException) when (File.Exists(path))
         {

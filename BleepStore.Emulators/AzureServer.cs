@@ -63,7 +63,8 @@ internal sealed class AzureServer : IAsyncDisposable
         if (!HttpMethods.IsHead(context.Request.Method))
         {
             context.Response.ContentType = "application/xml";
-            await context.Response.WriteAsync(new XElement("Error", new XElement("Code", code), new XElement("Message", code)).ToString(), context.RequestAborted);
+            await context.Response.WriteAsync(
+                new XElement("Error", new XElement("Code", code), new XElement("Message", code)).ToString(), context.RequestAborted);
         }
     }
 
@@ -217,7 +218,9 @@ internal sealed class AzureServer : IAsyncDisposable
             case null when source is not null:
                 var sourceUri = new Uri(source);
                 var original = Uri.UnescapeDataString(sourceUri.AbsolutePath)[(Root.Length + 1)..];
-                var sourceVersion = Microsoft.AspNetCore.WebUtilities.QueryHelpers.ParseQuery(sourceUri.Query).TryGetValue("versionid", out var version) ? version.ToString() : null;
+                var sourceVersion = Microsoft.AspNetCore.WebUtilities.QueryHelpers.ParseQuery(sourceUri.Query).TryGetValue("versionid", out var version)
+                    ? version.ToString()
+                    : null;
                 if (Find(original, sourceVersion) is not { } copied)
                 {
                     await WriteErrorAsync(context, 404, "BlobNotFound");
@@ -277,7 +280,8 @@ internal sealed class AzureServer : IAsyncDisposable
     private async Task ListAsync(HttpContext context)
     {
         var query = context.Request.Query;
-        var (prefix, after, withVersions) = (query["prefix"].ToString(), query["marker"].ToString(), query["include"].ToString().Contains("versions", StringComparison.OrdinalIgnoreCase));
+        var (prefix, after, withVersions)
+            = (query["prefix"].ToString(), query["marker"].ToString(), query["include"].ToString().Contains("versions", StringComparison.OrdinalIgnoreCase));
         BlobVersion[] found;
         lock (_gate)
         {

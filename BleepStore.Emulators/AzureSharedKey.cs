@@ -25,8 +25,10 @@ internal static class AzureSharedKey
             .. request.Headers.Where(header => header.Key.StartsWith("x-ms-", StringComparison.OrdinalIgnoreCase))
                 .OrderBy(header => header.Key, StringComparer.OrdinalIgnoreCase).Select(header => $"{header.Key.ToLowerInvariant()}:{header.Value}"),
             $"/{account}{request.HttpContext.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget.Split('?')[0]}",
-            .. request.Query.OrderBy(parameter => parameter.Key, StringComparer.OrdinalIgnoreCase).Select(parameter => $"{parameter.Key.ToLowerInvariant()}:{parameter.Value}"),
+            .. request.Query.OrderBy(parameter => parameter.Key, StringComparer.OrdinalIgnoreCase)
+                .Select(parameter => $"{parameter.Key.ToLowerInvariant()}:{parameter.Value}"),
         ];
-        return request.Headers.Authorization == $"SharedKey {account}:{Convert.ToBase64String(HMACSHA256.HashData(Key, Encoding.UTF8.GetBytes(string.Join('\n', lines))))}";
+        return request.Headers.Authorization
+            == $"SharedKey {account}:{Convert.ToBase64String(HMACSHA256.HashData(Key, Encoding.UTF8.GetBytes(string.Join('\n', lines))))}";
     }
 }

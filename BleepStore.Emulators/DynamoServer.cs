@@ -100,7 +100,9 @@ internal sealed class DynamoServer : IAsyncDisposable
         }
         else if (FaultInjector?.Invoke(operation) is { } fault)
         {
-            (context.Response.StatusCode, response) = (fault.Length == 0 ? 500 : 400, new JsonObject { ["__type"] = fault.Length == 0 ? "InternalServerError" : fault, ["message"] = "Injected fault." });
+            (context.Response.StatusCode, response) = (
+                fault.Length == 0 ? 500 : 400,
+                new JsonObject { ["__type"] = fault.Length == 0 ? "InternalServerError" : fault, ["message"] = "Injected fault." });
         }
         else
         {
@@ -127,7 +129,9 @@ internal sealed class DynamoServer : IAsyncDisposable
 
     private JsonObject Dispatch(string operation, JsonObject request) => operation switch
     {
-        "DescribeTable" => Find(request) is not null ? new() { ["Table"] = new JsonObject { ["TableStatus"] = "ACTIVE" } } : throw new ServiceException("ResourceNotFoundException"),
+        "DescribeTable" => Find(request) is not null
+            ? new() { ["Table"] = new JsonObject { ["TableStatus"] = "ACTIVE" } }
+            : throw new ServiceException("ResourceNotFoundException"),
         "CreateTable" => CreateTable(request),
         "GetItem" => GetItem(request),
         "PutItem" => PutItem(request),
@@ -203,7 +207,9 @@ internal sealed class DynamoServer : IAsyncDisposable
         return new()
         {
             ["Responses"] = new JsonObject { [table] = found },
-            ["UnprocessedKeys"] = rest.Count == 0 ? new JsonObject() : new JsonObject { [table] = new JsonObject { ["Keys"] = rest, ["ConsistentRead"] = true } },
+            ["UnprocessedKeys"] = rest.Count == 0
+                ? new JsonObject()
+                : new JsonObject { [table] = new JsonObject { ["Keys"] = rest, ["ConsistentRead"] = true } },
         };
     }
 
@@ -227,12 +233,18 @@ internal sealed class DynamoServer : IAsyncDisposable
     {
         var actions = request["TransactItems"]!.AsArray().Select(action => action!.AsObject().First()).ToList();
         Require(actions.Count <= MaxActions, "Member must have length less than or equal to 100");
-        var targets = actions.Select(action => (Kind: action.Key, Body: action.Value!.AsObject(), Item: (action.Value["Item"] ?? action.Value["Key"])!.AsObject())).ToList();
-        Require(targets.Select(target => Text(target.Item, "pk") + " " + Text(target.Item, "sk")).Distinct().Count() == targets.Count, "Transaction request cannot include multiple operations on one item");
+        var targets = actions
+            .Select(action => (Kind: action.Key, Body: action.Value!.AsObject(), Item: (action.Value["Item"] ?? action.Value["Key"])!.AsObject()))
+            .ToList();
+        Require(
+            targets.Select(target => Text(target.Item, "pk") + " " + Text(target.Item, "sk")).Distinct().Count() == targets.Count,
+            "Transaction request cannot include multiple operations on one item");
         targets.ForEach(target => CheckItem(target.Item));
         Require(targets.Sum(target => Size(target.Item)) <= MaxTransactionBytes, "Transaction request size exceeds 4 MB");
         RequireNoConflict(targets.Select(target => target.Item));
-        var conditionsMet = targets.Select(target => EvaluateCondition(target.Body, FindItem(target.Body["TableName"]!.GetValue<string>(), target.Item))).ToList();
+        var conditionsMet = targets
+            .Select(target => EvaluateCondition(target.Body, FindItem(target.Body["TableName"]!.GetValue<string>(), target.Item)))
+            .ToList();
         if (conditionsMet.Contains(false))
         {
             throw new ServiceException("TransactionCanceledException")
@@ -283,7 +295,10 @@ internal sealed class DynamoServer : IAsyncDisposable
         Require(AsBytes.Compare(low, high) <= 0, "The BETWEEN operator requires upper bound to be greater than or equal to lower bound");
         var items = Find(request)!.GetValueOrDefault(Text(values, ":p")) ?? ImmutableSortedDictionary<string, JsonObject>.Empty;
         var (page, bytes, more) = (new JsonArray(), 0L, default(JsonObject));
-        foreach (var (sort, item) in items.SkipWhile(row => AsBytes.Compare(row.Key, low) < 0 || (start is not null && AsBytes.Compare(row.Key, start) <= 0)).TakeWhile(row => AsBytes.Compare(row.Key, high) <= 0))
+        var inRange = items
+            .SkipWhile(row => AsBytes.Compare(row.Key, low) < 0 || (start is not null && AsBytes.Compare(row.Key, start) <= 0))
+            .TakeWhile(row => AsBytes.Compare(row.Key, high) <= 0);
+        foreach (var (sort, item) in inRange)
         {
             page.Add(item.DeepClone());
             bytes += Size(item);
@@ -323,8 +338,12 @@ internal sealed class DynamoServer : IAsyncDisposable
 
     private static void CheckItem(JsonObject item)
     {
-        Require(Convert.FromBase64String(Text(item, "pk")).Length is > 0 and <= 2048, "Size of hashkey has exceeded the maximum size limit of 2048 bytes, or is empty");
-        Require(Convert.FromBase64String(Text(item, "sk")).Length is > 0 and <= 1024, "Size of range key has exceeded the maximum size limit of 1024 bytes, or is empty");
+        Require(
+            Convert.FromBase64String(Text(item, "pk")).Length is > 0 and <= 2048,
+            "Size of hashkey has exceeded the maximum size limit of 2048 bytes, or is empty");
+        Require(
+            Convert.FromBase64String(Text(item, "sk")).Length is > 0 and <= 1024,
+            "Size of range key has exceeded the maximum size limit of 1024 bytes, or is empty");
         Require(item.All(attribute => attribute.Value!["BS"] is not JsonArray { Count: 0 }), "Binary sets should not be empty");
         Require(Size(item) <= MaxItemBytes, "Item size has exceeded the maximum allowed size");
     }

@@ -32,7 +32,8 @@ switch (name)
     case "azure":
         await using (var server = await AzureServer.StartAsync(port))
         {
-            await Console.Out.WriteLineAsync($"Azure Blob Storage emulator listening on http://127.0.0.1:{server.Port}/devstoreaccount1 (versioned container: {AzureServer.Container})");
+            await Console.Out.WriteLineAsync(
+                $"Azure Blob Storage emulator listening on http://127.0.0.1:{server.Port}/devstoreaccount1 (versioned container: {AzureServer.Container})");
             await end.Task;
         }
 

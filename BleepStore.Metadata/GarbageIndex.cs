@@ -65,7 +65,9 @@ internal sealed class GarbageIndex(IMetadataStore metadata)
         }
 
         return IsCached(owner.BlobId, owner.UploadId)
-            && (_blobs.Contains(owner.BlobId) || _uploads.Contains(owner.UploadId!) || !(await FindListedPartsAsync(metadata, owner.UploadId!, cancellationToken)).Contains(owner.PartNumber));
+            && (_blobs.Contains(owner.BlobId)
+                || _uploads.Contains(owner.UploadId!)
+                || !(await FindListedPartsAsync(metadata, owner.UploadId!, cancellationToken)).Contains(owner.PartNumber));
     }
 
     /// <summary>Returns the numbers of the parts that make up a completed upload's object.</summary>
@@ -80,7 +82,8 @@ internal sealed class GarbageIndex(IMetadataStore metadata)
         return listed;
     }
 
-    private bool IsCached(UInt128 blob, string? uploadId) => _blobs.Contains(blob) || (uploadId is not null && (_uploads.Contains(uploadId) || _uploadsWithUnlistedParts.Contains(uploadId)));
+    private bool IsCached(UInt128 blob, string? uploadId)
+        => _blobs.Contains(blob) || (uploadId is not null && (_uploads.Contains(uploadId) || _uploadsWithUnlistedParts.Contains(uploadId)));
 
     private async ValueTask RefreshAsync(CancellationToken cancellationToken)
     {

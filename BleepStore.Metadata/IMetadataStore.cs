@@ -64,7 +64,8 @@ public interface IMetadataStore : IAsyncDisposable
     ValueTask<BucketCounters> CountAsync(long bucketId, CancellationToken cancellationToken);
 
     /// <summary>Returns a bucket's usage, or zeros if it does not exist.</summary>
-    async ValueTask<BucketUsage> GetUsageAsync(long bucketId, CancellationToken cancellationToken) => new BucketUsage(await CountAsync(bucketId, cancellationToken));
+    async ValueTask<BucketUsage> GetUsageAsync(long bucketId, CancellationToken cancellationToken)
+        => new BucketUsage(await CountAsync(bucketId, cancellationToken));
 
     /// <summary>Returns the usage of every bucket by bucket id. Empty if the engine does not support this query.</summary>
     ValueTask<IReadOnlyDictionary<long, BucketUsage>> ListUsageAsync(CancellationToken cancellationToken)
@@ -216,7 +217,8 @@ public interface IMetadataStore : IAsyncDisposable
         => ValueTask.FromResult((PublishedSequence, ImmutableArray<ServerRecord>.Empty));
 
     /// <summary>Returns the latest sequence number and a change counter, both covering the writes of all servers.</summary>
-    ValueTask<StoreActivity> ReadActivityAsync(CancellationToken cancellationToken) => ValueTask.FromResult(new StoreActivity(PublishedSequence, PublishedSequence));
+    ValueTask<StoreActivity> ReadActivityAsync(CancellationToken cancellationToken)
+        => ValueTask.FromResult(new StoreActivity(PublishedSequence, PublishedSequence));
 
     /// <summary>Names of all storage backends that hold blobs, according to the metadata.</summary>
     ValueTask<ImmutableArray<string>> ListBackendsAsync(CancellationToken cancellationToken);

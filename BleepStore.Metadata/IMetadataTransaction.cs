@@ -71,7 +71,8 @@ public interface IMetadataTransaction
     internal IReadOnlyList<ObjectRecord> ListVersions(long bucketId, string afterKey, long afterOrder, int limit) => throw new NotSupportedException(NoQuotas);
 
     /// <summary>Lists the open uploads that follow the given one, by key and then upload id.</summary>
-    internal IReadOnlyList<UploadRecord> ListUploads(long bucketId, string afterKey, string afterUploadId, int limit) => throw new NotSupportedException(NoQuotas);
+    internal IReadOnlyList<UploadRecord> ListUploads(long bucketId, string afterKey, string afterUploadId, int limit)
+        => throw new NotSupportedException(NoQuotas);
 
     /// <summary>Finds a key's current object, which is never a delete marker.</summary>
     ObjectRecord? FindObject(long bucketId, string key);

@@ -20,7 +20,9 @@ public sealed class HealthEndpoints(HealthMonitor checks, Func<bool> isReady, bo
         var report = isEnabled ? await checks.CheckAsync(context.RequestAborted) : null;
         var bytes = new ArrayBufferWriter<byte>(256);
         Render(bytes, report);
-        context.Response.StatusCode = report is null or { Status: not HealthStatus.Unhealthy } ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;
+        context.Response.StatusCode = report is null or { Status: not HealthStatus.Unhealthy }
+            ? StatusCodes.Status200OK
+            : StatusCodes.Status503ServiceUnavailable;
         context.Response.ContentType = "application/json";
         context.Response.ContentLength = bytes.WrittenCount;
         context.Response.Headers.CacheControl = "no-store";

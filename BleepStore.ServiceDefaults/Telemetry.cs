@@ -44,7 +44,10 @@ internal static class Telemetry
         }
 
         if (OtlpSignal.Metrics.IsEnabled(configuration))
-            telemetry.WithMetrics(metrics => metrics.AddMeter(Meters).AddOtlpExporter(exporter => ApplySignalSettings(exporter, OtlpSignal.Metrics, configuration)));
+        {
+            telemetry.WithMetrics(
+                metrics => metrics.AddMeter(Meters).AddOtlpExporter(exporter => ApplySignalSettings(exporter, OtlpSignal.Metrics, configuration)));
+        }
 
         if (OtlpSignal.Logs.IsEnabled(configuration))
         {

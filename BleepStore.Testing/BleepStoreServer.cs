@@ -45,7 +45,11 @@ public sealed class BleepStoreServer : IAsyncDisposable
     public static async Task<BleepStoreServer> StartAsync(BleepStoreServerOptions? options = null, CancellationToken cancellationToken = default)
     {
         options ??= new();
-        var environment = new HostEnvironmentValues { OwnsProcess = false, ConfigureLogging = options.ConfigureLogging ?? (logging => logging.ClearProviders()) };
+        var environment = new HostEnvironmentValues
+        {
+            OwnsProcess = false,
+            ConfigureLogging = options.ConfigureLogging ?? (logging => logging.ClearProviders()),
+        };
         try
         {
             return new(await Server.StartAsync(ConfigurationLoader.Load(options.ToSettings()), environment, cancellationToken), options);
@@ -64,7 +68,13 @@ public sealed class BleepStoreServer : IAsyncDisposable
     public AmazonS3Client CreateClient(string accessKey, string secretKey)
         => new(
             new BasicAWSCredentials(accessKey, secretKey),
-            new AmazonS3Config { DefaultConfigurationMode = DefaultConfigurationMode.Standard, ServiceURL = Endpoint.ToString(), ForcePathStyle = true, AuthenticationRegion = Region });
+            new AmazonS3Config
+            {
+                DefaultConfigurationMode = DefaultConfigurationMode.Standard,
+                ServiceURL = Endpoint.ToString(),
+                ForcePathStyle = true,
+                AuthenticationRegion = Region,
+            });
 
     /// <summary>Stops the server and discards any in-memory data.</summary>
     public async ValueTask DisposeAsync()

@@ -19,10 +19,12 @@ internal static class AzureDeployment
     public static string Select(HostSettings settings, string azdDirectory) => (settings.AzureDeployment, settings.Profile) switch
     {
         (SingleVolume, _) or (null, Profiles.Events) => SingleVolume,
-        (Stateless, Profiles.Events) => throw new SettingException($"The '{Stateless}' deployment has no brokers. Omit --profile, and add your own event targets to app.bicep."),
+        (Stateless, Profiles.Events) => throw new SettingException(
+            $"The '{Stateless}' deployment has no brokers. Omit --profile, and add your own event targets to app.bicep."),
         (null, _) when FindVolumeEnvironment(azdDirectory) is { } name => throw new SettingException(
             $"The azd environment '{name}' stores its data on a volume, which the default deployment does not use. "
-            + $"Set the environment variable AZURE__DEPLOYMENT to {SingleVolume} to update '{name}', or to {Stateless} to deploy another azd environment. See docs/azure.md."),
+            + $"Set the environment variable AZURE__DEPLOYMENT to {SingleVolume} to update '{name}', "
+            + $"or to {Stateless} to deploy another azd environment. See docs/azure.md."),
         (null or Stateless, _) => Stateless,
         _ => throw new SettingException($"Invalid value '{settings.AzureDeployment}' for azure:deployment. Use {Stateless} or {SingleVolume}."),
     };

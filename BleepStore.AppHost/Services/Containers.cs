@@ -39,7 +39,8 @@ internal static class Containers
     }
 
     /// <summary>Adds one container and one volume per member. Members reach each other by resource name on the container network.</summary>
-    public static IReadOnlyList<IResourceBuilder<ServiceContainer>> AddEtcdCluster(this IDistributedApplicationBuilder builder, string volumePrefix, params string[] names)
+    public static IReadOnlyList<IResourceBuilder<ServiceContainer>> AddEtcdCluster(
+        this IDistributedApplicationBuilder builder, string volumePrefix, params string[] names)
         => Array.ConvertAll(names, name =>
         {
             var port = LoopbackPort.Allocate();
@@ -122,7 +123,8 @@ internal static class Containers
             });
     }
 
-    private static IResourceBuilder<ServiceContainer> AddLocalStack(this IDistributedApplicationBuilder builder, string name, string service, string endpointName)
+    private static IResourceBuilder<ServiceContainer> AddLocalStack(
+        this IDistributedApplicationBuilder builder, string name, string service, string endpointName)
     {
         var port = LoopbackPort.Allocate();
         return builder.AddResource(new ServiceContainer(name, Url(port))).WithImage(LocalStackImage)

@@ -36,7 +36,8 @@ internal static class HealthProbes
 
     public static async Task ConnectToRabbitMqAsync(string url, CancellationToken cancellationToken)
     {
-        await using var connection = await new ConnectionFactory { Uri = new Uri(url), AutomaticRecoveryEnabled = false }.CreateConnectionAsync(cancellationToken);
+        await using var connection = await new ConnectionFactory { Uri = new Uri(url), AutomaticRecoveryEnabled = false }
+            .CreateConnectionAsync(cancellationToken);
         await connection.CloseAsync(cancellationToken);
     }
 

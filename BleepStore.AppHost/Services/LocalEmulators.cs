@@ -28,7 +28,8 @@ internal static class LocalEmulators
         => builder.AddScript(name, "cosmos.js", CosmosConnectionString);
 
     public static IResourceBuilder<IResourceWithConnectionString> AddLocalFirestore(this IDistributedApplicationBuilder builder, string name)
-        => builder.AddScript(name, "firestore.js", Address).WithArgs(Path.GetFullPath("../BleepStore.Metadata/Firestore/firestore.proto", builder.AppHostDirectory));
+        => builder.AddScript(name, "firestore.js", Address)
+            .WithArgs(Path.GetFullPath("../BleepStore.Metadata/Firestore/firestore.proto", builder.AppHostDirectory));
 
     public static IResourceBuilder<IResourceWithConnectionString> AddLocalAzurite(this IDistributedApplicationBuilder builder, string name)
     {
@@ -48,7 +49,8 @@ internal static class LocalEmulators
             .WithHttpHealthCheck("/ready");
     }
 
-    private static IResourceBuilder<ServiceProcess> AddScript(this IDistributedApplicationBuilder builder, string name, string script, Func<int, string> getConnectionString)
+    private static IResourceBuilder<ServiceProcess> AddScript(
+        this IDistributedApplicationBuilder builder, string name, string script, Func<int, string> getConnectionString)
     {
         var (port, readyPort) = (LoopbackPort.Allocate(), LoopbackPort.Allocate());
         return builder.AddNodeProcess(name, getConnectionString(port))
@@ -65,7 +67,8 @@ internal static class LocalEmulators
 
         // npm writes node_modules/.package-lock.json at the end of an installation. If that file is newer than package-lock.json, the
         // installed packages are up to date.
-        if (File.GetLastWriteTimeUtc(Path.Join(scripts, "node_modules", ".package-lock.json")) > File.GetLastWriteTimeUtc(Path.Join(scripts, "package-lock.json")))
+        if (File.GetLastWriteTimeUtc(Path.Join(scripts, "node_modules", ".package-lock.json"))
+            > File.GetLastWriteTimeUtc(Path.Join(scripts, "package-lock.json")))
             return process;
 
         if (!builder.TryCreateResourceBuilder<ExecutableResource>(Packages, out var install))

@@ -28,7 +28,8 @@ internal static class LocalServices
     public static IResourceBuilder<IResourceWithConnectionString> AddLocalRedis(this IDistributedApplicationBuilder builder, string name, string? dataDirectory)
     {
         var program = InstalledPrograms.Get("redis-server", "redis-server");
-        var directory = Directory.CreateDirectory(Path.Join(dataDirectory ?? Path.Join(Path.GetTempPath(), $"bleepstore-{Environment.UserName}"), name)).FullName;
+        var directory = Directory.CreateDirectory(
+            Path.Join(dataDirectory ?? Path.Join(Path.GetTempPath(), $"bleepstore-{Environment.UserName}"), name)).FullName;
         var port = LoopbackPort.Allocate();
         var address = $"127.0.0.1:{port}";
         return builder.AddResource(new ServiceProcess(name, program, directory, address))
@@ -42,7 +43,9 @@ internal static class LocalServices
         var program = InstalledPrograms.Get("rabbitmq-server", "rabbitmq-server", "/usr/lib/rabbitmq/bin");
         var (port, epmdPort, directory) = (LoopbackPort.Allocate(), LoopbackPort.Allocate(), builder.CreateTemporaryDirectory(name));
         File.WriteAllText(Path.Join(directory, "enabled_plugins"), "[].");
-        File.WriteAllText(Path.Join(directory, "rabbitmq.conf"), $"listeners.tcp.1 = 127.0.0.1:{port}\nlog.console = true\nlog.file = false\ndisk_free_limit.absolute = 50MB\n");
+        File.WriteAllText(
+            Path.Join(directory, "rabbitmq.conf"),
+            $"listeners.tcp.1 = 127.0.0.1:{port}\nlog.console = true\nlog.file = false\ndisk_free_limit.absolute = 50MB\n");
 
         var url = $"amqp://guest:guest@127.0.0.1:{port}";
         var server = builder.AddResource(new ServiceProcess(name, program, directory, url))
@@ -61,7 +64,8 @@ internal static class LocalServices
     public static IResourceBuilder<IResourceWithConnectionString> AddLocalPostgres(this IDistributedApplicationBuilder builder, string name)
     {
         var versions = Directory.Exists(PostgresVersions) ? Directory.GetDirectories(PostgresVersions) : [];
-        var initdb = InstalledPrograms.Get("initdb", "postgresql", versions.OrderDescending(StringComparer.Ordinal).Select(version => Path.Join(version, "bin")));
+        var initdb = InstalledPrograms.Get(
+            "initdb", "postgresql", versions.OrderDescending(StringComparer.Ordinal).Select(version => Path.Join(version, "bin")));
         var (port, directory) = (LoopbackPort.Find(PostgresPort) ?? LoopbackPort.Allocate(), builder.CreateTemporaryDirectory(name));
         var connectionString = $"Host=127.0.0.1;Port={port};Username=postgres;Password=postgres";
         return builder.AddResource(new ServiceProcess(name, "/bin/sh", directory, connectionString))

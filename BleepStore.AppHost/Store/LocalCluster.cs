@@ -32,10 +32,16 @@ internal sealed record LocalCluster(string Root, int FirstPort, string Secret, s
 
         var usesContainers = isNew ? settings.UsesContainers : File.Exists(volumeFile);
         if (usesContainers && !settings.UsesContainers)
-            throw new SettingException($"The cluster in {root} runs etcd in containers. Start the container runtime, or create another cluster with --data:directory.");
+        {
+            throw new SettingException(
+                $"The cluster in {root} runs etcd in containers. Start the container runtime, or create another cluster with --data:directory.");
+        }
 
         if (!usesContainers && InstalledPrograms.Find("etcd") is null)
-            throw new SettingException($"The cluster in {root} requires etcd on PATH. Install the etcd-server package, or start a container runtime and use a new --data:directory.");
+        {
+            throw new SettingException(
+                $"The cluster in {root} requires etcd on PATH. Install the etcd-server package, or start a container runtime and use a new --data:directory.");
+        }
 
         var secret = ReadOrCreate(Path.Join(root, "cluster.secret"), RandomNumberGenerator.GetHexString(64, lowercase: true));
         var volume = usesContainers ? ReadOrCreate(volumeFile, "bleepstore-" + RandomNumberGenerator.GetHexString(12, lowercase: true)) : null;
@@ -56,7 +62,10 @@ internal sealed record LocalCluster(string Root, int FirstPort, string Secret, s
                 throw new SettingException($"Invalid value '{first}' for cluster:port. The cluster needs fixed ports, such as the default of 9100.");
 
             if (reserved.Contains(port) || LoopbackPort.Find(port) is null)
-                throw new SettingException($"Cluster port {port} is already in use. Free it, or create another cluster with --cluster:port N.", SettingException.PortUnavailable);
+            {
+                throw new SettingException(
+                    $"Cluster port {port} is already in use. Free it, or create another cluster with --cluster:port N.", SettingException.PortUnavailable);
+            }
         }
     }
 

@@ -8,7 +8,8 @@ namespace BleepStore.Metadata.Commands;
 /// <param name="Configurations">
 /// Configuration documents by S3 subresource name, such as <c>cors</c>. A null value deletes that configuration.
 /// </param>
-internal sealed record BucketSettings(bool? Versioning, bool? ObjectLock, DefaultRetention? DefaultRetention, ImmutableDictionary<string, string?> Configurations)
+internal sealed record BucketSettings(
+    bool? Versioning, bool? ObjectLock, DefaultRetention? DefaultRetention, ImmutableDictionary<string, string?> Configurations)
 {
     public static readonly BucketSettings None = new(Versioning: null, ObjectLock: null, DefaultRetention: null, ImmutableDictionary<string, string?>.Empty);
 

@@ -18,14 +18,17 @@ internal sealed record BlobHolder(BlobOwner Owner, ObjectRecord? Version, bool I
     /// <summary>
     /// Finds the version or part that owns a blob. Returns null if the blob has no owner row, or if its version or part was deleted.
     /// </summary>
-    public static BlobHolder? Find(IMetadataTransaction transaction, UInt128 blobId) => transaction.FindBlobOwner(blobId) is { } owner ? Find(transaction, owner) : null;
+    public static BlobHolder? Find(IMetadataTransaction transaction, UInt128 blobId)
+        => transaction.FindBlobOwner(blobId) is { } owner ? Find(transaction, owner) : null;
 
     /// <summary>Finds the version or part that an owner row refers to. Returns null if that version or part was deleted.</summary>
     public static BlobHolder? Find(IMetadataTransaction transaction, BlobOwner owner)
     {
         if (owner.Key is not { } key)
         {
-            return transaction.FindPart(owner.UploadId ?? "", owner.PartNumber) is { } part ? new BlobHolder(owner, Version: null, IsCurrent: false, part) : null;
+            return transaction.FindPart(owner.UploadId ?? "", owner.PartNumber) is { } part
+                ? new BlobHolder(owner, Version: null, IsCurrent: false, part)
+                : null;
         }
 
         if (transaction.FindObject(owner.BucketId, key) is { } current && current.Order == owner.Order)

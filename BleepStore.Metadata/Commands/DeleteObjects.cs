@@ -86,7 +86,10 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
 
     /// <inheritdoc/>
     internal override CommandParts<ImmutableArray<WriteOutcome>>? Split(int rows)
-        => Retry is not null ? null : CommandParts.Of<ObjectToDelete, ImmutableArray<WriteOutcome>>(Keys, rows / 6, Event, (keys, intent) => this with { Keys = keys, Event = intent }, CommandParts.Concat);
+        => Retry is not null
+            ? null
+            : CommandParts.Of<ObjectToDelete, ImmutableArray<WriteOutcome>>(
+                Keys, rows / 6, Event, (keys, intent) => this with { Keys = keys, Event = intent }, CommandParts.Concat);
 
     /// <inheritdoc/>
     public override ImmutableArray<WriteOutcome> Apply(IMetadataTransaction transaction)

@@ -128,7 +128,8 @@ public sealed record TellAgain : MetadataCommand<int>
 
     /// <inheritdoc/>
     internal override CommandParts<int>? Split(int rows)
-        => CommandParts.Of<(string, long), int>(Objects, rows / 2, Event, (objects, intent) => this with { Objects = objects, Event = intent! }, counts => counts.Sum());
+        => CommandParts.Of<(string, long), int>(
+            Objects, rows / 2, Event, (objects, intent) => this with { Objects = objects, Event = intent! }, counts => counts.Sum());
 
     /// <inheritdoc/>
     public override int Apply(IMetadataTransaction transaction)

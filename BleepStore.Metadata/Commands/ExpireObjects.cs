@@ -85,7 +85,8 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
 
     /// <inheritdoc/>
     internal override CommandParts<ImmutableArray<WriteOutcome>>? Split(int rows)
-        => CommandParts.Of<Expiration, ImmutableArray<WriteOutcome>>(Expirations, rows / 6, Event, (part, intent) => this with { Expirations = part, Event = intent }, CommandParts.Concat);
+        => CommandParts.Of<Expiration, ImmutableArray<WriteOutcome>>(
+            Expirations, rows / 6, Event, (part, intent) => this with { Expirations = part, Event = intent }, CommandParts.Concat);
 
     /// <inheritdoc/>
     public override ImmutableArray<WriteOutcome> Apply(IMetadataTransaction transaction)

@@ -79,7 +79,8 @@ public sealed record ImportRows : MetadataCommand<int>
                 transaction.ReleaseSegments(existing?.Segments ?? []);
                 transaction.PutPart(bucketId, row.Key, part);
                 transaction.ResetUsage(bucketId);
-                transaction.AttachData(part.Segments, row.InlineBody, new BlobOwner(BlobId: 0, BucketId: 0, Key: null, Order: 0, part.UploadId, part.PartNumber));
+                transaction.AttachData(
+                    part.Segments, row.InlineBody, new BlobOwner(BlobId: 0, BucketId: 0, Key: null, Order: 0, part.UploadId, part.PartNumber));
                 transaction.QueueImportedBlobs(part.Segments);
                 return true;
             case CompletedUploadRecord completed:

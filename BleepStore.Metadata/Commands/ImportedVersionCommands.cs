@@ -144,7 +144,8 @@ internal sealed record ChangeImportedVersion : MetadataCommand<WriteOutcome>
 
         if (Changed is null)
         {
-            return new WriteOutcome(transaction.TryRemove(BucketId, version, current, Time, bypassesGovernance: false) ? WriteStatus.Done : WriteStatus.ObjectLocked);
+            return new WriteOutcome(
+                transaction.TryRemove(BucketId, version, current, Time, bypassesGovernance: false) ? WriteStatus.Done : WriteStatus.ObjectLocked);
         }
 
         if (Changed.Lock.ForbidsRemoval(Time, bypassesGovernance: false) && !bucket.ObjectLockEnabled)
@@ -192,7 +193,8 @@ internal sealed record SetImportedSettings : MetadataCommand<WriteOutcome>
             return new WriteOutcome(WriteStatus.BucketMissing);
         }
 
-        if ((bucket.Versioning, bucket.ObjectLockEnabled, bucket.DefaultRetention) != (Expected.Versioning, Expected.ObjectLockEnabled, Expected.DefaultRetention)
+        if ((bucket.Versioning, bucket.ObjectLockEnabled, bucket.DefaultRetention)
+                != (Expected.Versioning, Expected.ObjectLockEnabled, Expected.DefaultRetention)
             || !ImportedVersionSteps.AreEqual(bucket.Acl, Expected.Acl) || !bucket.Configurations.SequenceEqual(Expected.Configurations))
         {
             return new WriteOutcome(WriteStatus.ObjectChanged);

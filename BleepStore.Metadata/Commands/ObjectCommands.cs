@@ -196,7 +196,14 @@ internal static class ObjectChange
         => transaction.FindBucket(bucketName, bucketId) is { ObjectLockEnabled: false }
             ? new WriteOutcome(WriteStatus.BucketNotLocked)
             : Apply(
-                transaction, command, bucketName, bucketId, name, order: null, intent, version => change(version.Lock) is { } changed ? version with { Lock = changed } : null);
+                transaction,
+                command,
+                bucketName,
+                bucketId,
+                name,
+                order: null,
+                intent,
+                version => change(version.Lock) is { } changed ? version with { Lock = changed } : null);
 
     /// <summary>Updates the current or specified version. Returns ObjectLocked if the callback returns null.</summary>
     public static WriteOutcome Apply(

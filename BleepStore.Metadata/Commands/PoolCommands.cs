@@ -76,7 +76,8 @@ internal sealed record RelocateBlob : MetadataCommand<bool>
 
     public override bool Apply(IMetadataTransaction transaction)
     {
-        if (BlobHolder.Find(transaction, BlobId) is not { Segment: { } segment } holder || segment.Backend != ExpectedBackend || segment.Locator != ExpectedLocator)
+        if (BlobHolder.Find(transaction, BlobId) is not { Segment: { } segment } holder
+            || segment.Backend != ExpectedBackend || segment.Locator != ExpectedLocator)
         {
             return false;
         }
@@ -139,7 +140,8 @@ internal sealed record AddPoolReleases : MetadataCommand<bool>
 
     public override bool IsLarge => Releases.Length >= ManyRows;
 
-    internal override CommandParts<bool>? Split(int rows) => CommandParts.Of<PoolRelease, bool>(Releases, rows / 2, part => this with { Releases = part }, _ => true);
+    internal override CommandParts<bool>? Split(int rows)
+        => CommandParts.Of<PoolRelease, bool>(Releases, rows / 2, part => this with { Releases = part }, _ => true);
 
     public override bool Apply(IMetadataTransaction transaction)
     {
@@ -162,7 +164,8 @@ internal sealed record RemovePoolReleases : MetadataCommand<bool>
 
     public override bool IsLarge => Releases.Length >= ManyRows;
 
-    internal override CommandParts<bool>? Split(int rows) => CommandParts.Of<PoolRelease, bool>(Releases, rows / 2, part => this with { Releases = part }, _ => true);
+    internal override CommandParts<bool>? Split(int rows)
+        => CommandParts.Of<PoolRelease, bool>(Releases, rows / 2, part => this with { Releases = part }, _ => true);
 
     public override bool Apply(IMetadataTransaction transaction)
     {

@@ -114,7 +114,9 @@ public sealed record RunWrites : MetadataCommand<ImmutableArray<WriteOutcome?>>
     /// <inheritdoc/>
     public override ImmutableArray<WriteOutcome?> Apply(IMetadataTransaction transaction)
     {
-        var waiting = Ids.IsEmpty ? (IReadOnlyList<RememberedOperation?>)transaction.ListOperations(QueuedWrites.FirstOrder, MaxWrites) : Ids.Select(id => transaction.FindOperation(id)).ToList();
+        var waiting = Ids.IsEmpty
+            ? (IReadOnlyList<RememberedOperation?>)transaction.ListOperations(QueuedWrites.FirstOrder, MaxWrites)
+            : Ids.Select(id => transaction.FindOperation(id)).ToList();
 
         var outcomes = ImmutableArray.CreateBuilder<WriteOutcome?>(waiting.Count);
         foreach (var operation in waiting)

@@ -11,10 +11,12 @@ internal readonly record struct RemainingQuota(long Objects, long Bytes)
 {
     public static readonly RemainingQuota Unlimited = new(long.MaxValue, long.MaxValue);
 
-    public static RemainingQuota Of(BucketQuota quota, BucketUsage usage) => new(Remaining(quota.MaxObjects, usage.Objects), Remaining(quota.MaxBytes, usage.Bytes));
+    public static RemainingQuota Of(BucketQuota quota, BucketUsage usage)
+        => new(Remaining(quota.MaxObjects, usage.Objects), Remaining(quota.MaxBytes, usage.Bytes));
 
     /// <summary>Increases the allowance by the usage that the write frees.</summary>
-    public RemainingQuota Plus(long objects, long bytes) => new(Math.Min(Objects, long.MaxValue - objects) + objects, Math.Min(Bytes, long.MaxValue - bytes) + bytes);
+    public RemainingQuota Plus(long objects, long bytes)
+        => new(Math.Min(Objects, long.MaxValue - objects) + objects, Math.Min(Bytes, long.MaxValue - bytes) + bytes);
 
     /// <summary>Increases the allowance by the usage of the version that the write discards, if any.</summary>
     public RemainingQuota Plus(ObjectRecord? discarded) => discarded is { IsDeleteMarker: false } ? Plus(1, discarded.Size) : this;

@@ -45,7 +45,8 @@ public sealed record RestoreRows : MetadataCommand<bool>
             case UploadRecord upload: transaction.PutUpload(upload); break;
             case PartRecord part:
                 transaction.PutPart(row.BucketId, row.Key, part);
-                transaction.AttachData(part.Segments, row.InlineBody, new BlobOwner(BlobId: 0, BucketId: 0, Key: null, Order: 0, part.UploadId, part.PartNumber));
+                transaction.AttachData(
+                    part.Segments, row.InlineBody, new BlobOwner(BlobId: 0, BucketId: 0, Key: null, Order: 0, part.UploadId, part.PartNumber));
                 break;
             case ManifestChunk chunk: transaction.PutManifestChunk(chunk); break;
             case CompletedUploadRecord completed: transaction.PutCompletedUpload(completed); break;
@@ -104,7 +105,10 @@ public sealed record MoveBlobs : MetadataCommand<int>
     /// <inheritdoc/>
     internal override CommandParts<int>? Split(int rows)
         => CommandParts.Of<BlobPlace, int>(
-            Places, rows / (Places.Any(place => place.Backend == PoolRows.Backend) ? 5 : 3), locations => this with { Places = locations }, counts => counts.Sum());
+            Places,
+            rows / (Places.Any(place => place.Backend == PoolRows.Backend) ? 5 : 3),
+            locations => this with { Places = locations },
+            counts => counts.Sum());
 
     /// <inheritdoc/>
     public override int Apply(IMetadataTransaction transaction) => Places.Count(location => TryMove(transaction, location));

@@ -99,7 +99,8 @@ internal sealed record RestoreVersion : MetadataCommand<WriteOutcome>
     private WriteStatus DecideQuota(IMetadataTransaction transaction, BucketRecord bucket, ObjectRecord? current)
         => IsQuotaChecked || Mode == RestoreMode.Repair || Version.IsDeleteMarker || Version.UploadId is not null
             ? WriteStatus.Done
-            : (Mode == RestoreMode.Original ? transaction.GetRemainingQuota(bucket) : transaction.GetRemainingQuota(bucket, Version.Key, current)).Decide(1, Version.Size);
+            : (Mode == RestoreMode.Original ? transaction.GetRemainingQuota(bucket) : transaction.GetRemainingQuota(bucket, Version.Key, current))
+                .Decide(1, Version.Size);
 
     private bool TryCompleteUpload(IMetadataTransaction transaction, string uploadId)
     {
@@ -138,7 +139,14 @@ internal sealed record RestoreVersion : MetadataCommand<WriteOutcome>
         transaction.ReleaseData(existing);
         return Put(
             transaction,
-            existing with { Segments = Version.Segments, UploadId = Version.UploadId, PartCount = Version.PartCount, Checksum = Version.Checksum, Encryption = Version.Encryption },
+            existing with
+            {
+                Segments = Version.Segments,
+                UploadId = Version.UploadId,
+                PartCount = Version.PartCount,
+                Checksum = Version.Checksum,
+                Encryption = Version.Encryption,
+            },
             isCurrent);
     }
 
@@ -157,7 +165,8 @@ internal sealed record RestoreVersion : MetadataCommand<WriteOutcome>
             transaction.AddNoncurrent(Bucket.BucketId, version);
         }
 
-        transaction.AttachData(version.Segments, InlineBody, new BlobOwner(BlobId: 0, Bucket.BucketId, version.Key, version.Order, UploadId: null, PartNumber: 0));
+        transaction.AttachData(
+            version.Segments, InlineBody, new BlobOwner(BlobId: 0, Bucket.BucketId, version.Key, version.Order, UploadId: null, PartNumber: 0));
         return version;
     }
 }

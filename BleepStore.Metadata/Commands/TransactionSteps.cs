@@ -53,7 +53,8 @@ internal static class TransactionSteps
         => transaction.EnqueueEvent(intent, bucket, key: "", order, versionId: "", size: 0, eTag: "");
 
     /// <summary>Adds the command's upload event, if any, to the outbox.</summary>
-    public static void EnqueueEvent(this IMetadataTransaction transaction, EventIntent? intent, string bucket, string key, long order, long size = 0, string eTag = "")
+    public static void EnqueueEvent(
+        this IMetadataTransaction transaction, EventIntent? intent, string bucket, string key, long order, long size = 0, string eTag = "")
         => transaction.EnqueueEvent(intent, bucket, key, order, versionId: "", size, eTag);
 
     /// <summary>Adds the command's object event, if any, to the outbox.</summary>
@@ -61,9 +62,13 @@ internal static class TransactionSteps
         => transaction.EnqueueEvent(WithHeaders(intent, record), bucket, record.Key, order, record.VersionId, record.Size, record.ETag);
 
     /// <summary>Adds the command's Delete or DeleteMarkerCreated event, if any, to the outbox.</summary>
-    public static void EnqueueRemovalEvent(this IMetadataTransaction transaction, EventIntent? intent, string bucket, ObjectRecord record, long order, bool isNewMarker)
+    public static void EnqueueRemovalEvent(
+        this IMetadataTransaction transaction, EventIntent? intent, string bucket, ObjectRecord record, long order, bool isNewMarker)
         => transaction.EnqueueEvent(
-            intent is null || intent.Name.Length == 0 ? intent : intent with { Name = intent.Name + (isNewMarker ? ":DeleteMarkerCreated" : ":Delete") }, bucket, record, order);
+            intent is null || intent.Name.Length == 0 ? intent : intent with { Name = intent.Name + (isNewMarker ? ":DeleteMarkerCreated" : ":Delete") },
+            bucket,
+            record,
+            order);
 
     private static EventIntent? WithHeaders(EventIntent? intent, ObjectRecord record) => intent?.Details is not { } details ? intent : intent with
     {
@@ -82,7 +87,8 @@ internal static class TransactionSteps
 
         // Write one outbox row per target (broker or webhook), so that each target acknowledges the event independently. Distinct() is
         // needed because several notification rules can name the same target.
-        foreach (var target in intent.Targets.Concat(intent.Rules.Where(rule => rule.Matches(intent.Name, key)).Select(rule => rule.Target).Distinct(StringComparer.Ordinal)))
+        var ruleTargets = intent.Rules.Where(rule => rule.Matches(intent.Name, key)).Select(rule => rule.Target).Distinct(StringComparer.Ordinal);
+        foreach (var target in intent.Targets.Concat(ruleTargets))
         {
             transaction.AddEvent(intent with { Targets = [target], Rules = [] }, bucket, key, order, versionId, size, eTag);
         }

@@ -18,7 +18,8 @@ internal static class CosmosConnection
         // The SDK must not resend writes, but it can do so when endpoint discovery is on. A custom HTTP client with SendOnceHandler
         // prevents this. However, the SDK does not apply DisableServerCertificateValidation to a custom client. If the connection string
         // has that setting, use the default client and turn discovery off.
-        var discoversEndpoints = !isEmulator && !options.ConnectionString.Contains("DisableServerCertificateValidation=true", StringComparison.OrdinalIgnoreCase);
+        var discoversEndpoints = !isEmulator
+            && !options.ConnectionString.Contains("DisableServerCertificateValidation=true", StringComparison.OrdinalIgnoreCase);
         var settings = new CosmosClientOptions
         {
             ApplicationName = "BleepStore",
@@ -34,7 +35,9 @@ internal static class CosmosConnection
             MaxRetryAttemptsOnRateLimitedRequests = 0,
             CosmosClientTelemetryOptions = new CosmosClientTelemetryOptions { DisableSendingMetricsToService = true, DisableDistributedTracing = true },
         };
-        return options.Credential is null ? new CosmosClient(options.ConnectionString, settings) : new CosmosClient(options.ConnectionString, options.Credential, settings);
+        return options.Credential is null
+            ? new CosmosClient(options.ConnectionString, settings)
+            : new CosmosClient(options.ConnectionString, options.Credential, settings);
     }
 
 #pragma warning disable CA2000 // The client disposes its handlers.

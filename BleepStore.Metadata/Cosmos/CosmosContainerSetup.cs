@@ -25,7 +25,8 @@ internal static class CosmosContainerSetup
         if (account.Consistency.DefaultConsistencyLevel != ConsistencyLevel.Strong && !options.Service.IsEmulator)
         {
             throw new MetadataUnavailableException(
-                $"The Cosmos DB account uses {account.Consistency.DefaultConsistencyLevel} consistency, so a server could miss writes acknowledged by another server. Set the default consistency level to Strong.",
+                $"The Cosmos DB account uses {account.Consistency.DefaultConsistencyLevel} consistency, "
+                + "so a server could miss writes acknowledged by another server. Set the default consistency level to Strong.",
                 outcomeUnknown: false);
         }
 
@@ -44,7 +45,8 @@ internal static class CosmosContainerSetup
         if (fatal.Count > 0 || (tolerable.Count > 0 && !await ContainsStoreAsync(container, cancellationToken)))
         {
             throw new MetadataUnavailableException(
-                $"Cannot use the Cosmos DB container {options.Database}/{options.Container}. {string.Join(' ', fatal.Concat(tolerable))}", outcomeUnknown: false);
+                $"Cannot use the Cosmos DB container {options.Database}/{options.Container}. {string.Join(' ', fatal.Concat(tolerable))}",
+                outcomeUnknown: false);
         }
 
         return container;
@@ -82,7 +84,8 @@ internal static class CosmosContainerSetup
     {
         if (container.PartitionKeyPaths is not [PartitionKeyPath])
         {
-            yield return $"Its partition key is {string.Join(", ", container.PartitionKeyPaths ?? [])}. Use a container with the partition key {PartitionKeyPath}.";
+            yield return $"Its partition key is {string.Join(", ", container.PartitionKeyPaths ?? [])}. "
+                + $"Use a container with the partition key {PartitionKeyPath}.";
         }
 
         if (container.DefaultTimeToLive is > 0 and var seconds)

@@ -34,7 +34,8 @@ internal static class CosmosFaults
     public static bool IsItemMissing(HttpStatusCode status, Headers headers) => status == HttpStatusCode.NotFound && NumberOf(headers, SubStatusHeader) == 0;
 
     /// <summary>Returns whether a write failed because its condition did not hold.</summary>
-    public static bool IsConflict(HttpStatusCode status, Headers headers) => status is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict || IsItemMissing(status, headers);
+    public static bool IsConflict(HttpStatusCode status, Headers headers)
+        => status is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict || IsItemMissing(status, headers);
 
     /// <summary>Throws if a request failed.</summary>
     public static void EnsureSuccess(ResponseMessage response, bool isCommit = false)
@@ -54,7 +55,12 @@ internal static class CosmosFaults
         // partition is full. The other operations then report FailedDependency.
         var isFull = response.StatusCode == HttpStatusCode.Forbidden && response.Any(result => result.StatusCode == HttpStatusCode.FailedDependency);
         var retryAfter = response.Select(result => result.RetryAfter).Append(response.RetryAfter ?? TimeSpan.Zero).Max();
-        return Of(response.StatusCode, isFull ? PartitionIsFull : NumberOf(response.Headers, SubStatusHeader), response.ErrorMessage ?? "The batch failed", retryAfter, isCommit: true);
+        return Of(
+            response.StatusCode,
+            isFull ? PartitionIsFull : NumberOf(response.Headers, SubStatusHeader),
+            response.ErrorMessage ?? "The batch failed",
+            retryAfter,
+            isCommit: true);
     }
 
     private static int NumberOf(Headers headers, string name) => double.TryParse(headers[name], CultureInfo.InvariantCulture, out var number) ? (int)number : 0;
@@ -68,7 +74,8 @@ internal static class CosmosFaults
             HttpStatusCode.Forbidden when subStatus == PartitionIsFull => RowStoreFault.Full,
             HttpStatusCode.Forbidden when subStatus is WriteRegionChanged or RegionRemoved => RowStoreFault.Unavailable,
             HttpStatusCode.NotFound when subStatus is not (0 or ContainerNotFound) => RowStoreFault.Unavailable,
-            HttpStatusCode.RequestTimeout or HttpStatusCode.Gone or >= HttpStatusCode.InternalServerError => isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable,
+            HttpStatusCode.RequestTimeout or HttpStatusCode.Gone or >= HttpStatusCode.InternalServerError
+                => isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable,
             _ => RowStoreFault.Rejected,
         };
         var line = (fault == RowStoreFault.Full ? "The logical partition has reached its size limit" : message).AsSpan();

@@ -47,7 +47,8 @@ internal sealed class CosmosItemStore(Container container, TimeProvider time) : 
     /// <inheritdoc/>
     public async Task<ItemPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
     {
-        var (items, hasMore) = await RetryThrottledAsync(() => CosmosRequests.ScanAsync(container, partition: null, new RowRange(from, to, limit), cancellationToken), cancellationToken);
+        var (items, hasMore) = await RetryThrottledAsync(
+            () => CosmosRequests.ScanAsync(container, partition: null, new RowRange(from, to, limit), cancellationToken), cancellationToken);
         return new ItemPage([.. items.Select(stored => ToItem(new RowKey(Convert.FromHexString(stored.Key!)), stored))], hasMore);
     }
 

@@ -77,7 +77,9 @@ internal static class CosmosRequests
         async token =>
         {
             using var response = await batch.ExecuteAsync(token);
-            return response.IsSuccessStatusCode || CosmosFaults.IsConflict(response.StatusCode, response.Headers) ? response.IsSuccessStatusCode : throw CosmosFaults.Of(response);
+            return response.IsSuccessStatusCode || CosmosFaults.IsConflict(response.StatusCode, response.Headers)
+                ? response.IsSuccessStatusCode
+                : throw CosmosFaults.Of(response);
         },
         isCommit: true,
         cancellationToken);

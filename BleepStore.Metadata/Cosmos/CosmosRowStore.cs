@@ -19,7 +19,8 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
     private readonly string? _newLayoutName;
     private volatile ICosmosLayout? _layout;
 
-    private CosmosRowStore(CosmosClient client, Container container, string? newLayoutName) => (_client, _container, _newLayoutName) = (client, container, newLayoutName);
+    private CosmosRowStore(CosmosClient client, Container container, string? newLayoutName)
+        => (_client, _container, _newLayoutName) = (client, container, newLayoutName);
 
     /// <inheritdoc/>
     public string Name => "cosmos";
@@ -40,7 +41,8 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
         {
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             limit.CancelAfter(StartTimeout);
-            return new CosmosRowStore(client, await CosmosContainerSetup.OpenAsync(client, options, limit.Token), options.Service.IsSinglePartition ? null : PartitionedName);
+            return new CosmosRowStore(
+                client, await CosmosContainerSetup.OpenAsync(client, options, limit.Token), options.Service.IsSinglePartition ? null : PartitionedName);
         }
         catch (Exception e)
         {
@@ -77,7 +79,8 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
         {
             null => new SinglePartitionLayout(_container),
             PartitionedName => new PartitionedLayout(new CosmosItemStore(_container, TimeProvider.System), TimeProvider.System),
-            _ => throw new RowStoreException(RowStoreFault.Rejected, $"The Cosmos DB container uses the unknown layout '{head.Layout}'. Upgrade BleepStore to open it."),
+            _ => throw new RowStoreException(
+                RowStoreFault.Rejected, $"The Cosmos DB container uses the unknown layout '{head.Layout}'. Upgrade BleepStore to open it."),
         };
         return new HeadRow(head.Version, head.Value.GetValueOrDefault());
     }
@@ -88,14 +91,18 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
         var batch = _container.CreateTransactionalBatch(new PartitionKey(CosmosItem.SharedPartition));
         if (expectedVersion == 0)
         {
-            batch.CreateItemStream(new CosmosItem { Id = CosmosItem.HeadId, Partition = CosmosItem.SharedPartition, Version = 1, Value = head, Layout = _newLayoutName }.ToStream());
+            var item = new CosmosItem { Id = CosmosItem.HeadId, Partition = CosmosItem.SharedPartition, Version = 1, Value = head, Layout = _newLayoutName };
+            batch.CreateItemStream(item.ToStream());
         }
         else
         {
             batch.PatchItem(
                 CosmosItem.HeadId,
                 [PatchOperation.Set("/n", expectedVersion + 1), PatchOperation.Set("/v", Convert.ToBase64String(head.Span))],
-                new TransactionalBatchPatchItemRequestOptions { FilterPredicate = string.Create(CultureInfo.InvariantCulture, $"FROM c WHERE c.n = {expectedVersion}") });
+                new TransactionalBatchPatchItemRequestOptions
+                {
+                    FilterPredicate = string.Create(CultureInfo.InvariantCulture, $"FROM c WHERE c.n = {expectedVersion}"),
+                });
         }
 
         return await CosmosRequests.TryExecuteAsync(batch, cancellationToken);
@@ -107,12 +114,15 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
 
     /// <inheritdoc/>
     public async ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
-        => await FindLayoutAsync(cancellationToken) is { } layout ? await layout.ScanAsync(from, to, limit, cancellationToken) : new RowPage([], HasMore: false);
+        => await FindLayoutAsync(cancellationToken) is { } layout
+            ? await layout.ScanAsync(from, to, limit, cancellationToken)
+            : new RowPage([], HasMore: false);
 
     /// <inheritdoc/>
     public async ValueTask<bool> TryCommitAsync(RowCommit commit, CancellationToken cancellationToken)
     {
-        var layout = await FindLayoutAsync(cancellationToken) ?? throw new RowStoreException(RowStoreFault.Rejected, "The Cosmos DB container has no head item.");
+        var layout = await FindLayoutAsync(cancellationToken)
+            ?? throw new RowStoreException(RowStoreFault.Rejected, "The Cosmos DB container has no head item.");
         return await layout.TryCommitAsync(commit, cancellationToken);
     }
 

@@ -21,4 +21,8 @@ internal enum CosmosConnectionMode
 /// True to create a new store with <see cref="SinglePartitionLayout"/>. An existing store keeps its layout.
 /// </param>
 internal readonly record struct CosmosServiceSettings(
-    CosmosConnectionMode ConnectionMode = CosmosConnectionMode.Auto, int Throughput = 0, bool IsAutoscale = false, bool IsEmulator = false, bool IsSinglePartition = false);
+    CosmosConnectionMode ConnectionMode = CosmosConnectionMode.Auto,
+    int Throughput = 0,
+    bool IsAutoscale = false,
+    bool IsEmulator = false,
+    bool IsSinglePartition = false);

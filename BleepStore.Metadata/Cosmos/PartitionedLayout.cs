@@ -50,7 +50,8 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
         {
             var page = await items.ScanAsync(from, end, limit, cancellationToken);
             var values = await ResolveAsync(page.Items, cancellationToken);
-            List<StoredRow> rows = [.. page.Items.Zip(values).Where(row => row.Second is not null).Select(row => new StoredRow(row.First.Key, row.Second!.Value))];
+            List<StoredRow> rows =
+                [.. page.Items.Zip(values).Where(row => row.Second is not null).Select(row => new StoredRow(row.First.Key, row.Second!.Value))];
             if (rows.Count > 0 || !page.HasMore)
             {
                 return new RowPage(rows, page.HasMore);
@@ -209,7 +210,8 @@ internal sealed class PartitionedLayout(IItemStore items, TimeProvider time) : I
             {
                 await Task.Delay(PollInterval, time, cancellationToken);
             }
-            else if (await items.TryWriteAsync(item with { Value = (record with { State = TransactionState.Aborted }).Encode() }, cancellationToken) is { } aborted)
+            else if (await items.TryWriteAsync(item with { Value = (record with { State = TransactionState.Aborted }).Encode() }, cancellationToken)
+                is { } aborted)
             {
                 return aborted;
             }

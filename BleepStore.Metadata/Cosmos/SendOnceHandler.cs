@@ -24,5 +24,6 @@ internal sealed class SendOnceHandler(HttpMessageHandler inner) : DelegatingHand
         }
     }
 
-    private static bool IsWrite(HttpRequestMessage request) => request.Method != HttpMethod.Get && request.Content?.Headers.ContentType?.MediaType != "application/query+json";
+    private static bool IsWrite(HttpRequestMessage request)
+        => request.Method != HttpMethod.Get && request.Content?.Headers.ContentType?.MediaType != "application/query+json";
 }

@@ -18,7 +18,8 @@ internal sealed class SinglePartitionLayout(Container container) : ICosmosLayout
         var ids = keys.Select(CosmosItem.IdOf).ToArray();
         if (ids.Length <= MaxPointReads)
         {
-            return await Task.WhenAll(ids.Select(async id => RowOf(await CosmosRequests.FindAsync(container, id, CosmosItem.SharedPartition, cancellationToken))));
+            return await Task.WhenAll(
+                ids.Select(async id => RowOf(await CosmosRequests.FindAsync(container, id, CosmosItem.SharedPartition, cancellationToken))));
         }
 
         var results = await Task.WhenAll(ids.Chunk(IdsPerQuery).Select(chunk => FindManyAsync(chunk, cancellationToken)));
@@ -42,7 +43,13 @@ internal sealed class SinglePartitionLayout(Container container) : ICosmosLayout
         {
             var item = change.Value is null
                 ? CosmosItem.Tombstone(CosmosItem.IdOf(key), CosmosItem.SharedPartition)
-                : new CosmosItem { Id = CosmosItem.IdOf(key), Partition = CosmosItem.SharedPartition, Key = Convert.ToHexStringLower(key.Bytes), Value = change.Value };
+                : new CosmosItem
+                {
+                    Id = CosmosItem.IdOf(key),
+                    Partition = CosmosItem.SharedPartition,
+                    Key = Convert.ToHexStringLower(key.Bytes),
+                    Value = change.Value,
+                };
             if (!conditions.TryGetValue(key, out var expected))
             {
                 batch.UpsertItemStream(item.ToStream());
@@ -70,7 +77,8 @@ internal sealed class SinglePartitionLayout(Container container) : ICosmosLayout
         {
             // The ids are Base64url hashes, so they need no escaping.
             using var pages = container.GetItemQueryStreamIterator(
-                $"SELECT * FROM c WHERE c.id IN ('{string.Join("', '", ids)}')", requestOptions: new QueryRequestOptions { PartitionKey = Partition, MaxItemCount = IdsPerQuery + 1 });
+                $"SELECT * FROM c WHERE c.id IN ('{string.Join("', '", ids)}')",
+                requestOptions: new QueryRequestOptions { PartitionKey = Partition, MaxItemCount = IdsPerQuery + 1 });
             var items = new List<CosmosItem>();
             while (pages.HasMoreResults)
             {

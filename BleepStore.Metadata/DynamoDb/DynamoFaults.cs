@@ -10,7 +10,8 @@ internal static class DynamoFaults
 {
     private static readonly HashSet<string> ThrottlingCodes = new(StringComparer.Ordinal)
     {
-        "ProvisionedThroughputExceeded", "ProvisionedThroughputExceededException", "ThrottlingError", "ThrottlingException", "RequestLimitExceeded", "LimitExceededException",
+        "ProvisionedThroughputExceeded", "ProvisionedThroughputExceededException", "ThrottlingError", "ThrottlingException",
+        "RequestLimitExceeded", "LimitExceededException",
     };
 
     /// <summary>Sends a request and throws database errors as <see cref="RowStoreException"/>.</summary>
@@ -50,6 +51,7 @@ internal static class DynamoFaults
             : error is TransactionConflictException ? RowStoreFault.Unavailable
             // The SDK resent the request, and the first copy is still running.
             : error is TransactionInProgressException ? RowStoreFault.Unknown
-            : error.StatusCode >= HttpStatusCode.InternalServerError || error.StatusCode == default ? isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable
+            : error.StatusCode >= HttpStatusCode.InternalServerError || error.StatusCode == default
+                ? isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable
             : RowStoreFault.Rejected;
 }

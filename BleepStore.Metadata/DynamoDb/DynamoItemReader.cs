@@ -19,7 +19,10 @@ internal sealed class DynamoItemReader(IAmazonDynamoDB client, string table, Tim
 
     public async Task<Item?> FindAsync(Item key, CancellationToken cancellationToken)
     {
-        var found = await SendAsync(token => client.GetItemAsync(new GetItemRequest { TableName = table, Key = key, ConsistentRead = true }, token), isCommit: false, cancellationToken);
+        var found = await SendAsync(
+            token => client.GetItemAsync(new GetItemRequest { TableName = table, Key = key, ConsistentRead = true }, token),
+            isCommit: false,
+            cancellationToken);
         return found.IsItemSet && found.Item.Count > 0 ? found.Item : null;
     }
 
@@ -81,7 +84,9 @@ internal sealed class DynamoItemReader(IAmazonDynamoDB client, string table, Tim
             {
                 [":p"] = DynamoKeys.Value([.. partition, .. prefix]),
                 [":a"] = DynamoKeys.Value(low.Length == 0 ? [0] : low[..Math.Min(low.Length, DynamoKeys.TruncatedLength)]),
-                [":b"] = DynamoKeys.Value(high is null ? [.. Enumerable.Repeat(byte.MaxValue, DynamoKeys.TruncatedLength)] : [.. high[..Math.Min(high.Length, DynamoKeys.TruncatedLength)], .. UpperBoundSuffix(high)]),
+                [":b"] = DynamoKeys.Value(high is null
+                    ? [.. Enumerable.Repeat(byte.MaxValue, DynamoKeys.TruncatedLength)]
+                    : [.. high[..Math.Min(high.Length, DynamoKeys.TruncatedLength)], .. UpperBoundSuffix(high)]),
             },
         };
         var rows = new SortedPageBuilder(from, to, limit);
@@ -127,7 +132,8 @@ internal sealed class DynamoItemReader(IAmazonDynamoDB client, string table, Tim
             // These keys were throttled or exceeded the response size limit. Retry them here, because a retry by the caller would reread
             // all keys.
             remaining = unprocessed;
-            var throttled = new RowStoreException(RowStoreFault.Throttled, "DynamoDB did not return all items of a batch read, even after retries. The table may be throttled.");
+            var throttled = new RowStoreException(
+                RowStoreFault.Throttled, "DynamoDB did not return all items of a batch read, even after retries. The table may be throttled.");
             await Task.Delay(attempt.ShouldRetry(throttled) ? attempt.NextDelay() : throw throttled, time, cancellationToken);
         }
     }

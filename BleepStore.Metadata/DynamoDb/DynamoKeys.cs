@@ -45,7 +45,12 @@ internal static class DynamoKeys
         return new()
         {
             [Partition] = Value([.. PartitionOf(key), .. layout.PrefixOf(key)]),
-            [Sort] = Value(sort.Length switch { 0 => [0], <= MaxSortKeyLength => sort, _ => [.. sort[..TruncatedLength], .. SHA256.HashData(sort)[..HashBytes]] }),
+            [Sort] = Value(sort.Length switch
+            {
+                0 => [0],
+                <= MaxSortKeyLength => sort,
+                _ => [.. sort[..TruncatedLength], .. SHA256.HashData(sort)[..HashBytes]],
+            }),
         };
     }
 

@@ -112,7 +112,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
     /// still writing the guard rows.
     /// </remarks>
     public async ValueTask<IReadOnlyList<FoundRow>> ReadDurableAsync(IReadOnlyList<RowKey> keys, CancellationToken cancellationToken)
-        => await _reader.AreIdleAsync(await GetLayoutAsync(cancellationToken), [.. keys.Where(key => (RowKind)key.Bytes[0] == RowKind.Guard)], cancellationToken)
+        => await _reader.AreIdleAsync(
+            await GetLayoutAsync(cancellationToken), [.. keys.Where(key => (RowKind)key.Bytes[0] == RowKind.Guard)], cancellationToken)
             ? await ReadAsync(keys, withCompanions: false, cancellationToken)
             : throw new RowStoreException(RowStoreFault.Unavailable, "DynamoDB is still applying a transaction on the same keys.");
 
@@ -121,7 +122,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
     {
         var layout = await GetLayoutAsync(cancellationToken);
         var versioned = new ConcurrentDictionary<RowKey, Item>();
-        var page = await MergedScan.ScanAsync(layout, new RowRange(from, to, limit), (prefix, range) => _reader.QueryAsync(prefix, range, Collect, cancellationToken));
+        var page = await MergedScan.ScanAsync(
+            layout, new RowRange(from, to, limit), (prefix, range) => _reader.QueryAsync(prefix, range, Collect, cancellationToken));
         await ConfirmAsync(layout, [.. versioned.Select(row => (row.Key, row.Value))], cancellationToken);
         return page;
 
@@ -148,7 +150,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
         var layout = current is null ? RowLayout.Spread : LayoutOf(current);
         if (current is not null && !await _reader.AreIdleAsync(layout, DynamoStamp.KeysOf(current), cancellationToken))
         {
-            throw new RowStoreException(RowStoreFault.Unavailable, "DynamoDB is still applying the last transaction that the previous BleepStore release sent.");
+            throw new RowStoreException(
+                RowStoreFault.Unavailable, "DynamoDB is still applying the last transaction that the previous BleepStore release sent.");
         }
 
         var put = new Put
@@ -179,7 +182,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
         // transaction has finished: check every listed row, or see that a later transaction has overwritten the anchor. The second way is
         // cheaper, so the anchor should be a row that changes often. Prefer this process's LaneRow, which every commit rewrites.
         var expected = commit.Conditions.ToDictionary(condition => condition.Key, condition => condition.Expected);
-        var anchor = commit.Conditions.Select(condition => condition.Key).FirstOrDefault(key => (RowKind)key.Bytes[0] == RowKind.Lane, commit.Conditions[0].Key);
+        var anchor = commit.Conditions.Select(condition => condition.Key)
+            .FirstOrDefault(key => (RowKind)key.Bytes[0] == RowKind.Lane, commit.Conditions[0].Key);
         var actions = new List<TransactWriteItem>(commit.Changes.Count);
         foreach (var (key, change) in commit.Changes)
         {
@@ -217,7 +221,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
         return ValueTask.CompletedTask;
     }
 
-    private static RowLayout LayoutOf(Item head) => head.TryGetValue(DynamoKeys.Layout, out var id) ? RowLayout.FromId(DynamoKeys.NumberOf(id)) : RowLayout.Ordered;
+    private static RowLayout LayoutOf(Item head)
+        => head.TryGetValue(DynamoKeys.Layout, out var id) ? RowLayout.FromId(DynamoKeys.NumberOf(id)) : RowLayout.Ordered;
 
     private static VersionedValue VersionOf(Item item) => new(item[Value].B.ToArray(), DynamoKeys.NumberOf(item[DynamoKeys.Version]));
 
@@ -248,7 +253,10 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
     {
         var layout = await GetLayoutAsync(cancellationToken);
         var items = await _reader.GetAsync(layout, keys, cancellationToken);
-        await ConfirmAsync(layout, [.. keys.Zip(items).Where(row => row.Second is not null && RowKeys.IsVersioned(row.First)).Select(row => (row.First, row.Second!))], cancellationToken);
+        await ConfirmAsync(
+            layout,
+            [.. keys.Zip(items).Where(row => row.Second is not null && RowKeys.IsVersioned(row.First)).Select(row => (row.First, row.Second!))],
+            cancellationToken);
         return items;
     }
 
@@ -268,7 +276,8 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
     {
         try
         {
-            await SendAsync(token => _client.TransactWriteItemsAsync(new TransactWriteItemsRequest { TransactItems = actions }, token), isCommit: true, cancellationToken);
+            await SendAsync(
+                token => _client.TransactWriteItemsAsync(new TransactWriteItemsRequest { TransactItems = actions }, token), isCommit: true, cancellationToken);
             return true;
         }
         catch (RowStoreException e) when (e.InnerException is TransactionCanceledException cancelled && IsConflict(cancelled))
@@ -296,7 +305,9 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
 
     private async ValueTask EnsureTableAsync(CancellationToken cancellationToken)
     {
-        for (var started = TimeProvider.System.GetTimestamp(); TimeProvider.System.GetElapsedTime(started) < TableCreationTimeout; await Task.Delay(TimeSpan.FromMilliseconds(100), cancellationToken))
+        for (var started = TimeProvider.System.GetTimestamp();
+            TimeProvider.System.GetElapsedTime(started) < TableCreationTimeout;
+            await Task.Delay(TimeSpan.FromMilliseconds(100), cancellationToken))
         {
             try
             {

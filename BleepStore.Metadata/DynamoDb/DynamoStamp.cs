@@ -19,7 +19,10 @@ internal sealed record DynamoStamp(long Version, RowKey Anchor, long AnchorVersi
     private const string KeysAttribute = "c";
 
     public static DynamoStamp FromItem(Dictionary<string, AttributeValue> item) => new(
-        DynamoKeys.NumberOf(item[DynamoKeys.Version]), new RowKey(item[AnchorAttribute].B.ToArray()), DynamoKeys.NumberOf(item[AnchorVersionAttribute]), KeysOf(item));
+        DynamoKeys.NumberOf(item[DynamoKeys.Version]),
+        new RowKey(item[AnchorAttribute].B.ToArray()),
+        DynamoKeys.NumberOf(item[AnchorVersionAttribute]),
+        KeysOf(item));
 
     /// <summary>
     /// Returns the row keys that an anchor item lists. In a store written by an earlier release, the head row (the store's ID and format)

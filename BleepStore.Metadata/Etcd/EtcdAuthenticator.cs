@@ -73,7 +73,8 @@ internal sealed class EtcdAuthenticator(EtcdUser? user)
 
     private async Task<string> LogInAsync(EtcdUser user, CallInvoker member, DateTime deadline)
     {
-        using var call = new Auth.AuthClient(member).AuthenticateAsync(new AuthenticateRequest { Name = user.Name, Password = user.Password }, new CallOptions(deadline: deadline));
+        using var call = new Auth.AuthClient(member).AuthenticateAsync(
+            new AuthenticateRequest { Name = user.Name, Password = user.Password }, new CallOptions(deadline: deadline));
         var token = (await call).Token;
         lock (_gate)
         {

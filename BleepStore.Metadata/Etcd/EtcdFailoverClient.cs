@@ -50,7 +50,8 @@ internal sealed class EtcdFailoverClient : IDisposable
 
     /// <summary>Sends a request to the current member.</summary>
     /// <exception cref="RowStoreException">The request failed.</exception>
-    public async Task<T> SendAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send, bool isCommit, CancellationToken cancellationToken, bool needsLeader = true)
+    public async Task<T> SendAsync<T>(
+        Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send, bool isCommit, CancellationToken cancellationToken, bool needsLeader = true)
     {
         var member = Choose();
         try
@@ -113,7 +114,8 @@ internal sealed class EtcdFailoverClient : IDisposable
     {
         var member = Choose();
         var invoker = _channels[member].CreateCallInvoker();
-        using var call = new Watch.WatchClient(invoker).Watch(await GetWatchHeadersAsync(member, invoker, cancellationToken), cancellationToken: cancellationToken);
+        using var call = new Watch.WatchClient(invoker)
+            .Watch(await GetWatchHeadersAsync(member, invoker, cancellationToken), cancellationToken: cancellationToken);
         for (var isFirst = true; ; isFirst = false)
         {
             try
@@ -156,7 +158,8 @@ internal sealed class EtcdFailoverClient : IDisposable
             using var response = await http.GetAsync(new Uri(_options.Endpoints[Choose()], "/version"), cancellationToken);
             return response.Headers.Date;
         }
-        catch (Exception e) when (e is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError } or OperationCanceledException && !cancellationToken.IsCancellationRequested)
+        catch (Exception e) when (e is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError } or OperationCanceledException
+            && !cancellationToken.IsCancellationRequested)
         {
             throw new RowStoreException(RowStoreFault.Unavailable, $"Failed to read etcd's clock: {e.Message}", e);
         }
@@ -190,7 +193,8 @@ internal sealed class EtcdFailoverClient : IDisposable
         }
     }
 
-    private async Task<T> SendAsync<T>(CallInvoker member, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send, bool needsLeader, CancellationToken cancellationToken)
+    private async Task<T> SendAsync<T>(
+        CallInvoker member, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send, bool needsLeader, CancellationToken cancellationToken)
     {
         var deadline = _time.GetUtcNow().UtcDateTime + RequestTimeout;
         while (true)
@@ -250,7 +254,8 @@ internal sealed class EtcdFailoverClient : IDisposable
     private int Choose()
     {
         var (member, failedOverAt) = (Volatile.Read(ref _current), Interlocked.Read(ref _failedOverAt));
-        if (member != 0 && _time.GetElapsedTime(failedOverAt) > FailbackInterval && Interlocked.CompareExchange(ref _failedOverAt, _time.GetTimestamp(), failedOverAt) == failedOverAt)
+        var isFailbackDue = member != 0 && _time.GetElapsedTime(failedOverAt) > FailbackInterval;
+        if (isFailbackDue && Interlocked.CompareExchange(ref _failedOverAt, _time.GetTimestamp(), failedOverAt) == failedOverAt)
         {
             // Probe in the background so that requests do not wait for an unavailable member.
             _ = TryFailBackAsync(member);
@@ -264,7 +269,10 @@ internal sealed class EtcdFailoverClient : IDisposable
         try
         {
             var status = await SendAsync(
-                _channels[0].CreateCallInvoker(), (invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), needsLeader: true, CancellationToken.None);
+                _channels[0].CreateCallInvoker(),
+                (invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options),
+                needsLeader: true,
+                CancellationToken.None);
             if (status.Leader != 0)
             {
                 Interlocked.CompareExchange(ref _current, 0, member);
@@ -278,7 +286,14 @@ internal sealed class EtcdFailoverClient : IDisposable
 
     private static SocketsHttpHandler Connect(EtcdOptions options)
     {
-        var handler = new SocketsHttpHandler { ConnectTimeout = ConnectTimeout, EnableMultipleHttp2Connections = true, InitialHttp2StreamWindowSize = 8 << 20, KeepAlivePingDelay = KeepAliveInterval, KeepAlivePingTimeout = KeepAliveInterval };
+        var handler = new SocketsHttpHandler
+        {
+            ConnectTimeout = ConnectTimeout,
+            EnableMultipleHttp2Connections = true,
+            InitialHttp2StreamWindowSize = 8 << 20,
+            KeepAlivePingDelay = KeepAliveInterval,
+            KeepAlivePingTimeout = KeepAliveInterval,
+        };
         if (options.Tls is { } tls)
         {
             handler.SslOptions = tls;

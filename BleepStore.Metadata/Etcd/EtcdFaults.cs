@@ -7,12 +7,18 @@ namespace BleepStore.Metadata.Etcd;
 internal static class EtcdFaults
 {
     public static RowStoreException Translate(RpcException error, bool isCommit)
-        => new(FaultOf(error.Status, isCommit), error.Status.Detail.Length == 0 ? $"etcd is not responding ({error.StatusCode})." : $"etcd: {error.Status.Detail} ({error.StatusCode}).{RemedyFor(error.Status)}", error);
+        => new(
+            FaultOf(error.Status, isCommit),
+            error.Status.Detail.Length == 0
+                ? $"etcd is not responding ({error.StatusCode})."
+                : $"etcd: {error.Status.Detail} ({error.StatusCode}).{RemedyFor(error.Status)}",
+            error);
 
     private static string RemedyFor(Status status) => status switch
     {
         { StatusCode: StatusCode.PermissionDenied } => " Grant the etcd user readwrite permission on the store's key prefix.",
-        _ when FaultOf(status, isCommit: false) == RowStoreFault.Full => " Compact and defragment etcd or raise --quota-backend-bytes, then run 'etcdctl alarm disarm'.",
+        _ when FaultOf(status, isCommit: false) == RowStoreFault.Full
+            => " Compact and defragment etcd or raise --quota-backend-bytes, then run 'etcdctl alarm disarm'.",
         _ => "",
     };
 

@@ -9,23 +9,29 @@ namespace BleepStore.Metadata.Etcd;
 internal sealed class EtcdRowReader(EtcdFailoverClient client, EtcdKeys names, EtcdScanner scanner, long revision) : IRowReader
 {
     public async ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken)
-        => (await client.RangeAsync(new RangeRequest { Key = names.Head, Revision = revision }, cancellationToken)).Kvs is [var head] ? new HeadRow(head.ModRevision, head.Value.Memory) : null;
+        => (await client.RangeAsync(new RangeRequest { Key = names.Head, Revision = revision }, cancellationToken)).Kvs is [var head]
+            ? new HeadRow(head.ModRevision, head.Value.Memory)
+            : null;
 
     public async ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
     {
         RangeRequest[] requests = [.. keys.Select(key => new RangeRequest { Key = names.Of(key), Revision = revision })];
-        var responses = revision == 0 && requests.Length > 1 ? await SendAtOneRevisionAsync(requests, cancellationToken) : await SendAsync(requests, cancellationToken);
+        var responses = revision == 0 && requests.Length > 1
+            ? await SendAtOneRevisionAsync(requests, cancellationToken)
+            : await SendAsync(requests, cancellationToken);
         return [.. responses.Select(response => response.Kvs is [var row] ? new FoundRow(row.Value.Memory) : default)];
     }
 
-    public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken) => scanner.ScanAsync(from, to, limit, revision, cancellationToken);
+    public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
+        => scanner.ScanAsync(from, to, limit, revision, cancellationToken);
 
     public async ValueTask<IReadOnlyList<RowPage>> ScanManyAsync(IReadOnlyList<RowRange> ranges, CancellationToken cancellationToken)
     {
         // etcd's permission check can reject an empty range, so do not send one.
         var wanted = ranges.Where(range => range.From.CompareTo(range.To) < 0).Distinct().ToArray();
         var responses = await SendAsync(
-            wanted.Select(range => new RangeRequest { Key = names.Of(range.From), RangeEnd = names.Of(range.To), Limit = range.Limit, Revision = revision }), cancellationToken);
+            wanted.Select(range => new RangeRequest { Key = names.Of(range.From), RangeEnd = names.Of(range.To), Limit = range.Limit, Revision = revision }),
+            cancellationToken);
         var pages = wanted.Zip(responses.Select(response => new RowPage([.. response.Kvs.Select(names.ToRow)], response.More))).ToDictionary();
         return [.. ranges.Select(range => pages.GetValueOrDefault(range, new RowPage([], HasMore: false)))];
     }
@@ -33,7 +39,8 @@ internal sealed class EtcdRowReader(EtcdFailoverClient client, EtcdKeys names, E
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     private async Task<IEnumerable<RangeResponse>> SendAsync(IEnumerable<RangeRequest> requests, CancellationToken cancellationToken)
-        => (await Task.WhenAll(requests.Chunk(EtcdRowStore.DefaultOperations).Select(batch => SendBatchAsync(batch, cancellationToken)))).SelectMany(responses => responses);
+        => (await Task.WhenAll(requests.Chunk(EtcdRowStore.DefaultOperations).Select(batch => SendBatchAsync(batch, cancellationToken))))
+            .SelectMany(responses => responses);
 
     // The requests may not fit in one transaction. Send the first batch, then send the remaining requests at the revision that the first
     // batch read, so that all results are consistent.

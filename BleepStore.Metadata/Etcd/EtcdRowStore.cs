@@ -87,14 +87,17 @@ internal sealed class EtcdRowStore : IRowStore, IReferenceClock
         => _latest.ReadAsync(keys, withCompanions, cancellationToken);
 
     /// <inheritdoc/>
-    public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken) => _latest.ScanAsync(from, to, limit, cancellationToken);
+    public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
+        => _latest.ScanAsync(from, to, limit, cancellationToken);
 
     /// <inheritdoc/>
-    public ValueTask<IReadOnlyList<RowPage>> ScanManyAsync(IReadOnlyList<RowRange> ranges, CancellationToken cancellationToken) => _latest.ScanManyAsync(ranges, cancellationToken);
+    public ValueTask<IReadOnlyList<RowPage>> ScanManyAsync(IReadOnlyList<RowRange> ranges, CancellationToken cancellationToken)
+        => _latest.ScanManyAsync(ranges, cancellationToken);
 
     /// <inheritdoc/>
     public async ValueTask<IRowReader> OpenSnapshotAsync(CancellationToken cancellationToken)
-        => new EtcdRowReader(_client, _keys, _scanner, (await _client.RangeAsync(new RangeRequest { Key = _keys.Head, CountOnly = true }, cancellationToken)).Header.Revision);
+        => new EtcdRowReader(
+            _client, _keys, _scanner, (await _client.RangeAsync(new RangeRequest { Key = _keys.Head, CountOnly = true }, cancellationToken)).Header.Revision);
 
     /// <inheritdoc/>
     public ValueTask<bool> TryReplaceHeadAsync(long expectedVersion, ReadOnlyMemory<byte> head, CancellationToken cancellationToken)
@@ -134,7 +137,8 @@ internal sealed class EtcdRowStore : IRowStore, IReferenceClock
     {
         try
         {
-            return (await _client.SendAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(request, options), isCommit: true, cancellationToken)).Succeeded;
+            return (await _client.SendAsync(
+                (invoker, options) => new KV.KVClient(invoker).TxnAsync(request, options), isCommit: true, cancellationToken)).Succeeded;
         }
         catch (RowStoreException full) when (full.Fault == RowStoreFault.Full)
         {
@@ -155,7 +159,9 @@ internal sealed class EtcdRowStore : IRowStore, IReferenceClock
         try
         {
             var row = (await _client.RangeAsync(new RangeRequest { Key = condition.Key }, cancellationToken)).Kvs.FirstOrDefault();
-            return condition.Target == Compare.Types.CompareTarget.Value ? condition.Value.Equals(row?.Value) : condition.ModRevision == (row?.ModRevision ?? 0);
+            return condition.Target == Compare.Types.CompareTarget.Value
+                ? condition.Value.Equals(row?.Value)
+                : condition.ModRevision == (row?.ModRevision ?? 0);
         }
         catch (RowStoreException)
         {
@@ -186,7 +192,8 @@ internal sealed class EtcdRowStore : IRowStore, IReferenceClock
             }
             // On a slow network, the probe with the large value can fail even if etcd would accept its size. Whatever the error, fall back
             // to the default limits, which are always safe.
-            catch (RowStoreException e) when (valueBytes > 0 || e is { Fault: RowStoreFault.Full } or { InnerException: RpcException { Status.Detail: "etcdserver: too many operations in txn request" } })
+            catch (RowStoreException e) when (valueBytes > 0
+                || e is { Fault: RowStoreFault.Full } or { InnerException: RpcException { Status.Detail: "etcdserver: too many operations in txn request" } })
             {
                 return false;
             }

@@ -34,7 +34,8 @@ internal sealed class EtcdScanner(EtcdKeys keys, Func<RangeRequest, Cancellation
                 continue;
             }
 
-            var page = await send(new RangeRequest { Key = keys.Of(start), RangeEnd = keys.Of(end), Limit = limit - rows.Count, Revision = revision }, cancellationToken);
+            var page = await send(
+                new RangeRequest { Key = keys.Of(start), RangeEnd = keys.Of(end), Limit = limit - rows.Count, Revision = revision }, cancellationToken);
             rows.AddRange(page.Kvs.Select(keys.ToRow));
             if (page.More || (rows.Count >= limit && !end.Equals(to)))
             {

@@ -5,4 +5,5 @@ namespace BleepStore.Metadata.Firestore;
 /// <param name="TokenProvider">
 /// Returns a current access token or throws an <see cref="IOException"/>. Null for an emulator without authentication.
 /// </param>
-internal sealed record FirestoreOptions(string Project, string Database, string Collection, string? Emulator, Func<CancellationToken, ValueTask<string>>? TokenProvider = null);
+internal sealed record FirestoreOptions(
+    string Project, string Database, string Collection, string? Emulator, Func<CancellationToken, ValueTask<string>>? TokenProvider = null);

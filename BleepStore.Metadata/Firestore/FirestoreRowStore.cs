@@ -86,7 +86,8 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
         => ReadAsync(keys, readTime: null, cancellationToken);
 
     /// <inheritdoc/>
-    public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken) => ScanAsync(from, to, limit, readTime: null, cancellationToken);
+    public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
+        => ScanAsync(from, to, limit, readTime: null, cancellationToken);
 
     /// <inheritdoc/>
     public async ValueTask<IRowReader> OpenSnapshotAsync(CancellationToken cancellationToken)
@@ -156,7 +157,8 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
         return new() { BytesValue = UnsafeByteOperations.UnsafeWrap(bytes) };
     }
 
-    private static Precondition PreconditionOf(long version) => version == 0 ? new Precondition { Exists = false } : new Precondition { UpdateTime = TimeOf(version) };
+    private static Precondition PreconditionOf(long version)
+        => version == 0 ? new Precondition { Exists = false } : new Precondition { UpdateTime = TimeOf(version) };
 
     // Firestore timestamps have microsecond precision.
     private static long VersionOf(Timestamp time) => (time.Seconds * 1_000_000) + (time.Nanos / 1000);
@@ -172,7 +174,8 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
     {
         try
         {
-            return await _client.CommitAsync(new CommitRequest { Database = _database, Writes = { writes } }, await HeadersAsync(cancellationToken), Deadline(), cancellationToken);
+            return await _client.CommitAsync(
+                new CommitRequest { Database = _database, Writes = { writes } }, await HeadersAsync(cancellationToken), Deadline(), cancellationToken);
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.FailedPrecondition or StatusCode.AlreadyExists or StatusCode.NotFound)
         {
@@ -243,12 +246,16 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
     }
 
     /// <summary>Reads documents at a single consistent timestamp.</summary>
-    private async ValueTask GetAsync(IReadOnlyList<string> names, Timestamp? readTime, Action<BatchGetDocumentsResponse> onResponse, CancellationToken cancellationToken)
+    private async ValueTask GetAsync(
+        IReadOnlyList<string> names, Timestamp? readTime, Action<BatchGetDocumentsResponse> onResponse, CancellationToken cancellationToken)
     {
         try
         {
             using var call = _client.BatchGetDocuments(
-                new BatchGetDocumentsRequest { Database = _database, Documents = { names }, ReadTime = readTime }, await HeadersAsync(cancellationToken), Deadline(), cancellationToken);
+                new BatchGetDocumentsRequest { Database = _database, Documents = { names }, ReadTime = readTime },
+                await HeadersAsync(cancellationToken),
+                Deadline(),
+                cancellationToken);
             await foreach (var response in call.ResponseStream.ReadAllAsync(cancellationToken))
             {
                 onResponse(response);
@@ -261,7 +268,10 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
     }
 
     private async ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, Timestamp? readTime, CancellationToken cancellationToken)
-        => await MergedScan.ScanAsync(await GetLayoutAsync(cancellationToken), new RowRange(from, to, limit), (prefix, range) => QueryAsync(prefix, range, readTime, cancellationToken));
+        => await MergedScan.ScanAsync(
+            await GetLayoutAsync(cancellationToken),
+            new RowRange(from, to, limit),
+            (prefix, range) => QueryAsync(prefix, range, readTime, cancellationToken));
 
     private async Task<RowPage> QueryAsync(byte[] prefix, RowRange range, Timestamp? readTime, CancellationToken cancellationToken)
     {
@@ -288,7 +298,11 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
         var rows = new List<StoredRow>();
         try
         {
-            using var call = _client.RunQuery(new RunQueryRequest { Parent = Documents, StructuredQuery = query, ReadTime = readTime }, await HeadersAsync(cancellationToken), Deadline(), cancellationToken);
+            using var call = _client.RunQuery(
+                new RunQueryRequest { Parent = Documents, StructuredQuery = query, ReadTime = readTime },
+                await HeadersAsync(cancellationToken),
+                Deadline(),
+                cancellationToken);
             await foreach (var response in call.ResponseStream.ReadAllAsync(cancellationToken))
             {
                 if (response.Document is { } document)
@@ -325,7 +339,8 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
         public ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
             => store.ReadAsync(keys, readTime, cancellationToken);
 
-        public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken) => store.ScanAsync(from, to, limit, readTime, cancellationToken);
+        public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
+            => store.ScanAsync(from, to, limit, readTime, cancellationToken);
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }

@@ -104,7 +104,8 @@ internal static class JournalLine
         var text = new StringBuilder(((RowKind)key.Bytes[0]).ToString()).Append(':');
         foreach (var b in key.Bytes.AsSpan(1))
         {
-            _ = b is > 0x20 and < 0x7F and not (byte)'%' and not (byte)'"' and not (byte)'\\' ? text.Append((char)b) : text.Append('%').Append(b.ToString("X2", CultureInfo.InvariantCulture));
+            var isLiteral = b is > 0x20 and < 0x7F and not (byte)'%' and not (byte)'"' and not (byte)'\\';
+            _ = isLiteral ? text.Append((char)b) : text.Append('%').Append(b.ToString("X2", CultureInfo.InvariantCulture));
         }
 
         return text.ToString();

@@ -81,7 +81,8 @@ internal sealed class LocalRowStore : IRowStore
         => Read().ReadAsync(keys, withCompanions, cancellationToken);
 
     /// <inheritdoc/>
-    public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken) => Read().ScanAsync(from, to, limit, cancellationToken);
+    public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
+        => Read().ScanAsync(from, to, limit, cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask<IRowReader> OpenSnapshotAsync(CancellationToken cancellationToken) => ValueTask.FromResult<IRowReader>(Read());
@@ -125,7 +126,9 @@ internal sealed class LocalRowStore : IRowStore
     }
 
     private State Read()
-        => _failure is { } failure ? throw new RowStoreException(RowStoreFault.Rejected, "Failed to write the metadata journal.", failure) : Volatile.Read(ref _state);
+        => _failure is { } failure
+            ? throw new RowStoreException(RowStoreFault.Rejected, "Failed to write the metadata journal.", failure)
+            : Volatile.Read(ref _state);
 
     private void Commit(HeadRow? head, IReadOnlyCollection<KeyValuePair<RowKey, RowChange>> changes)
     {
@@ -220,7 +223,8 @@ internal sealed class LocalRowStore : IRowStore
             for (var next = 0; next < rows.Count; next += RowsPerLine)
             {
                 var first = next;
-                var batch = Enumerable.Range(first, Math.Min(RowsPerLine, rows.Count - first)).Select(index => KeyValuePair.Create(rows[index].Key, (ReadOnlyMemory<byte>?)rows[index].Value));
+                var batch = Enumerable.Range(first, Math.Min(RowsPerLine, rows.Count - first))
+                    .Select(index => KeyValuePair.Create(rows[index].Key, (ReadOnlyMemory<byte>?)rows[index].Value));
                 file.Write(JournalLine.Write(NoHead, batch).Span);
             }
 
@@ -255,7 +259,8 @@ internal sealed class LocalRowStore : IRowStore
                 // else is corruption.
                 if (lines.Next() is not null)
                 {
-                    throw new MetadataFormatException($"Line {lines.Number - 1} of {_path} is corrupt. Restore the file from a backup or undo any manual edits.");
+                    throw new MetadataFormatException(
+                        $"Line {lines.Number - 1} of {_path} is corrupt. Restore the file from a backup or undo any manual edits.");
                 }
 
                 break;
@@ -275,12 +280,15 @@ internal sealed class LocalRowStore : IRowStore
     private sealed record State(HeadRow? Head, OrderedMap<RowKey, ReadOnlyMemory<byte>> Rows) : IRowReader
     {
         public bool Satisfies(RowCondition condition)
-            => Rows.TryFind(condition.Key, out var value) ? condition.Expected is { } expected && expected.Span.SequenceEqual(value.Span) : condition.Expected is null;
+            => Rows.TryFind(condition.Key, out var value)
+                ? condition.Expected is { } expected && expected.Span.SequenceEqual(value.Span)
+                : condition.Expected is null;
 
         public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => ValueTask.FromResult(Head);
 
         public ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
-            => ValueTask.FromResult<IReadOnlyList<FoundRow>>([.. keys.Select(key => new FoundRow(Rows.TryFind(key, out var value) ? (ReadOnlyMemory<byte>?)value : null))]);
+            => ValueTask.FromResult<IReadOnlyList<FoundRow>>(
+                [.. keys.Select(key => new FoundRow(Rows.TryFind(key, out var value) ? (ReadOnlyMemory<byte>?)value : null))]);
 
         public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
         {

@@ -18,15 +18,23 @@ internal static class RowJson
         {
             case RowKind.Bucket: Write(json, BucketRecordEncoding.Decode(bytes), RecordJsonContext.Default.BucketRecord); break;
             case RowKind.Counters: Write(json, CountersJson.Of(SharedRecords.DecodeUsage(bytes)), RecordJsonContext.Default.CountersJson); break;
-            case RowKind.Object or RowKind.Version: Write(json, ObjectRecordEncoding.Decode(bytes, RowKeys.KeyOf(key)), RecordJsonContext.Default.ObjectRecord); break;
+            case RowKind.Object or RowKind.Version:
+                Write(json, ObjectRecordEncoding.Decode(bytes, RowKeys.KeyOf(key)), RecordJsonContext.Default.ObjectRecord);
+                break;
             case RowKind.Upload: WriteUpload(json, bytes); break;
             case RowKind.Part: Write(json, PartRecordEncoding.Decode(bytes), RecordJsonContext.Default.PartRecord); break;
             case RowKind.ManifestChunk: Write(json, ManifestChunkEncoding.Decode(bytes), RecordJsonContext.Default.ManifestChunk); break;
             case RowKind.CompletedUpload: Write(json, CompletedUploadRecordEncoding.Decode(bytes), RecordJsonContext.Default.CompletedUploadRecord); break;
             case RowKind.BlobOwner: Write(json, SharedRecords.DecodeOwner(bytes, RowKeys.IdOf(key)), RecordJsonContext.Default.BlobOwner); break;
-            case RowKind.Garbage: Write(json, GarbageEntryEncoding.Decode(bytes, RowKeys.NumberOf(key), (int)RowKeys.NumberOf(key, 1)), RecordJsonContext.Default.GarbageEntry); break;
-            case RowKind.Event: Write(json, OutboxEventEncoding.Decode(bytes, RowKeys.NumberOf(key), (int)RowKeys.NumberOf(key, 1)), RecordJsonContext.Default.OutboxEvent); break;
-            case RowKind.DeadLetter: Write(json, DeadLetterEncoding.Decode(bytes, RowKeys.NumberOf(key), (int)RowKeys.NumberOf(key, 1)), RecordJsonContext.Default.DeadLetter); break;
+            case RowKind.Garbage:
+                Write(json, GarbageEntryEncoding.Decode(bytes, RowKeys.NumberOf(key), (int)RowKeys.NumberOf(key, 1)), RecordJsonContext.Default.GarbageEntry);
+                break;
+            case RowKind.Event:
+                Write(json, OutboxEventEncoding.Decode(bytes, RowKeys.NumberOf(key), (int)RowKeys.NumberOf(key, 1)), RecordJsonContext.Default.OutboxEvent);
+                break;
+            case RowKind.DeadLetter:
+                Write(json, DeadLetterEncoding.Decode(bytes, RowKeys.NumberOf(key), (int)RowKeys.NumberOf(key, 1)), RecordJsonContext.Default.DeadLetter);
+                break;
             case RowKind.Account: Write(json, AccountRecordEncoding.Decode(bytes), RecordJsonContext.Default.AccountRecord); break;
             case RowKind.Credential: Write(json, CredentialRecordEncoding.Decode(bytes), RecordJsonContext.Default.CredentialRecord); break;
             case RowKind.Identity: Write(json, IdentityRecordEncoding.Decode(bytes), RecordJsonContext.Default.IdentityRecord); break;
@@ -76,9 +84,11 @@ internal static class RowJson
     }
 
     private static byte[] ReadUpload(RecordWriter writer, JsonElement json)
-        => SharedRecords.Encode(writer, Read(json.GetProperty("upload"u8), RecordJsonContext.Default.UploadRecord), json.GetProperty("last_activity"u8).GetDateTimeOffset());
+        => SharedRecords.Encode(
+            writer, Read(json.GetProperty("upload"u8), RecordJsonContext.Default.UploadRecord), json.GetProperty("last_activity"u8).GetDateTimeOffset());
 
     private static void Write<T>(Utf8JsonWriter json, T record, JsonTypeInfo<T> type) => JsonSerializer.Serialize(json, record, type);
 
-    private static T Read<T>(JsonElement json, JsonTypeInfo<T> type) => json.Deserialize(type) ?? throw new MetadataFormatException("A metadata row is null. Expected a JSON object or a Base64 string.");
+    private static T Read<T>(JsonElement json, JsonTypeInfo<T> type)
+        => json.Deserialize(type) ?? throw new MetadataFormatException("A metadata row is null. Expected a JSON object or a Base64 string.");
 }

@@ -109,7 +109,8 @@ public sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore
 
     /// <inheritdoc/>
     public ValueTask<IReadOnlyDictionary<long, BucketUsage>> ListUsageAsync(CancellationToken cancellationToken)
-        => ReadAsync<IReadOnlyDictionary<long, BucketUsage>>(_state.Counters.From(long.MinValue).ToDictionary(row => row.Key, row => row.Value), cancellationToken);
+        => ReadAsync<IReadOnlyDictionary<long, BucketUsage>>(
+            _state.Counters.From(long.MinValue).ToDictionary(row => row.Key, row => row.Value), cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask<StoreCounters> CountAllAsync(CancellationToken cancellationToken)
@@ -290,7 +291,8 @@ public sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore
         => ReadAsync(_state.Properties.Find(name), cancellationToken);
 
     /// <inheritdoc/>
-    public ValueTask<ImmutableArray<KeyValuePair<string, string>>> ListPropertiesAsync(string prefix, string? after, int limit, CancellationToken cancellationToken)
+    public ValueTask<ImmutableArray<KeyValuePair<string, string>>> ListPropertiesAsync(
+        string prefix, string? after, int limit, CancellationToken cancellationToken)
         => PageAsync(
             _state.Properties.From(prefix + after).TakeWhile(row => row.Key.StartsWith(prefix, StringComparison.Ordinal))
                 .Select(row => KeyValuePair.Create(row.Key[prefix.Length..], row.Value)).Where(row => row.Key != after),

@@ -87,10 +87,11 @@ internal sealed record MemoryState
 
     /// <summary>Estimated bytes of all rows.</summary>
     public long SizeBytes
-        => Buckets.SizeBytes + Counters.SizeBytes + Objects.SizeBytes + Versions.SizeBytes + VersionOrders.SizeBytes + Uploads.SizeBytes + Parts.SizeBytes + Manifests.SizeBytes
+        => Buckets.SizeBytes + Counters.SizeBytes + Objects.SizeBytes + Versions.SizeBytes + VersionOrders.SizeBytes
+        + Uploads.SizeBytes + Parts.SizeBytes + Manifests.SizeBytes
         + CompletedUploads.SizeBytes + CompletedByTime.SizeBytes + Operations.SizeBytes + OperationsByOrder.SizeBytes + BlobOwners.SizeBytes
-        + Backends.SizeBytes + InlineBodies.SizeBytes + Garbage.SizeBytes + Outbox.SizeBytes + DeadLetters.SizeBytes + Accounts.SizeBytes + Credentials.SizeBytes
-        + Boots.SizeBytes + Identities.SizeBytes + StoreKeys.SizeBytes + Properties.SizeBytes;
+        + Backends.SizeBytes + InlineBodies.SizeBytes + Garbage.SizeBytes + Outbox.SizeBytes + DeadLetters.SizeBytes
+        + Accounts.SizeBytes + Credentials.SizeBytes + Boots.SizeBytes + Identities.SizeBytes + StoreKeys.SizeBytes + Properties.SizeBytes;
 
     private static long Bytes(IdentityRecord record)
         => 512L + (2 * (record.Document?.Length ?? 0)) + record.InlinePolicies.Sum(pair => 2L * pair.Value.Length);

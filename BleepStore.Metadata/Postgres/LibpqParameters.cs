@@ -64,8 +64,11 @@ internal static class LibpqParameters
                 environment("PGSERVICEFILE") ?? Path.Join(environment("HOME"), ".pg_service.conf"),
                 Path.Join(environment("PGSYSCONFDIR") ?? "/etc/postgresql-common", "pg_service.conf"),
             ];
-            var section = files.Where(File.Exists).Select(file => LibpqSyntax.FindService(File.ReadLines(file), service)).FirstOrDefault(found => found is not null);
-            foreach (var (name, value) in section ?? throw new FormatException($"The service named in the connection string is not defined in {string.Join(" or ", files)}."))
+            var section = files.Where(File.Exists)
+                .Select(file => LibpqSyntax.FindService(File.ReadLines(file), service))
+                .FirstOrDefault(found => found is not null);
+            foreach (var (name, value) in section
+                ?? throw new FormatException($"The service named in the connection string is not defined in {string.Join(" or ", files)}."))
             {
                 parameters.TryAdd(name, value);
             }
@@ -130,7 +133,9 @@ internal static class LibpqParameters
         "sslrootcert" => ("Root Certificate", value),
         "channel_binding" => ("Channel Binding", value),
         "require_auth"
-            => ("Require Auth", AuthenticationMethods.Aggregate(value.Replace("-", "", StringComparison.Ordinal), static (list, method) => list.Replace(method, method, StringComparison.OrdinalIgnoreCase))),
+            => ("Require Auth", AuthenticationMethods.Aggregate(
+                value.Replace("-", "", StringComparison.Ordinal),
+                static (list, method) => list.Replace(method, method, StringComparison.OrdinalIgnoreCase))),
         "keepalives" => ("TCP Keepalive", Number(value) != 0),
         "keepalives_idle" or "keepalives_interval" when Number(value) <= 0 => null,
         "keepalives_idle" => ("TCP Keepalive Time", Number(value)),
@@ -142,7 +147,8 @@ internal static class LibpqParameters
         "sslcertmode" when value is "allow" or "disable" => null,
         "replication" when value is "0" or "false" or "off" or "no" => null,
         "sslcrl" or "sslcrldir" when !Path.Exists(value) => null,
-        _ when name.Equals("sslmode", StringComparison.OrdinalIgnoreCase) => ("SSL Mode", value.Replace("verify-", "verify", StringComparison.OrdinalIgnoreCase)),
+        _ when name.Equals("sslmode", StringComparison.OrdinalIgnoreCase)
+            => ("SSL Mode", value.Replace("verify-", "verify", StringComparison.OrdinalIgnoreCase)),
         // Npgsql has the same names for password, passfile, options, sslkey, sslpassword and sslnegotiation. Npgsql's own keywords are
         // allowed too.
         _ => (name, value),

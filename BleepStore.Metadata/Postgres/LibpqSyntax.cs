@@ -10,13 +10,19 @@ internal static partial class LibpqSyntax
 {
     private const int MatchTimeoutMilliseconds = 10_000;
 
-    [GeneratedRegex(@"^[a-zA-Z]+://((?<user>[^:@/]*)(:(?<password>[^@/]*))?@)?(?<hosts>[^/?]*)(/(?<dbname>[^?]*))?(\?(?<query>.*))?\z", RegexOptions.ExplicitCapture | RegexOptions.Singleline, MatchTimeoutMilliseconds)]
+    [GeneratedRegex(
+        @"^[a-zA-Z]+://((?<user>[^:@/]*)(:(?<password>[^@/]*))?@)?(?<hosts>[^/?]*)(/(?<dbname>[^?]*))?(\?(?<query>.*))?\z",
+        RegexOptions.ExplicitCapture | RegexOptions.Singleline,
+        MatchTimeoutMilliseconds)]
     private static partial Regex Url { get; }
 
     [GeneratedRegex(@"^(\[(?<host>[^\]]+)\]|(?<host>[^:@\[]*))(:(?<port>[^:@]*))?\z", RegexOptions.ExplicitCapture, MatchTimeoutMilliseconds)]
     private static partial Regex HostAndPort { get; }
 
-    [GeneratedRegex(@"\G(?<name>[a-z_]+)\s*=(?>\s*)('(?<value>(\\.|[^\\'])*)'|(?!')(?<value>(\\.|[^\\\s])*))\s*", RegexOptions.ExplicitCapture | RegexOptions.Singleline, MatchTimeoutMilliseconds)]
+    [GeneratedRegex(
+        @"\G(?<name>[a-z_]+)\s*=(?>\s*)('(?<value>(\\.|[^\\'])*)'|(?!')(?<value>(\\.|[^\\\s])*))\s*",
+        RegexOptions.ExplicitCapture | RegexOptions.Singleline,
+        MatchTimeoutMilliseconds)]
     private static partial Regex Pair { get; }
 
     [GeneratedRegex(@"\\(?<character>.)", RegexOptions.Singleline, MatchTimeoutMilliseconds)]
@@ -81,7 +87,9 @@ internal static partial class LibpqSyntax
             : null;
 
     private static KeyValuePair<string, string> ParseServiceLine(string line)
-        => line.Split('=', 2) is [var name, var value] ? new(name, value) : throw new FormatException("Each line in the service file must have the form NAME=VALUE.");
+        => line.Split('=', 2) is [var name, var value]
+            ? new(name, value)
+            : throw new FormatException("Each line in the service file must have the form NAME=VALUE.");
 
     private static void Add(Dictionary<string, string> parameters, string name, string value)
     {

@@ -17,7 +17,8 @@ internal static class PostgresCommit
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Returns the rows of the first statement. Takes ownership of the connection.</summary>
-    public static async ValueTask<List<T>> RunAsync<T>(NpgsqlConnection connection, IEnumerable<NpgsqlBatchCommand> statements, Func<DbDataReader, T> decode, CancellationToken cancellationToken)
+    public static async ValueTask<List<T>> RunAsync<T>(
+        NpgsqlConnection connection, IEnumerable<NpgsqlBatchCommand> statements, Func<DbDataReader, T> decode, CancellationToken cancellationToken)
     {
         // Canceling a commit that is waiting for a standby does not roll it back. Instead, readers see the commit before it is replicated.
         // If the caller cancels, therefore, stop waiting but leave the commit running.
@@ -28,7 +29,8 @@ internal static class PostgresCommit
         }
         catch (TimeoutException e)
         {
-            _ = commit.ContinueWith(static abandoned => abandoned.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+            _ = commit.ContinueWith(
+                static abandoned => abandoned.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
             throw new TimeoutException($"A commit was not confirmed in time. {PostgresFaults.CheckStandby}", e);
         }
     }
@@ -55,7 +57,8 @@ internal static class PostgresCommit
             }
 
             return isOnlyLocal
-                ? throw new RowStoreException(RowStoreFault.Unknown, $"PostgreSQL committed a transaction without replicating it. {PostgresFaults.CheckStandby}")
+                ? throw new RowStoreException(
+                    RowStoreFault.Unknown, $"PostgreSQL committed a transaction without replicating it. {PostgresFaults.CheckStandby}")
                 : rows;
         }
     }

@@ -39,20 +39,26 @@ internal static class PostgresCommitStatement
         if (existing.Length > 0)
         {
             var (keys, values) = (Parameter(existing.Select(row => row.Key.Bytes)), Parameter(existing.Select(row => ArrayOf(row.Expected!.Value))));
-            sql.Append(CultureInfo.InvariantCulture, $" AND NOT EXISTS (SELECT FROM unnest({keys}, {values}) AS t (k, v) WHERE NOT EXISTS (SELECT FROM {table} WHERE key = k AND value = v FOR UPDATE))");
+            sql.Append(
+                CultureInfo.InvariantCulture,
+                $" AND NOT EXISTS (SELECT FROM unnest({keys}, {values}) AS t (k, v) "
+                + $"WHERE NOT EXISTS (SELECT FROM {table} WHERE key = k AND value = v FOR UPDATE))");
         }
 
         const string Hold = "(SELECT hold FROM conditions)";
         sql.Append(" AS hold)");
         if (insertedKeys is not null)
         {
-            sql.Append(CultureInfo.InvariantCulture, $", inserted AS (INSERT INTO {table} (key, value) SELECT * FROM unnest({insertedKeys}, {Values(inserts)}) WHERE {Hold} RETURNING 1)");
+            sql.Append(
+                CultureInfo.InvariantCulture,
+                $", inserted AS (INSERT INTO {table} (key, value) SELECT * FROM unnest({insertedKeys}, {Values(inserts)}) WHERE {Hold} RETURNING 1)");
         }
 
         if (puts.Length > 0)
         {
             var companions = Parameter(puts.Select(row => row.Value.Companion?.Bytes));
-            sql.Append(CultureInfo.InvariantCulture, $", put AS (INSERT INTO {table} (key, value, companion) SELECT * FROM unnest({Keys(puts)}, {Values(puts)}, {companions}) WHERE {Hold}")
+            sql.Append(CultureInfo.InvariantCulture, $", put AS (INSERT INTO {table} (key, value, companion)")
+                .Append(CultureInfo.InvariantCulture, $" SELECT * FROM unnest({Keys(puts)}, {Values(puts)}, {companions}) WHERE {Hold}")
                 .Append(" ON CONFLICT (key) DO UPDATE SET value = excluded.value, companion = excluded.companion)");
         }
 

@@ -34,8 +34,10 @@ internal static class PostgresFaults
         PostgresException error => new RowStoreException(FaultOf(error.SqlState, isCommit), $"PostgreSQL: {error.MessageText} ({error.SqlState}).", e),
         // Npgsql reads the certificate and key files for each new connection, so this error can also occur while a certificate is being
         // replaced.
-        _ when !isCommit && (e is NpgsqlException ? e.InnerException : e) is (CryptographicException or FileNotFoundException or DirectoryNotFoundException or UnauthorizedAccessException) and var cause
-            => new RowStoreException(RowStoreFault.Unavailable, $"Failed to load a PostgreSQL certificate or key file: {cause.Message} Check sslrootcert, sslcert and sslkey.", e),
+        _ when !isCommit && (e is NpgsqlException ? e.InnerException : e)
+                is (CryptographicException or FileNotFoundException or DirectoryNotFoundException or UnauthorizedAccessException) and var cause
+            => new RowStoreException(
+                RowStoreFault.Unavailable, $"Failed to load a PostgreSQL certificate or key file: {cause.Message} Check sslrootcert, sslcert and sslkey.", e),
         NpgsqlException or TimeoutException or IOException and not (RowStoreException or MetadataUnavailableException)
             => new RowStoreException(isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable, $"PostgreSQL is not responding: {Reason(e)}", e),
         _ => null,
@@ -53,7 +55,9 @@ internal static class PostgresFaults
         "57P03" => RowStoreFault.Unavailable,
         // Server shutdown, connection failure or statement_completion_unknown.
         "57P01" or "57P02" or "57P05" or "40003" => isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable,
-        _ when state.StartsWith("08", StringComparison.Ordinal) || state.StartsWith("58", StringComparison.Ordinal) || state.StartsWith("XX", StringComparison.Ordinal)
+        _ when state.StartsWith("08", StringComparison.Ordinal)
+            || state.StartsWith("58", StringComparison.Ordinal)
+            || state.StartsWith("XX", StringComparison.Ordinal)
             => isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable,
         _ => RowStoreFault.Rejected,
     };

@@ -53,7 +53,8 @@ internal sealed class PostgresHost : IAsyncDisposable
         var builder = new NpgsqlSlimDataSourceBuilder(endpoint.Settings.ConnectionString);
         builder.EnableArrays();
         builder.EnableTransportSecurity();
-        builder.UseSslClientAuthenticationOptionsCallback(tls => (tls.TargetHost, tls.EnabledSslProtocols) = (endpoint.CertificateName ?? tls.TargetHost, endpoint.Protocols));
+        builder.UseSslClientAuthenticationOptionsCallback(
+            tls => (tls.TargetHost, tls.EnabledSslProtocols) = (endpoint.CertificateName ?? tls.TargetHost, endpoint.Protocols));
         builder.ConfigureTracing(static tracing => tracing
             .ConfigureCommandFilter(static _ => Activity.Current is not null)
             .ConfigureBatchFilter(static _ => Activity.Current is not null)

@@ -53,7 +53,9 @@ internal sealed class PostgresHosts(PostgresHost[] hosts) : IAsyncDisposable
                     throw fault;
                 }
 
-                failure = failure is null || fault.Fault == RowStoreFault.Rejected ? fault : new RowStoreException(failure.Fault, $"{failure.Message} {fault.Message}", failure.InnerException);
+                failure = failure is null || fault.Fault == RowStoreFault.Rejected
+                    ? fault
+                    : new RowStoreException(failure.Fault, $"{failure.Message} {fault.Message}", failure.InnerException);
             }
         }
 

@@ -21,7 +21,9 @@ internal static class PostgresSchema
     {
         if (!isReadOnly && !await IsTrueAsync("SELECT true FROM pg_namespace WHERE nspname = $1::name", schema))
         {
-            await CreateAsync($"CREATE SCHEMA IF NOT EXISTS {Quote(schema)}", $"Create the schema {Quote(schema)} for the BleepStore role, or grant the role CREATE on the database.");
+            await CreateAsync(
+                $"CREATE SCHEMA IF NOT EXISTS {Quote(schema)}",
+                $"Create the schema {Quote(schema)} for the BleepStore role, or grant the role CREATE on the database.");
         }
 
         foreach (var (name, columns, privileges) in Tables)
@@ -36,9 +38,11 @@ internal static class PostgresSchema
 
                 await CreateAsync($"CREATE TABLE IF NOT EXISTS {table} ({columns})", "Grant the BleepStore role CREATE on the schema.");
             }
-            else if (!isReadOnly && !await IsTrueAsync("SELECT " + string.Join(" AND ", privileges.Select(privilege => $"has_table_privilege($1, '{privilege}')")), table))
+            else if (!isReadOnly
+                && !await IsTrueAsync("SELECT " + string.Join(" AND ", privileges.Select(privilege => $"has_table_privilege($1, '{privilege}')")), table))
             {
-                throw new RowStoreException(RowStoreFault.Rejected, $"PostgreSQL: permission denied. Grant the BleepStore role {string.Join(", ", privileges)} on {table}.");
+                throw new RowStoreException(
+                    RowStoreFault.Rejected, $"PostgreSQL: permission denied. Grant the BleepStore role {string.Join(", ", privileges)} on {table}.");
             }
         }
 
@@ -56,7 +60,8 @@ internal static class PostgresSchema
                 await command.ExecuteNonQueryAsync(cancellationToken);
             }
             catch (PostgresException e) when (e.SqlState
-                is PostgresErrorCodes.DuplicateTable or PostgresErrorCodes.DuplicateSchema or PostgresErrorCodes.DuplicateObject or PostgresErrorCodes.UniqueViolation)
+                is PostgresErrorCodes.DuplicateTable or PostgresErrorCodes.DuplicateSchema
+                    or PostgresErrorCodes.DuplicateObject or PostgresErrorCodes.UniqueViolation)
             {
                 // Another server created it concurrently.
             }

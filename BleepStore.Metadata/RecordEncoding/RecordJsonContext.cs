@@ -58,5 +58,6 @@ internal sealed class KeyValuePairConverter : JsonConverter<KeyValuePair<string,
         writer.WriteEndArray();
     }
 
-    private static string Next(ref Utf8JsonReader reader) => reader.Read() && reader.GetString() is { } text ? text : throw new JsonException("Expected a string.");
+    private static string Next(ref Utf8JsonReader reader)
+        => reader.Read() && reader.GetString() is { } text ? text : throw new JsonException("Expected a string.");
 }

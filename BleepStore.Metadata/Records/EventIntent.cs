@@ -68,7 +68,8 @@ public sealed record EventRule(string Target, ImmutableArray<string> Names, stri
 
     /// <summary>Returns whether a name or wildcard pattern matches an event name.</summary>
     public static bool Covers(string mask, string name)
-        => mask == name || (mask.EndsWith(":*", StringComparison.Ordinal) && name.AsSpan().StartsWith(mask.AsSpan(0, mask.Length - 1), StringComparison.Ordinal));
+        => mask == name
+            || (mask.EndsWith(":*", StringComparison.Ordinal) && name.AsSpan().StartsWith(mask.AsSpan(0, mask.Length - 1), StringComparison.Ordinal));
 }
 
 /// <summary>An event that waits in the outbox (the queue of undelivered events) until its target has acknowledged it.</summary>

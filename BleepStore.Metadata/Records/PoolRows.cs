@@ -42,13 +42,17 @@ internal static class PoolRows
     public static string EncodeRelease(PoolRelease release) => string.Create(CultureInfo.InvariantCulture, $"{release.Length} {release.Time.UtcTicks}");
 
     public static PoolRelease DecodeRelease(string name, string value)
-        => value.Split(' ') is [var length, var ticks] ? new PoolRelease(name, ParseNumber(length), new DateTimeOffset(ParseNumber(ticks), TimeSpan.Zero)) : throw Malformed(value);
+        => value.Split(' ') is [var length, var ticks]
+            ? new PoolRelease(name, ParseNumber(length), new DateTimeOffset(ParseNumber(ticks), TimeSpan.Zero))
+            : throw Malformed(value);
 
     public static string EncodeGenerations(IEnumerable<(uint Disk, long Generation)> generations)
         => string.Join(' ', generations.Select(entry => string.Create(CultureInfo.InvariantCulture, $"{entry.Disk}={entry.Generation}")));
 
     public static IEnumerable<(uint Disk, long Generation)> DecodeGenerations(string value)
-        => value.Split(' ').Select(entry => entry.Split('=') is [var disk, var generation] ? ((uint)ParseNumber(disk), ParseNumber(generation)) : throw Malformed(value));
+        => value.Split(' ').Select(entry => entry.Split('=') is [var disk, var generation]
+            ? ((uint)ParseNumber(disk), ParseNumber(generation))
+            : throw Malformed(value));
 
     /// <summary>Returns the stored epoch, or 0 if there is none.</summary>
     public static long DecodeEpoch(string? value) => value is null ? 0 : ParseNumber(value);
@@ -62,10 +66,14 @@ internal static class PoolRows
     private static long NumberAt(ReadOnlySpan<char> locator, int index)
     {
         Span<Range> fields = stackalloc Range[3];
-        return locator.Split(fields, ':') == fields.Length && long.TryParse(locator[fields[index]], NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
+        return locator.Split(fields, ':') == fields.Length
+            && long.TryParse(locator[fields[index]], NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : 0;
     }
 
-    private static long ParseNumber(string text) => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : throw Malformed(text);
+    private static long ParseNumber(string text)
+        => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : throw Malformed(text);
 
     private static MetadataFormatException Malformed(string value) => new($"A record of the disk pool has the invalid value '{value}'.");
 }

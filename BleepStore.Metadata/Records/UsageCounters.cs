@@ -9,14 +9,20 @@ internal sealed record UsageCounters(long NoncurrentVersions = 0, long Uploads =
 {
     /// <summary>Returns the sum of both sets of counters, with the cursor of this instance.</summary>
     public UsageCounters Plus(UsageCounters other)
-        => this with { NoncurrentVersions = NoncurrentVersions + other.NoncurrentVersions, Uploads = Uploads + other.Uploads, UploadBytes = UploadBytes + other.UploadBytes };
+        => this with
+        {
+            NoncurrentVersions = NoncurrentVersions + other.NoncurrentVersions,
+            Uploads = Uploads + other.Uploads,
+            UploadBytes = UploadBytes + other.UploadBytes,
+        };
 
     /// <summary>
     /// Returns whether the counting scan has already passed this version's position. If not, the scan counts the version when it gets
     /// there.
     /// </summary>
     public bool Covers(ObjectRecord version)
-        => Cursor is not { UploadId: null } cursor || (version.Key == cursor.Key ? version.Order >= cursor.Order : KeyOrder.Compare(version.Key, cursor.Key) < 0);
+        => Cursor is not { UploadId: null } cursor
+            || (version.Key == cursor.Key ? version.Order >= cursor.Order : KeyOrder.Compare(version.Key, cursor.Key) < 0);
 
     /// <summary>Returns whether the counting scan has already passed this upload's position.</summary>
     public bool Covers(UploadRecord upload)

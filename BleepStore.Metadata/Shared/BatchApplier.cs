@@ -36,7 +36,8 @@ internal sealed class AppliedBatch
 /// any of those rows exists, the pass is undone and repeated. The number of database round trips therefore depends on the longest chain of
 /// dependent reads, not on the number of commands.
 /// </summary>
-internal sealed class BatchApplier(IRowStore store, LaneView view, RowBuffer rows, CommandScope scope, SharedTransaction transaction, GuardArbiter arbiter, BucketCloser closer)
+internal sealed class BatchApplier(
+    IRowStore store, LaneView view, RowBuffer rows, CommandScope scope, SharedTransaction transaction, GuardArbiter arbiter, BucketCloser closer)
 {
     // Each commit needs space for up to three bookkeeping rows. The lane row records this process's commits. The control row holds
     // store-wide state. A change log row lists the changed keys while RowCopier is copying the store.
@@ -116,7 +117,9 @@ internal sealed class BatchApplier(IRowStore store, LaneView view, RowBuffer row
 
         // Close a bucket to other writers only if the command changes something. For example, a rejected DeleteBucket changes nothing, so
         // its bucket stays open.
-        var exclusive = transaction.HasCommandChanged && scope.ExclusiveBuckets.Count > 0 ? scope.ExclusiveBuckets.Where(bucket => !transaction.HasCreated(bucket)).ToList() : [];
+        var exclusive = transaction.HasCommandChanged && scope.ExclusiveBuckets.Count > 0
+            ? scope.ExclusiveBuckets.Where(bucket => !transaction.HasCreated(bucket)).ToList()
+            : [];
         var isContended = arbiter.MustYield(scope.Guards, batch.WantedGuards);
         var isClosed = exclusive.Count == 0 || exclusive.TrueForAll(closer.Closed.Contains);
         if (!isContended && isClosed)
@@ -147,5 +150,6 @@ internal sealed class BatchApplier(IRowStore store, LaneView view, RowBuffer row
     }
 
     private MetadataUnavailableException TooLarge(int count, long bytes) => MetadataUnavailableException.TooLarge(
-        $"The command changes {count} rows ({bytes} bytes), but {store.Name} allows at most {store.Limits.RowsPerCommit} rows and {store.Limits.BytesPerCommit} bytes per transaction.");
+        $"The command changes {count} rows ({bytes} bytes), "
+        + $"but {store.Name} allows at most {store.Limits.RowsPerCommit} rows and {store.Limits.BytesPerCommit} bytes per transaction.");
 }

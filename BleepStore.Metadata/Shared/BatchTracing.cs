@@ -25,6 +25,11 @@ internal static class BatchTracing
         var traced = callers.OfType<Activity>().Where(caller => caller.Recorded).Take(1 + MaxLinks).ToList();
         return traced.Count == 0
             ? null
-            : Source.StartActivity(name, ActivityKind.Internal, traced[0].Context, [new("db.operation.batch.size", size)], [.. traced.Skip(1).Select(caller => new ActivityLink(caller.Context))]);
+            : Source.StartActivity(
+                name,
+                ActivityKind.Internal,
+                traced[0].Context,
+                [new("db.operation.batch.size", size)],
+                [.. traced.Skip(1).Select(caller => new ActivityLink(caller.Context))]);
     }
 }

@@ -40,7 +40,8 @@ internal sealed class CacheBarrier(long writerId, TimeSpan cacheTtl, TimeProvide
         {
             applied.Command.Fail(error);
         }
-        else if (applied.NeedsCacheBarrier && _hasPeers && _changedAt is { } changedAt && (cacheTtl * SafetyFactor) - time.GetElapsedTime(changedAt) is { Ticks: > 0 } delay)
+        else if (applied.NeedsCacheBarrier && _hasPeers && _changedAt is { } changedAt
+            && (cacheTtl * SafetyFactor) - time.GetElapsedTime(changedAt) is { Ticks: > 0 } delay)
         {
             _ = CompleteAfterAsync(applied.Command, delay);
         }

@@ -68,12 +68,14 @@ internal sealed class ClockGuard(IReferenceClock reference, TimeProvider time, T
         }
 
         return corrected == command.Time ? command
-            : command is EnqueueWrite queued ? (MetadataCommand<TResult>)(object)(queued with { Time = corrected, Write = queued.Write with { Time = corrected } })
+            : command is EnqueueWrite queued
+                ? (MetadataCommand<TResult>)(object)(queued with { Time = corrected, Write = queued.Write with { Time = corrected } })
             : command with { Time = corrected };
     }
 
     private static bool ChecksRetention(object command)
-        => command is ExpireObjects or SetObjectRetention or ImportRows { Replaces: true } || (command is DeleteObjects delete && delete.Keys.Any(key => key.VersionId is not null));
+        => command is ExpireObjects or SetObjectRetention or ImportRows { Replaces: true }
+            || (command is DeleteObjects delete && delete.Keys.Any(key => key.VersionId is not null));
 
     private TimeBounds BoundsOf(DateTimeOffset now)
     {
@@ -114,7 +116,8 @@ internal sealed class ClockGuard(IReferenceClock reference, TimeProvider time, T
         }
     }
 
-    private async ValueTask<Reading> ReadAsync(CancellationToken cancellationToken) => new(await reference.ReadTimeAsync(cancellationToken), time.GetTimestamp());
+    private async ValueTask<Reading> ReadAsync(CancellationToken cancellationToken)
+        => new(await reference.ReadTimeAsync(cancellationToken), time.GetTimestamp());
 
     private sealed record Reading(DateTimeOffset? Time, long ReceivedAt);
 }

@@ -117,5 +117,6 @@ internal sealed record ControlRow
 
     private static void WriteNumbers(RecordWriter writer, int field, long[] numbers) => writer.Bytes(field, [.. numbers.SelectMany(SharedRecords.Encode)]);
 
-    private static long[] ReadNumbers(ReadOnlySpan<byte> bytes) => [.. bytes.ToArray().Chunk(sizeof(long)).Select(number => SharedRecords.DecodeNumber(number))];
+    private static long[] ReadNumbers(ReadOnlySpan<byte> bytes)
+        => [.. bytes.ToArray().Chunk(sizeof(long)).Select(number => SharedRecords.DecodeNumber(number))];
 }

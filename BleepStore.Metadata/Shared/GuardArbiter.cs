@@ -46,13 +46,19 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
     public void BeginPass()
     {
         var ticket = view.Own.Value.Reservation?.Ticket ?? long.MaxValue;
-        _ahead = [.. view.Peers.Where(peer => peer.Lane.Reservation?.Ticket < ticket).Select(peer => (peer.Member.Lane, peer.Lane.Reservation!)).OrderBy(peer => peer.Item2.Ticket)];
+        _ahead =
+        [
+            .. view.Peers.Where(peer => peer.Lane.Reservation?.Ticket < ticket)
+                .Select(peer => (peer.Member.Lane, peer.Lane.Reservation!))
+                .OrderBy(peer => peer.Item2.Ticket),
+        ];
     }
 
     /// <summary>Returns whether a command with these guards must wait. If so, adds the guards that it is waiting for to <paramref name="wanted"/>.</summary>
     public bool MustYield(IReadOnlySet<RowKey> guards, HashSet<RowKey> wanted)
     {
-        if ((_ahead.Count == 0 && _conflicts < ConflictsBeforeReserving) || guards.Where(guard => IsLost(guard) || IsReserved(guard)).ToList() is not [_, ..] contended)
+        var hasNoContention = _ahead.Count == 0 && _conflicts < ConflictsBeforeReserving;
+        if (hasNoContention || guards.Where(guard => IsLost(guard) || IsReserved(guard)).ToList() is not [_, ..] contended)
         {
             return false;
         }
@@ -94,7 +100,9 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
     public void OnProgress() => _conflicts = 0;
 
     private bool IsLost(RowKey guard)
-        => _conflicts >= ConflictsBeforeReserving && _expected.TryGetValue(guard, out var expected) && !RowCommitBuilder.AreEqual(expected, loader.FindGuard(guard));
+        => _conflicts >= ConflictsBeforeReserving
+            && _expected.TryGetValue(guard, out var expected)
+            && !RowCommitBuilder.AreEqual(expected, loader.FindGuard(guard));
 
     // Returns true if another process has reserved the guard and the reservation's lease has not expired. The lease starts when the
     // reservation becomes first in line for the guard. If a process crashes while it has a reservation, the other processes therefore wait

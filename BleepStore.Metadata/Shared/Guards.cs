@@ -57,5 +57,6 @@ internal static class Guards
 
     public static byte[] Encode(long sequence, long order) => [.. SharedRecords.Encode(sequence), .. SharedRecords.Encode(order)];
 
-    public static (long Sequence, long Order) Decode(ReadOnlySpan<byte> value) => (SharedRecords.DecodeNumber(value), SharedRecords.DecodeNumber(value[sizeof(long)..]));
+    public static (long Sequence, long Order) Decode(ReadOnlySpan<byte> value)
+        => (SharedRecords.DecodeNumber(value), SharedRecords.DecodeNumber(value[sizeof(long)..]));
 }

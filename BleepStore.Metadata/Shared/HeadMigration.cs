@@ -30,7 +30,9 @@ internal static class HeadMigration
                 throw new MetadataFormatException($"The {store.Name} database does not contain a store.") { IsEmptyDatabase = true };
             }
 
-            var head = row is null ? new SharedHead { StoreId = options.NewStoreId ?? Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(16)) } : SharedHead.Decode(row.Value.Span);
+            var head = row is null
+                ? new SharedHead { StoreId = options.NewStoreId ?? Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(16)) }
+                : SharedHead.Decode(row.Value.Span);
             if (row is not null && (options.IsReadOnly || head.Format == SharedHead.CurrentFormat))
             {
                 return;
@@ -46,7 +48,8 @@ internal static class HeadMigration
                     if (row is not null)
                     {
                         options.OnMigrated?.Invoke(
-                            $"Migrated the {store.Name} metadata from format {head.Format} to format {SharedHead.CurrentFormat}. Servers of earlier releases can no longer use it.");
+                            $"Migrated the {store.Name} metadata from format {head.Format} to format {SharedHead.CurrentFormat}. "
+                            + "Servers of earlier releases can no longer use it.");
                     }
 
                     return;
@@ -59,8 +62,9 @@ internal static class HeadMigration
             {
                 reportedAt = options.Timers.GetTimestamp();
                 options.OnWaiting?.Invoke(
-                    $"Waiting for servers of an earlier release to stop ({running.Length} registered). This release changes the metadata format, so it cannot run "
-                    + $"alongside them. Stop or upgrade all of them. A server that was killed counts as stopped after {SilenceBeforeMigrating.TotalSeconds} s.");
+                    $"Waiting for servers of an earlier release to stop ({running.Length} registered). "
+                    + "This release changes the metadata format, so it cannot run alongside them. Stop or upgrade all of them. "
+                    + $"A server that was killed counts as stopped after {SilenceBeforeMigrating.TotalSeconds} s.");
             }
 
             await Task.Delay(PollInterval, options.Timers, cancellationToken);

@@ -88,7 +88,13 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
 
             var roundTrip = timers.GetElapsedTime(reading);
             var idleTime = Max(MinIdleTime, IdleRoundTrips * roundTrip);
-            await RewriteIdleAsync(state, member => Watermark < sequence && state.Lanes[member.Lane].Value.Sequence < sequence, sequence, idleTime, roundTrip, cancellationToken);
+            await RewriteIdleAsync(
+                state,
+                member => Watermark < sequence && state.Lanes[member.Lane].Value.Sequence < sequence,
+                sequence,
+                idleTime,
+                roundTrip,
+                cancellationToken);
         }
 
         return Watermark;
@@ -150,6 +156,9 @@ internal sealed class LaneCoordinator(IRowReader rows, IRowStore? store, TimePro
 
         // During a barrier (idleTime is zero), do not wait for a process that has reserved the control row. The barrier's caller has
         // usually closed a bucket that the process needs (see BucketCloser), so the process could not commit anyway.
-        TimeSpan LeaseOf(LaneRow lane) => lane.Reservation is { } reservation && !(idleTime == TimeSpan.Zero && reservation.Guards.Contains(Guards.Control)) ? reservation.Lease : default;
+        TimeSpan LeaseOf(LaneRow lane)
+            => lane.Reservation is { } reservation && !(idleTime == TimeSpan.Zero && reservation.Guards.Contains(Guards.Control))
+                ? reservation.Lease
+                : default;
     }
 }

@@ -24,7 +24,9 @@ internal sealed class LaneMembership(IRowStore store, LaneView view, LaneCoordin
     /// </summary>
     public async ValueTask JoinAsync(CancellationToken cancellationToken)
     {
-        for (var state = await lanes.ReadAsync(cancellationToken); state.Control.Value.FindMember(view.Owner) is null; state = await lanes.ReadAsync(cancellationToken))
+        for (var state = await lanes.ReadAsync(cancellationToken);
+            state.Control.Value.FindMember(view.Owner) is null;
+            state = await lanes.ReadAsync(cancellationToken))
         {
             if (await store.TryCommitAsync(CreateJoin(state), cancellationToken))
             {
@@ -48,7 +50,9 @@ internal sealed class LaneMembership(IRowStore store, LaneView view, LaneCoordin
             }
 
             var commit = new RowCommitBuilder(new RecordWriter());
-            commit.Replace(state.Control, control with { Members = control.Members.Remove(self), Closures = control.Closures.RemoveAll(closure => closure.Owner == view.Owner) });
+            commit.Replace(
+                state.Control,
+                control with { Members = control.Members.Remove(self), Closures = control.Closures.RemoveAll(closure => closure.Owner == view.Owner) });
             commit.Replace(self.Lane, state.Lanes[self.Lane], state.Lanes[self.Lane].Value with { Reservation = null });
             if (await store.TryCommitAsync(commit.Build(), cancellationToken))
             {
@@ -79,7 +83,12 @@ internal sealed class LaneMembership(IRowStore store, LaneView view, LaneCoordin
         commit.Replace(number, lane, lane.Value.RaiseTo(state.LatestSequence) with { Owner = view.Owner, Batch = lane.Value.Batch + 1, Reservation = null });
         commit.Replace(
             state.Control,
-            control with { Members = control.Members.Add(new LaneMember(number, view.Owner, Boot: 0)), LaneCount = Math.Max(control.LaneCount, number + 1), Joins = control.Joins + 1 });
+            control with
+            {
+                Members = control.Members.Add(new LaneMember(number, view.Owner, Boot: 0)),
+                LaneCount = Math.Max(control.LaneCount, number + 1),
+                Joins = control.Joins + 1,
+            });
         return commit.Build();
     }
 }

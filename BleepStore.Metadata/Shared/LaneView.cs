@@ -81,7 +81,9 @@ internal sealed class LaneView(long owner, TimeProvider timers)
 
     /// <summary>Returns the numbers of the other lanes if it is time to read them. Otherwise, returns an empty array.</summary>
     public int[] GetSurvey()
-        => _surveyedAt is { } surveyedAt && (IsAlone || timers.GetElapsedTime(surveyedAt) < SurveyInterval) ? [] : [.. Enumerable.Range(0, _lanes.Count).Where(lane => lane != Number)];
+        => _surveyedAt is { } surveyedAt && (IsAlone || timers.GetElapsedTime(surveyedAt) < SurveyInterval)
+            ? []
+            : [.. Enumerable.Range(0, _lanes.Count).Where(lane => lane != Number)];
 
     public void CompleteSurvey(int[] lanes, IEnumerable<FoundRow> rows)
     {

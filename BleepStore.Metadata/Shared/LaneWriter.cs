@@ -99,7 +99,8 @@ internal sealed class LaneWriter
 
     /// <summary>Releases the lane.</summary>
     /// <exception cref="RowStoreException">The request failed. Another process frees the lane later.</exception>
-    public ValueTask LeaveAsync(CancellationToken cancellationToken) => _view.Self is null ? ValueTask.CompletedTask : _membership.LeaveAsync(cancellationToken);
+    public ValueTask LeaveAsync(CancellationToken cancellationToken)
+        => _view.Self is null ? ValueTask.CompletedTask : _membership.LeaveAsync(cancellationToken);
 
     private async ValueTask<bool> TryCommitAsync(List<PendingCommand> commands, RowStoreRetryPolicy.Attempt attempt, CancellationToken cancellationToken)
     {
@@ -127,7 +128,9 @@ internal sealed class LaneWriter
         _cacheBarrier.Observe(_view.Control.Value);
         var control = _closer.Update(Tidy(_transaction.Control), isAnnouncing ? _closer.Closed : batch.WantedBuckets);
         var reservation = _arbiter.Reserve(batch.WantedGuards, newTicket: _transaction.Sequence);
-        var mustWrite = _transaction.HasBatchChanged || !ReferenceEquals(control, _view.Control.Value) || !ReferenceEquals(reservation, _view.Own.Value.Reservation);
+        var mustWrite = _transaction.HasBatchChanged
+            || !ReferenceEquals(control, _view.Control.Value)
+            || !ReferenceEquals(reservation, _view.Own.Value.Reservation);
         if (!mustWrite && batch.Commands.Count == 0)
         {
             await WaitAsync(cancellationToken);
@@ -184,7 +187,8 @@ internal sealed class LaneWriter
     /// </summary>
     private async ValueTask<IReadOnlyList<RowCondition>?> ValidateAsync(AppliedBatch batch, CancellationToken cancellationToken)
     {
-        RowCondition[] conditions = [new(RowKeys.Lane(_view.Number), _view.Own.Stored), .. batch.Guards.Select(guard => new RowCondition(guard, _rows.Stored.FindGuard(guard)))];
+        RowCondition[] conditions =
+            [new(RowKeys.Lane(_view.Number), _view.Own.Stored), .. batch.Guards.Select(guard => new RowCondition(guard, _rows.Stored.FindGuard(guard)))];
         var found = await _store.ReadDurableAsync([.. conditions.Select(condition => condition.Key)], cancellationToken);
         return conditions.Zip(found).All(pair => RowCommitBuilder.AreEqual(pair.First.Expected, pair.Second.Value)) ? null : conditions;
     }
@@ -213,11 +217,14 @@ internal sealed class LaneWriter
         }
 
         var own = builder.Replace(_view.Number, _view.Own, _transaction.Lane with { Sequence = sequence, Batch = _lastBatch, Reservation = reservation });
-        var nextControl = batch.Guards.Contains(Guards.Control) || !ReferenceEquals(control, _view.Control.Value) ? builder.Replace(_view.Control, control) : _view.Control;
+        var nextControl = batch.Guards.Contains(Guards.Control) || !ReferenceEquals(control, _view.Control.Value)
+            ? builder.Replace(_view.Control, control)
+            : _view.Control;
 
         // Rewrite the lane of each removed process to cancel any commit that the process has in flight.
         var removed = _view.Peers.Where(peer => control.FindMember(peer.Member.Owner) is null)
-            .Select(peer => (Number: peer.Member.Lane, Row: builder.Replace(peer.Member.Lane, _view[peer.Member.Lane], peer.Lane with { Reservation = null }))).ToList();
+            .Select(peer => (Number: peer.Member.Lane, Row: builder.Replace(peer.Member.Lane, _view[peer.Member.Lane], peer.Lane with { Reservation = null })))
+            .ToList();
         var commit = builder.Build();
         var crashPoint = _rows.Changes.Count > 0 ? _crashPoint : null;
         crashPoint?.Invoke("commit.before");

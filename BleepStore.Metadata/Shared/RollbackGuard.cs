@@ -41,7 +41,8 @@ internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRo
     /// Adds rollback detection to an external database. A cluster node does not need it, because the node verifies its replica against the
     /// cluster log instead.
     /// </summary>
-    public static IRowStore Wrap(IRowStore store, Action<string> fatal) => store.IsExclusive || store.LocalReplica is not null ? store : new RollbackGuard(store, fatal);
+    public static IRowStore Wrap(IRowStore store, Action<string> fatal)
+        => store.IsExclusive || store.LocalReplica is not null ? store : new RollbackGuard(store, fatal);
 
     public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => Store.ReadHeadAsync(cancellationToken);
 
@@ -61,7 +62,8 @@ internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRo
     public async ValueTask<bool> TryCommitAsync(RowCommit commit, CancellationToken cancellationToken)
     {
         var (store, known) = (Store, Volatile.Read(ref _known));
-        if (commit.Conditions.Any(condition => known.TryGetValue(condition.Key, out var newest) && VersionOf(condition.Key, newest) > VersionOf(condition.Key, condition.Expected)))
+        if (commit.Conditions.Any(
+            condition => known.TryGetValue(condition.Key, out var newest) && VersionOf(condition.Key, newest) > VersionOf(condition.Key, condition.Expected)))
         {
             // The commit expects an outdated version, so report a conflict without sending it.
             // Such a commit could succeed only if the database was rolled back, and its success would hide the rollback.
@@ -81,16 +83,19 @@ internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRo
         return true;
     }
 
-    public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken) => Store.ScanAsync(from, to, limit, cancellationToken);
+    public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
+        => Store.ScanAsync(from, to, limit, cancellationToken);
 
-    public ValueTask<IReadOnlyList<RowPage>> ScanManyAsync(IReadOnlyList<RowRange> ranges, CancellationToken cancellationToken) => Store.ScanManyAsync(ranges, cancellationToken);
+    public ValueTask<IReadOnlyList<RowPage>> ScanManyAsync(IReadOnlyList<RowRange> ranges, CancellationToken cancellationToken)
+        => Store.ScanManyAsync(ranges, cancellationToken);
 
     public ValueTask PrepareAsync(CancellationToken cancellationToken) => Store.PrepareAsync(cancellationToken);
 
     public ValueTask<string> ReadIdentityAsync(CancellationToken cancellationToken) => Store.ReadIdentityAsync(cancellationToken);
 
     /// <inheritdoc/>
-    public ValueTask<DateTimeOffset?> ReadTimeAsync(CancellationToken cancellationToken) => (Store as IReferenceClock)?.ReadTimeAsync(cancellationToken) ?? default;
+    public ValueTask<DateTimeOffset?> ReadTimeAsync(CancellationToken cancellationToken)
+        => (Store as IReferenceClock)?.ReadTimeAsync(cancellationToken) ?? default;
 
     public ValueTask<IRowReader> OpenSnapshotAsync(CancellationToken cancellationToken) => Store.OpenSnapshotAsync(cancellationToken);
 
@@ -122,7 +127,10 @@ internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRo
     }
 
     private async ValueTask<IReadOnlyList<FoundRow>> VerifyAsync(
-        ImmutableDictionary<RowKey, ReadOnlyMemory<byte>> known, IReadOnlyList<RowKey> keys, ValueTask<IReadOnlyList<FoundRow>> reading, CancellationToken cancellationToken)
+        ImmutableDictionary<RowKey, ReadOnlyMemory<byte>> known,
+        IReadOnlyList<RowKey> keys,
+        ValueTask<IReadOnlyList<FoundRow>> reading,
+        CancellationToken cancellationToken)
     {
         var found = await reading;
         for (var i = 0; i < keys.Count; i++)
@@ -153,7 +161,8 @@ internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRo
 
     private string Fail()
     {
-        var failure = $"The {Name} database went back in time: it no longer contains a commit that this server has seen. A failover or restore has lost recent writes. "
+        var failure = $"The {Name} database went back in time: it no longer contains a commit that this server has seen. "
+            + "A failover or restore has lost recent writes. "
             + "Restart this server, then run 'bleepstore storage status' and 'bleepstore fsck'";
         if (Interlocked.CompareExchange(ref _failure, failure, null) is null)
         {

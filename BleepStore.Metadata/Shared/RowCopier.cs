@@ -30,7 +30,8 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
         var mayCommit = false;
         try
         {
-            _copy.Head = await retries.ReadAsync(store.ReadHeadAsync, cancellationToken) ?? throw new MetadataUnavailableException(StoreState.MissingStore, outcomeUnknown: false);
+            _copy.Head = await retries.ReadAsync(store.ReadHeadAsync, cancellationToken)
+                ?? throw new MetadataUnavailableException(StoreState.MissingStore, outcomeUnknown: false);
             if (SharedHead.Decode(_copy.Head.Value.Span).Format != SharedHead.CurrentFormat)
             {
                 await CopyUnmigratedAsync(cancellationToken);
@@ -98,7 +99,9 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
         await CopyAllAsync(cancellationToken);
         if ((await retries.ReadAsync(store.ReadHeadAsync, cancellationToken))?.Version != _copy.Head!.Version)
         {
-            throw new MetadataBusyException("A server of an earlier release changed the metadata while it was being copied. Use the earlier release to run this command, or stop all of its servers and try again.");
+            throw new MetadataBusyException(
+                "A server of an earlier release changed the metadata while it was being copied. "
+                + "Use the earlier release to run this command, or stop all of its servers and try again.");
         }
     }
 
@@ -108,7 +111,8 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
     private async ValueTask<bool> TryFinishAsync(CancellationToken cancellationToken)
     {
         var closed = await ChangeControlAsync(
-            RequireRegistration(control => control with { Closures = Reopen(control).Closures.Add(new Closure(control.Version + 1, id, Buckets: [])) }), cancellationToken);
+            RequireRegistration(control => control with { Closures = Reopen(control).Closures.Add(new Closure(control.Version + 1, id, Buckets: [])) }),
+            cancellationToken);
         var state = await BarrierAsync(cancellationToken);
         await CatchUpAsync(state.LatestSequence, cancellationToken, isFinal: true);
         if ((await retries.ReadAsync(lanes.ReadAsync, cancellationToken)).Control.Value.FindClosure(id)?.Id != closed.Version)
@@ -119,14 +123,20 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
         // No process writes to the copy, so clear its list of writers. Readers of the copy then treat every sequence number up to the
         // latest as committed.
         var control = state.Control.Value with { Members = [], Closures = [], Copier = null };
-        _copy.Put([new StoredRow(RowKeys.Control(), control.Encode(_writer)), .. state.Lanes.Select((lane, number) => new StoredRow(RowKeys.Lane(number), lane.Value.Encode(_writer)))]);
+        _copy.Put(
+        [
+            new StoredRow(RowKeys.Control(), control.Encode(_writer)),
+            .. state.Lanes.Select((lane, number) => new StoredRow(RowKeys.Lane(number), lane.Value.Encode(_writer))),
+        ]);
         _next = state.LatestSequence + 1;
         return true;
     }
 
-    private ValueTask<StoreState> BarrierAsync(CancellationToken cancellationToken) => retries.ReadAsync(token => lanes.BarrierAsync(id, token), cancellationToken);
+    private ValueTask<StoreState> BarrierAsync(CancellationToken cancellationToken)
+        => retries.ReadAsync(token => lanes.BarrierAsync(id, token), cancellationToken);
 
-    private ValueTask<long> AdvanceAsync(CancellationToken cancellationToken) => retries.ReadAsync(token => lanes.AdvanceAsync(target: null, token), cancellationToken);
+    private ValueTask<long> AdvanceAsync(CancellationToken cancellationToken)
+        => retries.ReadAsync(token => lanes.AdvanceAsync(target: null, token), cancellationToken);
 
     private async ValueTask CopyAllAsync(CancellationToken cancellationToken)
     {
@@ -174,7 +184,8 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
         for (var hasMore = true; hasMore && next <= upTo;)
         {
             var from = RowKeys.Sequenced(RowKind.Copied, next, 0);
-            var page = await retries.ReadAsync(token => store.ScanAsync(from, RowKeys.Sequenced(RowKind.Copied, upTo + 1, 0), RowsPerPage, token), cancellationToken);
+            var page = await retries.ReadAsync(
+                token => store.ScanAsync(from, RowKeys.Sequenced(RowKind.Copied, upTo + 1, 0), RowsPerPage, token), cancellationToken);
             foreach (var entry in page.Rows)
             {
                 var reader = RecordReader.Open(entry.Value.Span);
@@ -213,7 +224,11 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
     {
         await ChangeControlAsync(control => Reopen(control) with { Copier = control.Copier?.Id == id ? null : control.Copier }, cancellationToken);
         var (first, end) = (RowKeys.First(RowKind.Copied), RowKeys.Sequenced(RowKind.Copied, _next, 0));
-        for (var round = 0; await retries.ReadAsync(token => store.ScanAsync(first, end, Math.Min(RowsPerPage, store.Limits.RowsPerCommit - 1), token), cancellationToken) is { Rows.Count: > 0 } page; round++)
+        for (var round = 0;
+            await retries.ReadAsync(
+                token => store.ScanAsync(first, end, Math.Min(RowsPerPage, store.Limits.RowsPerCommit - 1), token),
+                cancellationToken) is { Rows.Count: > 0 } page;
+            round++)
         {
             var guard = await retries.ReadAsync(token => store.ReadAsync([Guards.ChangeLog], withCompanions: false, token), cancellationToken);
             var commit = new RowCommitBuilder(_writer);
@@ -239,7 +254,8 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
 
     private Func<ControlRow, ControlRow> RequireRegistration(Func<ControlRow, ControlRow> change) => control => control.Copier?.Id == id
         ? change(control)
-        : throw new MetadataUnavailableException("Another server canceled the metadata copy. Check that the clocks of all servers are synchronized.", outcomeUnknown: false);
+        : throw new MetadataUnavailableException(
+            "Another server canceled the metadata copy. Check that the clocks of all servers are synchronized.", outcomeUnknown: false);
 
     /// <summary>Updates the control row, retrying on conflicts. The change must be idempotent, because it is repeated after a lost response.</summary>
     private async ValueTask<ControlRow> ChangeControlAsync(Func<ControlRow, ControlRow> change, CancellationToken cancellationToken)

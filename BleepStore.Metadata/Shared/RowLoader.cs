@@ -143,7 +143,8 @@ internal sealed class RowLoader(IRowStore store, LaneView view)
     // own counters row (see UsageRows), and the disk pool's epoch (see PoolRows). If another process changes one of these rows, it also
     // changes the control row. A change to the control row clears the cache.
     private Dictionary<RowKey, ReadOnlyMemory<byte>?> CacheOf(RowKey key)
-        => view.IsAlone || (RowKind)key.Bytes[0] is RowKind.Bucket || ((RowKind)key.Bytes[0] is RowKind.Counters && (RowKeys.LaneOf(key) ?? view.Number) == view.Number)
+        => view.IsAlone || (RowKind)key.Bytes[0] is RowKind.Bucket
+            || ((RowKind)key.Bytes[0] is RowKind.Counters && (RowKeys.LaneOf(key) ?? view.Number) == view.Number)
             || key.Equals(RowKeys.PoolEpoch)
             ? _retained
             : _guarded;

@@ -60,7 +60,8 @@ internal sealed class RowStoreRetryPolicy(TimeProvider time, TimeSpan timeout)
         private bool HasTime => retries._time.GetElapsedTime(_started) + _retryAfter < retries._timeout;
 
         // The circuit stays open while requests keep failing, and closes after a full timeout period without a failure.
-        private bool IsCircuitOpen => Volatile.Read(ref retries._circuitOpenedAt) is not 0 and var since && retries._time.GetElapsedTime(since) < retries._timeout;
+        private bool IsCircuitOpen
+            => Volatile.Read(ref retries._circuitOpenedAt) is not 0 and var since && retries._time.GetElapsedTime(since) < retries._timeout;
 
         public bool ShouldRetry(RowStoreException e)
         {

@@ -28,11 +28,18 @@ internal sealed partial class SharedMetadataStore
     }
 
     /// <inheritdoc/>
-    public async ValueTask<BucketCounters> CountAsync(long bucketId, CancellationToken cancellationToken) => (await GetUsageAsync(bucketId, cancellationToken)).Counters;
+    public async ValueTask<BucketCounters> CountAsync(long bucketId, CancellationToken cancellationToken)
+        => (await GetUsageAsync(bucketId, cancellationToken)).Counters;
 
     /// <inheritdoc/>
     public async ValueTask<BucketUsage> GetUsageAsync(long bucketId, CancellationToken cancellationToken)
-        => UsageRows.Sum(await ListAsync(RowKeys.Counters(bucketId), RowKeys.Counters(bucketId, LaneRow.MaxLanes), int.MaxValue, static row => row, cancellationToken, isBatched: true))
+        => UsageRows.Sum(await ListAsync(
+            RowKeys.Counters(bucketId),
+            RowKeys.Counters(bucketId, LaneRow.MaxLanes),
+            int.MaxValue,
+            static row => row,
+            cancellationToken,
+            isBatched: true))
             .GetValueOrDefault(bucketId);
 
     /// <inheritdoc/>
@@ -99,7 +106,9 @@ internal sealed partial class SharedMetadataStore
         => await RunListingAsync(
             await GetListingRowsAsync(cancellationToken),
             rows => PrefixListing.ListObjects(
-                new RowCursor<ObjectRecord>(rows, _retries, RowKind.Object, bucketId, Expected(query.Limit), static (value, key) => ObjectRecordEncoding.Decode(value.Span, key)), query),
+                new RowCursor<ObjectRecord>(
+                    rows, _retries, RowKind.Object, bucketId, Expected(query.Limit), static (value, key) => ObjectRecordEncoding.Decode(value.Span, key)),
+                query),
             cancellationToken);
 
     /// <inheritdoc/>
@@ -107,10 +116,14 @@ internal sealed partial class SharedMetadataStore
     {
         // A key's object row holds its current object, and version rows hold all other versions. A write can move a version from one kind
         // of row to the other. If the database supports snapshots, read both kinds from the same snapshot.
-        var snapshot = _store.HasSnapshots && ReferenceEquals(Current.Rows, _store) ? await _retries.ReadAsync(_store.OpenSnapshotAsync, cancellationToken) : null;
+        var snapshot = _store.HasSnapshots && ReferenceEquals(Current.Rows, _store)
+            ? await _retries.ReadAsync(_store.OpenSnapshotAsync, cancellationToken)
+            : null;
         try
         {
-            var marker = query is { KeyMarker: { } key, VersionIdMarker: { } versionId } ? await FindVersionAsync(bucketId, key, versionId, cancellationToken) : null;
+            var marker = query is { KeyMarker: { } key, VersionIdMarker: { } versionId }
+                ? await FindVersionAsync(bucketId, key, versionId, cancellationToken)
+                : null;
             return await RunListingAsync(
                 snapshot ?? Current.Rows,
                 rows => PrefixListing.ListVersions(new VersionCursor(Rows(rows, RowKind.Object), Rows(rows, RowKind.Version)), query, marker),
@@ -178,14 +191,16 @@ internal sealed partial class SharedMetadataStore
 
         for (var attempt = 0; attempt < 2; attempt++)
         {
-            var rows = await Current.WithCompanions.ReadAsync([RowKeys.Object(bucketId, key), RowKeys.VersionOrder(bucketId, key, versionId)], cancellationToken);
+            var rows = await Current.WithCompanions.ReadAsync(
+                [RowKeys.Object(bucketId, key), RowKeys.VersionOrder(bucketId, key, versionId)], cancellationToken);
             if (rows[0].Value is { } value && ObjectRecordEncoding.Decode(value.Span, key) is var current && current.VersionId == versionId)
             {
                 return (current, rows[0].Companion);
             }
 
             if (rows[1].Value is { } named
-                && await FindVersionRowAsync(bucketId, key, SharedRecords.DecodeNumber(named.Span), cancellationToken) is var found && found.Version?.VersionId == versionId)
+                && await FindVersionRowAsync(bucketId, key, SharedRecords.DecodeNumber(named.Span), cancellationToken) is var found
+                && found.Version?.VersionId == versionId)
             {
                 return found;
             }
@@ -217,5 +232,6 @@ internal sealed partial class SharedMetadataStore
 
     private async ValueTask<ObjectWithBody?> WithBodyAsync(ObjectRecord? record, ReadOnlyMemory<byte>? companion, CancellationToken cancellationToken)
         => record is null ? null
-            : new ObjectWithBody(record, record.InlineSegment is not { } segment ? null : companion ?? await FindInlineBodyAsync(segment.BlobId, cancellationToken));
+            : new ObjectWithBody(
+                record, record.InlineSegment is not { } segment ? null : companion ?? await FindInlineBodyAsync(segment.BlobId, cancellationToken));
 }

@@ -75,11 +75,13 @@ internal sealed partial class SharedTransaction
 
     /// <inheritdoc/>
     public bool HasObjects(long bucketId)
-        => ScanBucket(bucketId, RowKeys.OfBucket(RowKind.Object, bucketId), limit: 1).Any() || ScanBucket(bucketId, RowKeys.OfBucket(RowKind.Version, bucketId), limit: 1).Any();
+        => ScanBucket(bucketId, RowKeys.OfBucket(RowKind.Object, bucketId), limit: 1).Any()
+            || ScanBucket(bucketId, RowKeys.OfBucket(RowKind.Version, bucketId), limit: 1).Any();
 
     /// <inheritdoc/>
     public IReadOnlyList<ObjectRecord> ListVersions(long bucketId, string afterKey, long afterOrder, int limit)
-        => [.. ScanBucket(bucketId, RowKeys.Version(bucketId, afterKey, afterOrder).Next(), limit).Select(row => ObjectRecordEncoding.Decode(row.Value.Span, RowKeys.KeyOf(row.Key)))];
+        => [.. ScanBucket(bucketId, RowKeys.Version(bucketId, afterKey, afterOrder).Next(), limit)
+            .Select(row => ObjectRecordEncoding.Decode(row.Value.Span, RowKeys.KeyOf(row.Key)))];
 
     /// <inheritdoc/>
     public IReadOnlyList<UploadRecord> ListUploads(long bucketId, int limit)
@@ -87,7 +89,8 @@ internal sealed partial class SharedTransaction
 
     /// <inheritdoc/>
     public IReadOnlyList<UploadRecord> ListUploads(long bucketId, string afterKey, string afterUploadId, int limit)
-        => [.. ScanBucket(bucketId, RowKeys.Upload(bucketId, afterKey, afterUploadId).Next(), limit).Select(row => SharedRecords.DecodeUpload(row.Value.Span).Upload)];
+        => [.. ScanBucket(bucketId, RowKeys.Upload(bucketId, afterKey, afterUploadId).Next(), limit)
+            .Select(row => SharedRecords.DecodeUpload(row.Value.Span).Upload)];
 
     /// <inheritdoc/>
     public void AddToCounters(long bucketId, long objects, long bytes) => AddToLaneUsage(bucketId, new BucketUsage(new BucketCounters(objects, bytes)));

@@ -44,7 +44,8 @@ internal sealed record StoreState(Versioned<ControlRow> Control, ImmutableArray<
             }
 
             var control = ControlRow.Decode(stored);
-            if (control.Value.LaneCount == lanes.Length && (rows.HasAtomicReads || (control.Value.Joins, control.Value.Members.Length) == (known?.Joins, known?.Members.Length)))
+            if (control.Value.LaneCount == lanes.Length
+                && (rows.HasAtomicReads || (control.Value.Joins, control.Value.Members.Length) == (known?.Joins, known?.Members.Length)))
             {
                 return new StoreState(control, [.. found.Take(lanes.Length).Select(lane => LaneRow.Decode(lane.Value))]);
             }
@@ -61,7 +62,12 @@ internal sealed record StoreState(Versioned<ControlRow> Control, ImmutableArray<
     private static StoreState FromHead(HeadRow? row)
     {
         var head = SharedHead.Decode((row ?? throw new RowStoreException(RowStoreFault.Rejected, MissingStore)).Value.Span);
-        var control = new ControlRow { StoreId = head.StoreId, LastBucketId = head.LastBucketId, GuardSeed = Guards.Hash(0, Encoding.UTF8.GetBytes(head.StoreId)) };
+        var control = new ControlRow
+        {
+            StoreId = head.StoreId,
+            LastBucketId = head.LastBucketId,
+            GuardSeed = Guards.Hash(0, Encoding.UTF8.GetBytes(head.StoreId)),
+        };
         return new StoreState(new(control, Stored: null), [new(head.Totals, Stored: null)]);
     }
 }

@@ -47,7 +47,8 @@ internal sealed class RowQueries(SqliteDatabase database) : ISqliteQueries
 
     public RowPage Scan(RowKey from, RowKey to, int limit)
     {
-        var rows = _scan.Bind(from.Bytes).Bind(to.Bytes).Bind(limit).All(limit, static row => new StoredRow(new RowKey(row.Bytes(0).ToArray()), row.Bytes(1).ToArray()));
+        var rows = _scan.Bind(from.Bytes).Bind(to.Bytes).Bind(limit)
+            .All(limit, static row => new StoredRow(new RowKey(row.Bytes(0).ToArray()), row.Bytes(1).ToArray()));
         return new RowPage(rows, rows.Count == limit);
     }
 }

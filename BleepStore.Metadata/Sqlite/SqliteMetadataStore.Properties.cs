@@ -10,6 +10,10 @@ public sealed partial class SqliteMetadataStore
         => ReadAsync(name, static (queries, key) => queries.FindProperty(key), cancellationToken);
 
     /// <inheritdoc/>
-    public ValueTask<ImmutableArray<KeyValuePair<string, string>>> ListPropertiesAsync(string prefix, string? after, int limit, CancellationToken cancellationToken)
-        => ReadAsync((prefix, after, limit), static (queries, page) => queries.ListProperties(page.prefix, page.after, page.limit).ToImmutableArray(), cancellationToken);
+    public ValueTask<ImmutableArray<KeyValuePair<string, string>>> ListPropertiesAsync(
+        string prefix, string? after, int limit, CancellationToken cancellationToken)
+        => ReadAsync(
+            (prefix, after, limit),
+            static (queries, page) => queries.ListProperties(page.prefix, page.after, page.limit).ToImmutableArray(),
+            cancellationToken);
 }

@@ -25,7 +25,8 @@ public sealed partial class SqliteMetadataStore
         try
         {
             // Read immediately, because a SQLite transaction sees the database as it was at the time of its first read.
-            snapshot._sequenceWhenOpened = await snapshot.ReadAsync(0, static (queries, _) => queries.Database.QueryInt64("SELECT sequence FROM meta WHERE id = 1"), cancellationToken);
+            snapshot._sequenceWhenOpened = await snapshot.ReadAsync(
+                0, static (queries, _) => queries.Database.QueryInt64("SELECT sequence FROM meta WHERE id = 1"), cancellationToken);
             return snapshot;
         }
         catch

@@ -64,7 +64,8 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
     private readonly SqliteStatement _storeKeys = database.Prepare("SELECT id, wrapped FROM store_keys ORDER BY id");
     private readonly SqliteStatement _hasProperties = database.Prepare("SELECT 1 FROM sqlite_master WHERE name = 'properties'");
     private readonly SqliteStatement _property = database.Prepare("SELECT value FROM properties WHERE name = ?");
-    private readonly SqliteStatement _properties = database.Prepare("SELECT name, value FROM properties WHERE name >= ? AND name <> ? AND name < ? ORDER BY name");
+    private readonly SqliteStatement _properties = database.Prepare(
+        "SELECT name, value FROM properties WHERE name >= ? AND name <> ? AND name < ? ORDER BY name");
     private readonly SqliteStatement _lifecyclePlace = database.Prepare("SELECT record FROM lifecycle_place");
     private readonly SqliteStatement _backends = database.Prepare("SELECT name FROM backends WHERE blobs > 0 AND name <> '' ORDER BY name");
 
@@ -268,7 +269,8 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
     {
         var end = prefix + "\U0010FFFF";
         return _hasProperties.First(_ => true)
-            ? _properties.Bind(prefix + after).Bind(after is null ? end : prefix + after).Bind(end).All(limit, row => KeyValuePair.Create(row.Text(0)[prefix.Length..], row.Text(1)))
+            ? _properties.Bind(prefix + after).Bind(after is null ? end : prefix + after).Bind(end)
+                .All(limit, row => KeyValuePair.Create(row.Text(0)[prefix.Length..], row.Text(1)))
             : [];
     }
 

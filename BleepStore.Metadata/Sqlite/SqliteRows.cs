@@ -99,7 +99,8 @@ internal sealed class SqliteRows(SqliteDatabase database)
 
     public SqliteStatement DeleteEvent { get; } = database.Prepare("DELETE FROM outbox WHERE sequence = ? AND ordinal = ?");
 
-    public SqliteStatement ListEventIds { get; } = database.Prepare("SELECT sequence, ordinal FROM outbox WHERE (sequence, ordinal) BETWEEN (?, ?) AND (?, ?) ORDER BY 1, 2");
+    public SqliteStatement ListEventIds { get; } = database.Prepare(
+        "SELECT sequence, ordinal FROM outbox WHERE (sequence, ordinal) BETWEEN (?, ?) AND (?, ?) ORDER BY 1, 2");
 
     public SqliteStatement DeleteEvents { get; } = database.Prepare("DELETE FROM outbox WHERE (sequence, ordinal) BETWEEN (?, ?) AND (?, ?)");
 

@@ -41,7 +41,8 @@ internal sealed partial class SqliteTransaction
         foreach (var batch in events.Distinct().Order().Chunk(EventsPerBatch))
         {
             var ((from, fromOrdinal), (to, toOrdinal)) = (batch[0], batch[^1]);
-            if (_rows.ListEventIds.Bind(from).Bind(fromOrdinal).Bind(to).Bind(toOrdinal).All(batch.Length, row => (row.Int64(0), row.Int32(1))).SequenceEqual(batch))
+            if (_rows.ListEventIds.Bind(from).Bind(fromOrdinal).Bind(to).Bind(toOrdinal)
+                .All(batch.Length, row => (row.Int64(0), row.Int32(1))).SequenceEqual(batch))
             {
                 Write(_rows.DeleteEvents.Bind(from).Bind(fromOrdinal).Bind(to).Bind(toOrdinal));
                 _meta = _meta with { Events = _meta.Events - ChangedRows };

@@ -63,13 +63,15 @@ internal sealed class SqliteWal(SqliteDatabase database, bool isMarked)
         if (SqliteDatabase.HasWal(path) && WalFrames.HasCorruptCommit(PathOf(path), HasPageChecksums(path)))
         {
             throw new MetadataFormatException(
-                $"The write-ahead log {PathOf(path)} is corrupt, and opening it would discard acknowledged commits. Restore a backup, or see docs/metadata-integrity.md.");
+                $"The write-ahead log {PathOf(path)} is corrupt, and opening it would discard acknowledged commits. "
+                + "Restore a backup, or see docs/metadata-integrity.md.");
         }
 
         if (!SqliteDatabase.HasWal(path) && IsNeededBy(path))
         {
             throw new MetadataFormatException(
-                $"{path} is missing its write-ahead log {PathOf(path)}, which holds the latest commits. Copy both files while the server is stopped, or use bleepstore backup.");
+                $"{path} is missing its write-ahead log {PathOf(path)}, which holds the latest commits. "
+                + "Copy both files while the server is stopped, or use bleepstore backup.");
         }
     }
 
