@@ -10,7 +10,11 @@ namespace BleepStore.Events;
 /// Converts a connection failure to the exception to throw. The exception marks the broker as unavailable, so no event is counted as
 /// rejected.
 /// </param>
-internal sealed class BrokerConnection<T>(Func<CancellationToken, Task<T>> connect, Func<T, bool> isOpen, Func<Exception, EventSinkUnavailableException> describe) : IAsyncDisposable
+internal sealed class BrokerConnection<T>(
+    Func<CancellationToken, Task<T>> connect,
+    Func<T, bool> isOpen,
+    Func<Exception, EventSinkUnavailableException> describe)
+    : IAsyncDisposable
     where T : class, IAsyncDisposable
 {
     private readonly Lock _lock = new();

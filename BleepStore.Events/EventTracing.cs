@@ -42,7 +42,8 @@ internal static class EventTracing
         }
     }
 
-    private static async Task PublishInSpanAsync(string target, IEventSink sink, EventMessage message, ActivityContext parent, CancellationToken cancellationToken)
+    private static async Task PublishInSpanAsync(
+        string target, IEventSink sink, EventMessage message, ActivityContext parent, CancellationToken cancellationToken)
     {
         using var span = Source.StartActivity("send " + target, ActivityKind.Producer, parent);
         span?.SetTag("messaging.operation.name", "send").SetTag("messaging.operation.type", "send").SetTag("messaging.message.id", message.Id);
@@ -53,7 +54,8 @@ internal static class EventTracing
         catch (Exception e) when (e is not OperationCanceledException)
         {
             // Record the exception message only for the two exception types that sinks throw. Other exceptions may contain secrets.
-            span?.SetTag("error.type", e.GetType().Name).SetStatus(ActivityStatusCode.Error, e is EventSinkUnavailableException or EventRefusedException ? e.Message : null);
+            span?.SetTag("error.type", e.GetType().Name)
+                .SetStatus(ActivityStatusCode.Error, e is EventSinkUnavailableException or EventRefusedException ? e.Message : null);
             throw;
         }
     }

@@ -56,7 +56,8 @@ internal sealed class SinkTls(SinkSettings settings)
         // Convert to PKCS #12, because TLS on Windows cannot use a private key that was loaded directly from PEM.
         using var pem = X509Certificate2.CreateFromPemFile(CertificateFile, KeyFile);
 #pragma warning disable CA2000 // The context keeps the certificate.
-        return SslStreamCertificateContext.Create(X509CertificateLoader.LoadPkcs12(pem.Export(X509ContentType.Pkcs12), password: null), Load(CertificateFile), offline: true);
+        return SslStreamCertificateContext.Create(
+            X509CertificateLoader.LoadPkcs12(pem.Export(X509ContentType.Pkcs12), password: null), Load(CertificateFile), offline: true);
 #pragma warning restore CA2000
     }
 
@@ -83,7 +84,8 @@ internal sealed class SinkTls(SinkSettings settings)
     {
         try
         {
-            return string.Concat(new[] { CaFile, CertificateFile, KeyFile }.OfType<string>().Select(path => Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(path)))));
+            return string.Concat(
+                new[] { CaFile, CertificateFile, KeyFile }.OfType<string>().Select(path => Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(path)))));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

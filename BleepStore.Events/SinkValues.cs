@@ -8,7 +8,10 @@ internal static class SinkValues
     public static SinkSetting Text(string name, string? fallback = null) => new(name, fallback, "a nonempty string", text => !string.IsNullOrWhiteSpace(text));
 
     public static SinkSetting Topic(string name, string? fallback) => new(
-        name, fallback, "up to 200 letters, digits, dots, hyphens and underscores", text => text.Length is > 0 and <= 200 && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_'));
+        name,
+        fallback,
+        "up to 200 letters, digits, dots, hyphens and underscores",
+        text => text.Length is > 0 and <= 200 && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_'));
 
     public static SinkSetting ExistingFile(string name) => new(name, null, "the path of an existing file", File.Exists);
 
@@ -18,7 +21,10 @@ internal static class SinkValues
     public static SinkSetting Flag(string name) => new(name, "false", "true or false", text => bool.TryParse(text, out _));
 
     public static SinkSetting Number(string name, string? fallback, long min, long max) => new(
-        name, fallback, string.Create(CultureInfo.InvariantCulture, $"a number from {min} to {max}"), text => TryNumber(text, out var value) && value >= min && value <= max);
+        name,
+        fallback,
+        string.Create(CultureInfo.InvariantCulture, $"a number from {min} to {max}"),
+        text => TryNumber(text, out var value) && value >= min && value <= max);
 
     public static string Get(this SinkSettings settings, string name) => settings[name] ?? throw new ArgumentException($"{name} is not set.", nameof(name));
 

@@ -23,11 +23,14 @@ internal sealed class AzureCredentials : TokenCredential
     /// sovereign clouds, so an account there uses its own host name as the scope.
     /// </summary>
     public static string CosmosScopeOf(Uri account)
-        => account.IsLoopback || account.Host.EndsWith(".azure.com", StringComparison.Ordinal) ? "https://cosmos.azure.com/.default" : $"https://{account.Host}/.default";
+        => account.IsLoopback || account.Host.EndsWith(".azure.com", StringComparison.Ordinal)
+            ? "https://cosmos.azure.com/.default"
+            : $"https://{account.Host}/.default";
 
     /// <summary>Selects the identity and verifies it by getting the first token.</summary>
     /// <exception cref="CloudCredentialsException">No token could be obtained.</exception>
-    public static async Task<AzureCredentials> OpenAsync(string scope, IReadOnlyDictionary<string, string> environment, TimeProvider time, CancellationToken cancellationToken)
+    public static async Task<AzureCredentials> OpenAsync(
+        string scope, IReadOnlyDictionary<string, string> environment, TimeProvider time, CancellationToken cancellationToken)
     {
         Func<CancellationToken, ValueTask<AccessToken>>? provider = null;
         var tokens = new CredentialSource<AccessToken>("a Microsoft Entra ID token", FetchAsync, StatusOf, time);
@@ -40,7 +43,9 @@ internal sealed class AzureCredentials : TokenCredential
             var found = await provider(token);
             // Reject an expired token here. The Cosmos DB SDK would throw an ArgumentException for it, and the server treats that exception
             // as a fatal bug.
-            return found.ExpiresOn > time.GetUtcNow().AddSeconds(1) ? found : throw new InvalidDataException("The token has already expired. Check the system clock.");
+            return found.ExpiresOn > time.GetUtcNow().AddSeconds(1)
+                ? found
+                : throw new InvalidDataException("The token has already expired. Check the system clock.");
         }
     }
 
@@ -55,10 +60,12 @@ internal sealed class AzureCredentials : TokenCredential
         return async token => (await credentials._tokens.GetAsync(token)).Token;
     }
 
-    public override ValueTask<AccessToken> GetTokenAsync(TokenRequestContext requestContext, CancellationToken cancellationToken) => new(_tokens.GetAsync(cancellationToken));
+    public override ValueTask<AccessToken> GetTokenAsync(TokenRequestContext requestContext, CancellationToken cancellationToken)
+        => new(_tokens.GetAsync(cancellationToken));
 
 #pragma warning disable VSTHRD002 // The SDK requires a synchronous overload.
-    public override AccessToken GetToken(TokenRequestContext requestContext, CancellationToken cancellationToken) => _tokens.GetAsync(cancellationToken).GetAwaiter().GetResult();
+    public override AccessToken GetToken(TokenRequestContext requestContext, CancellationToken cancellationToken)
+        => _tokens.GetAsync(cancellationToken).GetAwaiter().GetResult();
 #pragma warning restore VSTHRD002
 
     private static Func<CancellationToken, ValueTask<AccessToken>> CreateProvider(string scope, IReadOnlyDictionary<string, string> environment)
@@ -72,7 +79,9 @@ internal sealed class AzureCredentials : TokenCredential
         // service for optional features. The probe can take longer than the credential timeout, and a failed probe is cached until the
         // process exits.
         var identity = ManagedIdentityApplicationBuilder
-            .Create(environment.FindVariable("AZURE_CLIENT_ID") is { } client ? ManagedIdentityId.WithUserAssignedClientId(client) : ManagedIdentityId.SystemAssigned)
+            .Create(environment.FindVariable("AZURE_CLIENT_ID") is { } client
+                ? ManagedIdentityId.WithUserAssignedClientId(client)
+                : ManagedIdentityId.SystemAssigned)
             .Build();
         return async token =>
         {
@@ -101,7 +110,10 @@ internal sealed class AzureCredentials : TokenCredential
         if (environment.FindVariable("AZURE_CLIENT_SECRET") is { } secret)
         {
             return new ClientSecretCredential(
-                Require("AZURE_TENANT_ID"), Require("AZURE_CLIENT_ID"), secret, new ClientSecretCredentialOptions { AuthorityHost = authority, DisableInstanceDiscovery = true });
+                Require("AZURE_TENANT_ID"),
+                Require("AZURE_CLIENT_ID"),
+                secret,
+                new ClientSecretCredentialOptions { AuthorityHost = authority, DisableInstanceDiscovery = true });
         }
 
         return null;

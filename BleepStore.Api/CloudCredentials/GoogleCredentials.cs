@@ -34,7 +34,13 @@ internal sealed class GoogleCredentials
     /// <exception cref="InvalidDataException">The credentials file is invalid.</exception>
     /// <exception cref="CloudCredentialsException">No token could be obtained.</exception>
     public static async Task<GoogleCredentials?> FindAsync(
-        string scope, string? file, bool useManagedIdentity, bool isGoogle, IReadOnlyDictionary<string, string> environment, TimeProvider time, CancellationToken cancellationToken)
+        string scope,
+        string? file,
+        bool useManagedIdentity,
+        bool isGoogle,
+        IReadOnlyDictionary<string, string> environment,
+        TimeProvider time,
+        CancellationToken cancellationToken)
     {
         file ??= environment.FindVariable("GOOGLE_APPLICATION_CREDENTIALS") ?? (isGoogle ? FindGcloudFile(environment) : null);
         if (!useManagedIdentity && file is null)

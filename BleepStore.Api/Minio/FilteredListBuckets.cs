@@ -42,7 +42,8 @@ internal sealed class FilteredListBuckets(IMetadataStore metadata, Authorizer au
         return await _list.ListAsync(request, (prefix, after, limit) => ListVisibleAsync(request, prefix, after, limit, cancellationToken), cancellationToken);
     }
 
-    private async ValueTask<ImmutableArray<BucketRecord>> ListVisibleAsync(S3Request request, string prefix, string? after, int limit, CancellationToken cancellationToken)
+    private async ValueTask<ImmutableArray<BucketRecord>> ListVisibleAsync(
+        S3Request request, string prefix, string? after, int limit, CancellationToken cancellationToken)
     {
         var visible = ImmutableArray.CreateBuilder<BucketRecord>();
         while (true)
@@ -70,7 +71,8 @@ internal sealed class FilteredListBuckets(IMetadataStore metadata, Authorizer au
         var listing = VerifiedRequest.Verifier.ForObject(request.Verified, bucket.Name, key: null, TopLevel);
         foreach (var action in RevealingActions)
         {
-            if (await authorizer.IsAllowedAsync(listing, Definition, AccessRequirement.OnBucket(action, permission: null, listing.Incoming), bucket, cancellationToken))
+            var requirement = AccessRequirement.OnBucket(action, permission: null, listing.Incoming);
+            if (await authorizer.IsAllowedAsync(listing, Definition, requirement, bucket, cancellationToken))
             {
                 return true;
             }

@@ -21,7 +21,13 @@ namespace BleepStore.Api.Minio;
 /// all buckets in the caller's account, as JSON lines.
 /// </summary>
 internal sealed class ListenNotification(
-    LiveEvents live, MinioEventFormat format, Authorizer authorizer, ICredentialLookup credentials, IMetadataStore metadata, DrainState drain, TimeProvider time)
+    LiveEvents live,
+    MinioEventFormat format,
+    Authorizer authorizer,
+    ICredentialLookup credentials,
+    IMetadataStore metadata,
+    DrainState drain,
+    TimeProvider time)
     : IS3Handler
 {
     private const string AllBucketsAction = "s3:ListenNotification";
@@ -33,7 +39,8 @@ internal sealed class ListenNotification(
     public static IEnumerable<S3Route> Routes =>
     [
         CreateRoute("ListenNotification", S3Resource.Service, _ => [AccessRequirement.OnService(AllBucketsAction)]),
-        CreateRoute("ListenBucketNotification", S3Resource.Bucket, request => [AccessRequirement.OnBucket("s3:ListenBucketNotification", permission: null, request)]),
+        CreateRoute(
+            "ListenBucketNotification", S3Resource.Bucket, request => [AccessRequirement.OnBucket("s3:ListenBucketNotification", permission: null, request)]),
     ];
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
@@ -155,7 +162,8 @@ internal sealed class ListenNotification(
     private async Task<bool> IsAllowedOnBucketAsync(S3Request request, string name, CancellationToken cancellationToken)
     {
         var bucket = await metadata.FindBucketAsync(name, cancellationToken);
-        return await authorizer.IsAllowedAsync(request.Verified, request.Definition, new(AllBucketsAction, S3Resource.Bucket, Bucket: name), bucket, cancellationToken);
+        return await authorizer.IsAllowedAsync(
+            request.Verified, request.Definition, new(AllBucketsAction, S3Resource.Bucket, Bucket: name), bucket, cancellationToken);
     }
 
     // A stream can stay open for days, so it must end when its credentials or permissions are revoked.

@@ -16,7 +16,8 @@ namespace BleepStore.Api.Minio;
 /// </summary>
 internal sealed class ListingMetadata(Authorizer authorizer) : IListingExtension
 {
-    public async ValueTask<Action<S3XmlWriter, ObjectRecord>?> PrepareAsync(S3Request request, IEnumerable<ObjectRecord> records, CancellationToken cancellationToken)
+    public async ValueTask<Action<S3XmlWriter, ObjectRecord>?> PrepareAsync(
+        S3Request request, IEnumerable<ObjectRecord> records, CancellationToken cancellationToken)
     {
         if (request.Query["metadata"] != "true")
         {

@@ -28,7 +28,9 @@ internal sealed class MinioAssumeRole(
     // placeholder only if it does not name an account on this server. Without that rule, a mistyped or deleted role would be taken for a
     // placeholder. The session would then get the caller's permissions, which may be broader than the role's.
     private async ValueTask<bool> NamesLocalRoleAsync(QueryRequest request, CancellationToken cancellationToken)
-        => request.Find("RoleArn") is { } arn && IdentityArn.TryParse(arn) is { } parsed && await accounts.FindIdAsync(parsed.Account, cancellationToken) is not null;
+        => request.Find("RoleArn") is { } arn
+            && IdentityArn.TryParse(arn) is { } parsed
+            && await accounts.FindIdAsync(parsed.Account, cancellationToken) is not null;
 
     private async ValueTask<QueryResponse> CreateSessionAsync(QueryRequest request, CancellationToken cancellationToken)
     {

@@ -12,7 +12,9 @@ internal static class MinioCors
     /// requests from a visitor's browser.
     /// </summary>
     public static bool HasWellKnownSecret(CredentialOptions auth)
-        => auth.Users.Select(user => user.SecretKey).Append(auth.SecretKey).Any(secret => secret is CredentialOptions.DefaultSecretKey or MinioSettings.DefaultKey);
+        => auth.Users.Select(user => user.SecretKey)
+            .Append(auth.SecretKey)
+            .Any(secret => secret is CredentialOptions.DefaultSecretKey or MinioSettings.DefaultKey);
 
     public static DefaultOrigins CreateDefaults(BleepStoreOptions options)
     {

@@ -54,7 +54,8 @@ internal sealed class MinioKeys(IMetadataStore metadata, RootKey rootKey, TimePr
         CreatedAt = time.GetUtcNow(),
     };
 
-    public string GetSecret(CredentialRecord key) => Encoding.UTF8.GetString(rootKey.Unwrap(key.WrappedSecret.Span, StoreCredentialLookup.ContextOf(key.AccessKey)));
+    public string GetSecret(CredentialRecord key)
+        => Encoding.UTF8.GetString(rootKey.Unwrap(key.WrappedSecret.Span, StoreCredentialLookup.ContextOf(key.AccessKey)));
 
     /// <summary>
     /// Returns the key record with its secret set to <paramref name="secret"/>. If the secret changes, the key also gets a new creation
@@ -63,7 +64,8 @@ internal sealed class MinioKeys(IMetadataStore metadata, RootKey rootKey, TimePr
     public CredentialRecord WithSecret(CredentialRecord key, string secret)
         => GetSecret(key) == secret ? key : key with { WrappedSecret = Wrap(key.AccessKey, secret), CreatedAt = time.GetUtcNow() };
 
-    public ValueTask<CredentialRecord?> FindAsync(string accessKey, CancellationToken cancellationToken) => metadata.FindCredentialAsync(accessKey, cancellationToken);
+    public ValueTask<CredentialRecord?> FindAsync(string accessKey, CancellationToken cancellationToken)
+        => metadata.FindCredentialAsync(accessKey, cancellationToken);
 
     public async ValueTask<IdentityStatus> CreateAsync(CredentialRecord key, int limit, CancellationToken cancellationToken)
     {

@@ -51,7 +51,10 @@ internal sealed class MinioLifecycleParser : IConfigurationParser<LifecycleConfi
     private static XmlNode TranslateNoncurrent(XmlNode action)
     {
         const string newer = "NewerNoncurrentVersions";
-        var renamed = action with { Children = [.. action.Children.Select(child => child.Name == "MaxNoncurrentVersions" ? child with { Name = newer } : child)] };
+        var renamed = action with
+        {
+            Children = [.. action.Children.Select(child => child.Name == "MaxNoncurrentVersions" ? child with { Name = newer } : child)],
+        };
         return renamed.Number(newer) == 0 ? Without(renamed, newer) : renamed;
     }
 

@@ -29,7 +29,8 @@ internal sealed class MinioNotificationParser(DeliverySettings delivery) : IConf
         {
             // "mc event add --ignore-existing" recognizes a duplicate by this text.
             throw new S3Exception(S3Errors.InvalidArgument.WithMessage(
-                "An object key name filtering rule defined with overlapping prefixes, overlapping suffixes, or overlapping combinations of prefixes and suffixes for the same event types."));
+                "An object key name filtering rule defined with overlapping prefixes, overlapping suffixes, "
+                    + "or overlapping combinations of prefixes and suffixes for the same event types."));
         }
 
         return others with { Targets = others.Targets.AddRange(targets) };
@@ -57,7 +58,10 @@ internal sealed class MinioNotificationParser(DeliverySettings delivery) : IConf
         return target with
         {
             TranslatedRule = new EventRule(
-                new EventRoute(name, ConfigurationId: "").ToString(), MinioEventNames.ToRaised(target.Events), target.Prefix?.TrimEnd('*') ?? "", target.Suffix?.TrimStart('*') ?? ""),
+                new EventRoute(name, ConfigurationId: "").ToString(),
+                MinioEventNames.ToRaised(target.Events),
+                target.Prefix?.TrimEnd('*') ?? "",
+                target.Suffix?.TrimStart('*') ?? ""),
         };
     }
 

@@ -36,7 +36,8 @@ internal static class MinioRegistration
         services.AddSingleton<IConfigurationParser<NotificationConfiguration>, MinioNotificationParser>();
         services.AddSingleton<MinioEventFormat>();
         services.AddSingleton<IEventDetails>(provider => provider.GetRequiredService<MinioEventFormat>());
-        services.Adjust<DeliverySettings>((settings, provider) => settings with { WriteAlternate = provider.GetRequiredService<MinioEventFormat>().WriteMessage });
+        services.Adjust<DeliverySettings>(
+            (settings, provider) => settings with { WriteAlternate = provider.GetRequiredService<MinioEventFormat>().WriteMessage });
         services.Remove(services.Single(service => !service.IsKeyedService && service.ImplementationType == typeof(RoleSessionActions)));
         services.AddSingleton<RoleSessionActions>();
         services.AddSingleton<IQueryActions, MinioAssumeRole>();

@@ -52,7 +52,8 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
 
         // Ignore the variable if it contains "*". The server already allows all origins by default. The exception is a server with a
         // well-known secret key such as minioadmin, which disables CORS for safety. Applying "*" would remove that protection.
-        if (_variables.Find("MINIO_API_CORS_ALLOW_ORIGIN") is { } origins && !origins.Value.Split(',', StringSplitOptions.TrimEntries).Contains("*", StringComparer.Ordinal))
+        if (_variables.Find("MINIO_API_CORS_ALLOW_ORIGIN") is { } origins
+            && !origins.Value.Split(',', StringSplitOptions.TrimEntries).Contains("*", StringComparer.Ordinal))
         {
             Add("server:cors_default_origins", origins);
         }
@@ -134,7 +135,8 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
         foreach (var name in _variables.Names.Where(name => name == enable || name.StartsWith(enable + "_", StringComparison.Ordinal)))
         {
             var suffix = name[enable.Length..];
-            var (isEnabled, url, token) = (_variables.Find(name), _variables.Find($"{WebhookPrefix}ENDPOINT{suffix}"), _variables.Find($"{WebhookPrefix}AUTH_TOKEN{suffix}"));
+            var (isEnabled, url, token) = (
+                _variables.Find(name), _variables.Find($"{WebhookPrefix}ENDPOINT{suffix}"), _variables.Find($"{WebhookPrefix}AUTH_TOKEN{suffix}"));
             if (isEnabled?.Value.ToUpperInvariant() is not ("ON" or "TRUE" or "1" or "YES" or "ENABLED"))
             {
                 continue;
@@ -148,7 +150,9 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
             if (token is { } value)
             {
                 // A token that already has an authentication scheme, such as "Basic abc", is sent unchanged.
-                _values[entry + ":authorization"] = value.Value.Contains(' ', StringComparison.Ordinal) ? value : value with { Value = "Bearer " + value.Value };
+                _values[entry + ":authorization"] = value.Value.Contains(' ', StringComparison.Ordinal)
+                    ? value
+                    : value with { Value = "Bearer " + value.Value };
             }
         }
     }

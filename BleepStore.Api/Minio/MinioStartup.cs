@@ -13,9 +13,11 @@ internal static class MinioStartup
         List<string> warnings = [.. options.MinioWarnings];
         if (options.Server.Compatibility != Compatibility.Minio)
         {
-            if (options.Auth.SecretKey == CredentialOptions.DefaultSecretKey && (environment.ContainsKey("MINIO_ROOT_USER") || environment.ContainsKey("MINIO_ROOT_USER_FILE")))
+            if (options.Auth.SecretKey == CredentialOptions.DefaultSecretKey
+                && (environment.ContainsKey("MINIO_ROOT_USER") || environment.ContainsKey("MINIO_ROOT_USER_FILE")))
             {
-                warnings.Add("MINIO_ROOT_USER and MINIO_ROOT_PASSWORD have no effect. To use them, run bleepstore server or set server.compatibility to minio.");
+                warnings.Add(
+                    "MINIO_ROOT_USER and MINIO_ROOT_PASSWORD have no effect. To use them, run bleepstore server or set server.compatibility to minio.");
             }
         }
         else if (options.Server.CorsDefaultOrigins.IsEmpty && MinioCors.HasWellKnownSecret(options.Auth))
@@ -26,7 +28,9 @@ internal static class MinioStartup
 
         if (MinioDataDirectory.Find(options) is { } directory && MinioDataDirectory.HasStore(options))
         {
-            warnings.Add($"{directory} also holds MinIO's data (.minio.sys). BleepStore does not serve that data. To copy it, run bleepstore import (see docs/minio.md).");
+            warnings.Add(
+                $"{directory} also holds MinIO's data (.minio.sys). BleepStore does not serve that data. "
+                    + "To copy it, run bleepstore import (see docs/minio.md).");
         }
 
         return warnings;

@@ -42,7 +42,9 @@ internal sealed class MinioVariables
     /// The variables that have not been read. Excludes the variables that Kubernetes and Docker inject for a service named <c>minio</c>.
     /// </summary>
     public IEnumerable<string> Unread => _values
-        .Where(variable => !_read.Contains(variable.Key) && !variable.Value.StartsWith("tcp://", StringComparison.Ordinal) && !UnknownVariables.IsServiceVariable(variable.Key))
+        .Where(variable => !_read.Contains(variable.Key)
+            && !variable.Value.StartsWith("tcp://", StringComparison.Ordinal)
+            && !UnknownVariables.IsServiceVariable(variable.Key))
         .Select(variable => variable.Key);
 
     /// <summary>Tries the names in order and returns the first variable that is set, or null if none is set.</summary>

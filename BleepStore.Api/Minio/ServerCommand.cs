@@ -11,10 +11,22 @@ internal sealed class ServerCommand(CommandBuilder cli)
     public const string KeyFile = "private.key";
 
     private readonly ServeOptions _serve = new();
-    private readonly Argument<string[]> _directories = new("DIR") { Description = "Data directory (default: MINIO_VOLUMES, or ./data)", Arity = ArgumentArity.ZeroOrMore };
+    private readonly Argument<string[]> _directories = new("DIR")
+    {
+        Description = "Data directory (default: MINIO_VOLUMES, or ./data)",
+        Arity = ArgumentArity.ZeroOrMore,
+    };
     private readonly Option<string?> _address = new("--address") { Description = "S3 listen address (default: :9000)", HelpName = "[HOST]:PORT" };
-    private readonly Option<string?> _console = new("--console-address") { Description = "Listen address for the console and admin API", HelpName = "[HOST]:PORT" };
-    private readonly Option<string?> _certificates = new("--certs-dir", "-S") { Description = "Directory with public.crt and private.key (default: ~/.minio/certs)", HelpName = "DIR" };
+    private readonly Option<string?> _console = new("--console-address")
+    {
+        Description = "Listen address for the console and admin API",
+        HelpName = "[HOST]:PORT",
+    };
+    private readonly Option<string?> _certificates = new("--certs-dir", "-S")
+    {
+        Description = "Directory with public.crt and private.key (default: ~/.minio/certs)",
+        HelpName = "DIR",
+    };
     private readonly Option<bool> _quiet = new("--quiet") { Description = "Log only warnings and errors" };
     private readonly Option<bool> _json = new("--json") { Description = "Log in JSON format" };
     private readonly Option<bool> _anonymous = new("--anonymous")
@@ -32,7 +44,10 @@ internal sealed class ServerCommand(CommandBuilder cli)
             "server",
             "Start BleepStore as a replacement for 'minio server'. "
                 + "Accepts MinIO's flags and environment variables, and sets server.compatibility to minio.",
-            [_directories, _address, _console, _certificates, _quiet, _json, _anonymous, _fileTransfer, .. _serve.All.Where(option => option.Name is "--config" or "--ready-file")],
+            [
+                _directories, _address, _console, _certificates, _quiet, _json, _anonymous, _fileTransfer,
+                .. _serve.All.Where(option => option.Name is "--config" or "--ready-file"),
+            ],
             RunAsync);
         command.Validators.Add(result =>
         {
@@ -54,7 +69,10 @@ internal sealed class ServerCommand(CommandBuilder cli)
             throw new ConfigurationException("--ftp and --sftp are not supported. Remove them and use an S3 client.");
         }
 
-        var flags = new Dictionary<string, SourcedValue>(StringComparer.OrdinalIgnoreCase) { ["server:compatibility"] = new("minio", MinioSettings.DefaultOrigin) };
+        var flags = new Dictionary<string, SourcedValue>(StringComparer.OrdinalIgnoreCase)
+        {
+            ["server:compatibility"] = new("minio", MinioSettings.DefaultOrigin),
+        };
         if (parsed.GetValue(_directories) is { Length: > 0 } directories)
         {
             var volume = new SourcedValue(string.Join(' ', directories), _directories.Name);
@@ -76,7 +94,8 @@ internal sealed class ServerCommand(CommandBuilder cli)
             AddCertificate(flags, certificates);
         }
 
-        foreach (var (option, path, value) in new[] { (_quiet, "logging:level", "warn"), (_json, "logging:format", "json"), (_anonymous, "logging:access_log", "false") })
+        var switches = new[] { (_quiet, "logging:level", "warn"), (_json, "logging:format", "json"), (_anonymous, "logging:access_log", "false") };
+        foreach (var (option, path, value) in switches)
         {
             if (parsed.GetValue(option))
             {
@@ -87,7 +106,8 @@ internal sealed class ServerCommand(CommandBuilder cli)
         return _serve.Read(parsed, cli.Environment) with { Flags = flags };
     }
 
-    private Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken) => ServeCommand.RunAsync(Read(parsed), cli.Output, cli.Errors, cancellationToken);
+    private Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
+        => ServeCommand.RunAsync(Read(parsed), cli.Output, cli.Errors, cancellationToken);
 
     // As in MinIO, the server uses plain HTTP if the directory has no certificate. In that case, set the TLS paths to empty strings, so
     // that the server does not fall back to a certificate in ~/.minio/certs.

@@ -36,7 +36,8 @@ internal sealed class ConsoleAddresses(BleepStoreOptions options)
         // HttpRequest.Host throws if the header is not a valid internationalized domain name.
         var host = new HostString(request.Headers.Host.ToString()).Host;
         var isReachable = !_isLocal.Value || IsLoopback(host);
-        return ConfiguredPage ?? (isReachable ? string.Create(CultureInfo.InvariantCulture, $"{request.Scheme}://{host}:{_adminPort}{ConsolePages.Path}") : null);
+        return ConfiguredPage
+            ?? (isReachable ? string.Create(CultureInfo.InvariantCulture, $"{request.Scheme}://{host}:{_adminPort}{ConsolePages.Path}") : null);
     }
 
     private static bool IsLoopback(string host)

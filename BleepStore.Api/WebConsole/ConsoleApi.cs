@@ -22,7 +22,8 @@ internal sealed partial class ConsoleApi(
 
     /// <summary>Returns true if the request is for one of these endpoints.</summary>
     public bool CanHandle(HttpContext context)
-        => addresses.IsEnabled && ((context.Request.Method, context.Request.Path.Value) is ("POST", ArchivePath) or ("GET", PermissionsPath) || oidc.CanHandle(context));
+        => addresses.IsEnabled
+            && ((context.Request.Method, context.Request.Path.Value) is ("POST", ArchivePath) or ("GET", PermissionsPath) || oidc.CanHandle(context));
 
     /// <summary>
     /// Handles the request. If an error occurs after the response has started, the connection is aborted, so that a truncated download does

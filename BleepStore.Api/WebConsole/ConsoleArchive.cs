@@ -91,7 +91,8 @@ internal sealed class ConsoleArchive(Authorizer authorizer, ObjectReadHandler re
     }
 
     /// <summary>Adds an object to the archive, or returns the error that prevents reading it.</summary>
-    private async ValueTask<S3Error?> AddAsync(ZipArchive archive, VerifiedRequest request, ArchiveNames names, string path, CancellationToken cancellationToken)
+    private async ValueTask<S3Error?> AddAsync(
+        ZipArchive archive, VerifiedRequest request, ArchiveNames names, string path, CancellationToken cancellationToken)
     {
         using var reader = readers.Enter(metadata.PublishedSequence);
         var (records, rejection) = await authorizer.AuthorizeAsync(request, GetObject.Definition, cancellationToken);

@@ -21,7 +21,9 @@ internal sealed class ConsoleFiles
 
     /// <summary>The paths of the JavaScript modules in the <c>pages</c> folder. The console loads all of them.</summary>
     public IEnumerable<string> Pages
-        => _files.Value.Keys.Where(name => name.StartsWith(PagePrefix, StringComparison.Ordinal) && name.EndsWith(".js", StringComparison.Ordinal)).Order(StringComparer.Ordinal);
+        => _files.Value.Keys
+            .Where(name => name.StartsWith(PagePrefix, StringComparison.Ordinal) && name.EndsWith(".js", StringComparison.Ordinal))
+            .Order(StringComparer.Ordinal);
 
     /// <summary>Returns the asset at a path such as <c>lib/dom.js</c>, or null.</summary>
     public ConsoleFile? Find(string name) => _files.Value.GetValueOrDefault(name);

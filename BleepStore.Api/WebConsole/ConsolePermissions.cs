@@ -31,7 +31,9 @@ internal sealed class ConsolePermissions(Authorizer authorizer, ListableFolders 
     public async Task WriteAsync(HttpContext context, VerifiedRequest request, string? bucket)
     {
         var cancellationToken = context.RequestAborted;
-        var record = bucket is null ? null : await metadata.FindBucketAsync(bucket, cancellationToken) ?? throw new S3Exception(Authorizer.MissingBucket(bucket));
+        var record = bucket is null
+            ? null
+            : await metadata.FindBucketAsync(bucket, cancellationToken) ?? throw new S3Exception(Authorizer.MissingBucket(bucket));
         var sampleRequest = VerifiedRequest.Verifier.ForObject(request, bucket, bucket is null ? null : request.Query["key"] ?? "any");
         var allowed = new HashSet<string>(StringComparer.Ordinal);
         foreach (var definition in S3Operations.All.Select(route => route.Definition).Where(definition => definition.Header is null && !definition.TakesForm))
@@ -44,7 +46,8 @@ internal sealed class ConsolePermissions(Authorizer authorizer, ListableFolders 
 
         var prefix = request.Query["prefix"];
         var listable = record is null || prefix is null ? null : await folders.ListAsync(request, record, prefix, cancellationToken);
-        if (listable is not null && await IsAllowedAsync(ListableFolders.ListRequest(request, record!.Name, prefix!), ListObjectVersions.Definition, cancellationToken))
+        if (listable is not null
+            && await IsAllowedAsync(ListableFolders.ListRequest(request, record!.Name, prefix!), ListObjectVersions.Definition, cancellationToken))
         {
             allowed.Add(nameof(ListObjectVersions));
         }

@@ -20,7 +20,8 @@ internal sealed class ConsoleS3Endpoint(BleepStoreOptions options, ConsoleAddres
     public bool TryRewrite(HttpContext context)
     {
         var request = context.Features.GetRequiredFeature<IHttpRequestFeature>();
-        if (!addresses.IsEnabled || !request.RawTarget.StartsWith(Prefix + "/", StringComparison.Ordinal) || !(IsSigned(context.Request) || IsWebIdentitySignIn(request)))
+        var isForThisEndpoint = addresses.IsEnabled && request.RawTarget.StartsWith(Prefix + "/", StringComparison.Ordinal);
+        if (!isForThisEndpoint || !(IsSigned(context.Request) || IsWebIdentitySignIn(request)))
         {
             return false;
         }

@@ -18,7 +18,8 @@ internal sealed class ListableFolders(AccessRules rules, IPrincipalPolicies prin
 
     /// <summary>Builds the request that the console would send to list a folder.</summary>
     public static VerifiedRequest ListRequest(VerifiedRequest request, string bucket, string prefix)
-        => VerifiedRequest.Verifier.ForObject(request, bucket, key: null, new S3Query([new("prefix", prefix, HasValue: true), new("delimiter", "/", HasValue: true)]));
+        => VerifiedRequest.Verifier.ForObject(
+            request, bucket, key: null, new S3Query([new("prefix", prefix, HasValue: true), new("delimiter", "/", HasValue: true)]));
 
     /// <summary>Returns the topmost listable folders at or below <paramref name="prefix"/>, sorted by name.</summary>
     public async Task<List<string>> ListAsync(VerifiedRequest request, BucketRecord bucket, string prefix, CancellationToken cancellationToken)
@@ -50,7 +51,9 @@ internal sealed class ListableFolders(AccessRules rules, IPrincipalPolicies prin
 
     private async Task<IEnumerable<string>> FindCandidatesAsync(AuthorizationRequest check, string prefix, CancellationToken cancellationToken)
     {
-        var policies = check.Caller is Caller.Account { HasFullAccountAccess: false } user ? await principals.FindAsync(user, cancellationToken) : PrincipalPolicies.None;
+        var policies = check.Caller is Caller.Account { HasFullAccountAccess: false } user
+            ? await principals.FindAsync(user, cancellationToken)
+            : PrincipalPolicies.None;
         var keys = new RequestConditionKeys(check, region, time.GetUtcNow());
         var request = new PolicyRequest(check.Requirement.Action, check.Resource, PolicyCallers.Of(check.Caller), keys);
 

@@ -9,7 +9,8 @@ namespace BleepStore.Events.Dispatch;
 /// <summary>The dependencies shared by the event dispatchers.</summary>
 /// <param name="Metadata">The store that contains the outbox, the queue of undelivered events.</param>
 /// <param name="Formatter">Converts outbox rows to messages.</param>
-public sealed record DispatchContext(IMetadataStore Metadata, EventFormatter Formatter, DispatchSettings Settings, IDispatchObserver Observer, TimeProvider Time);
+public sealed record DispatchContext(
+    IMetadataStore Metadata, EventFormatter Formatter, DispatchSettings Settings, IDispatchObserver Observer, TimeProvider Time);
 
 /// <summary>
 /// Delivers the events in the outbox (the queue of undelivered events) to each target independently. An unavailable target does not affect
@@ -100,7 +101,8 @@ public sealed class EventDispatcher : IAsyncDisposable
                 }
 
                 await _backlogs.UpdateAsync(Waiting.Events, cancellationToken);
-                if (_context.Settings.OnFull != FullOutbox.Block && await _backlogs.FindExcessAsync(RowsPerCommand, cancellationToken) is { IsEmpty: false } excess)
+                if (_context.Settings.OnFull != FullOutbox.Block
+                    && await _backlogs.FindExcessAsync(RowsPerCommand, cancellationToken) is { IsEmpty: false } excess)
                 {
                     await EvictAsync(excess, cancellationToken);
                     continue;
@@ -129,7 +131,12 @@ public sealed class EventDispatcher : IAsyncDisposable
         else
         {
             await _context.Metadata.ExecuteAsync(
-                new GiveUpEvents { Time = now, Letters = [.. oldest.Select(row => new DeadLetter(row, "Evicted because the event queue was full.", Attempts: 0, now))] }, cancellationToken);
+                new GiveUpEvents
+                {
+                    Time = now,
+                    Letters = [.. oldest.Select(row => new DeadLetter(row, "Evicted because the event queue was full.", Attempts: 0, now))],
+                },
+                cancellationToken);
         }
 
         _context.Observer.Displaced(oldest.Length);

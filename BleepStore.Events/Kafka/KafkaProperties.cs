@@ -66,7 +66,8 @@ internal static class KafkaProperties
         }
 
         var config = Build(settings);
-        return new SinkTls(settings).Validate(IsEncrypted(config.Get("security.protocol")), "tls: true") ?? (properties.Count > 0 ? ValidateWithClient(config) : null);
+        return new SinkTls(settings).Validate(IsEncrypted(config.Get("security.protocol")), "tls: true")
+            ?? (properties.Count > 0 ? ValidateWithClient(config) : null);
     }
 
     private static string? FindConflict(string name, string value, SinkSettings settings) => name switch
@@ -74,10 +75,12 @@ internal static class KafkaProperties
         "bootstrap.servers" => "use the brokers setting",
         "acks" when value is not ("all" or "-1") => "an event counts as delivered only when all in-sync replicas have it",
         "message.timeout.ms" when !int.TryParse(value, out var timeoutMs) || timeoutMs <= 0 => "it must be a positive number, so that an outage is detected",
-        "security.protocol" when !Enum.TryParse<SecurityProtocol>(value.Replace("_", "", StringComparison.Ordinal), ignoreCase: true, out _) => "it must be plaintext, ssl, sasl_plaintext or sasl_ssl",
+        "security.protocol" when !Enum.TryParse<SecurityProtocol>(value.Replace("_", "", StringComparison.Ordinal), ignoreCase: true, out _)
+            => "it must be plaintext, ssl, sasl_plaintext or sasl_ssl",
         "security.protocol" when settings.IsEnabled("tls") && !IsEncrypted(value) => "the value contradicts tls: true",
         "transactional.id" => "events are not published in transactions",
-        _ when name is "delivery.report.only.error" or "test.mock.num.brokers" || name.StartsWith("dotnet.", StringComparison.Ordinal) => "every event needs the broker's acknowledgment",
+        _ when name is "delivery.report.only.error" or "test.mock.num.brokers" || name.StartsWith("dotnet.", StringComparison.Ordinal)
+            => "every event needs the broker's acknowledgment",
         _ => null,
     };
 
@@ -107,7 +110,9 @@ internal static class KafkaProperties
         var properties = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var (name, value) in settings.GetMap("properties"))
         {
-            var isTopicAlias = name.StartsWith("topic.", StringComparison.Ordinal) && !name.StartsWith("topic.metadata.", StringComparison.Ordinal) && name != "topic.blacklist";
+            var isTopicAlias = name.StartsWith("topic.", StringComparison.Ordinal)
+                && !name.StartsWith("topic.metadata.", StringComparison.Ordinal)
+                && name != "topic.blacklist";
             var canonical = (isTopicAlias ? name["topic.".Length..] : name) switch
             {
                 "metadata.broker.list" => "bootstrap.servers",

@@ -23,7 +23,9 @@ internal sealed class KafkaSink : IEventSink
         _topicPrefix = settings["topic_prefix"];
         var config = KafkaProperties.Build(settings);
         _connection = new BrokerConnection<KafkaProducer>(
-            _ => Task.FromResult(new KafkaProducer(config, new SinkTls(settings))), _ => true, e => SinkConventions.Unavailable(_broker, SinkConventions.CauseOf(e), e));
+            _ => Task.FromResult(new KafkaProducer(config, new SinkTls(settings))),
+            _ => true,
+            e => SinkConventions.Unavailable(_broker, SinkConventions.CauseOf(e), e));
     }
 
     public async Task PublishAsync(EventMessage message, CancellationToken cancellationToken)
@@ -78,7 +80,8 @@ internal sealed class KafkaSink : IEventSink
     private bool IsMessageSpecific(ErrorCode code) => code switch
     {
         ErrorCode.MsgSizeTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidMsg or ErrorCode.InvalidRecord => true,
-        ErrorCode.UnknownTopicOrPart or ErrorCode.Local_UnknownTopic or ErrorCode.TopicException or ErrorCode.TopicAuthorizationFailed => _topicPrefix is not null,
+        ErrorCode.UnknownTopicOrPart or ErrorCode.Local_UnknownTopic or ErrorCode.TopicException or ErrorCode.TopicAuthorizationFailed
+            => _topicPrefix is not null,
         _ => false,
     };
 }

@@ -109,9 +109,10 @@ public sealed class S3EventRecord(string region, Func<string, string> hostId)
         json.WriteEndObject();
     }
 
-    private static string VersionOf(string name) => name.StartsWith("s3:ObjectCreated:", StringComparison.Ordinal) || name.StartsWith("s3:ObjectRemoved:", StringComparison.Ordinal)
-        ? "2.1"
-        : "2.3";
+    private static string VersionOf(string name)
+        => name.StartsWith("s3:ObjectCreated:", StringComparison.Ordinal) || name.StartsWith("s3:ObjectRemoved:", StringComparison.Ordinal)
+            ? "2.1"
+            : "2.3";
 
     // Uses form URL encoding, except that slashes are not escaped.
     private static string EncodeKey(string key)

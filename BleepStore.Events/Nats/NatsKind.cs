@@ -8,7 +8,14 @@ internal static class NatsKind
     public static readonly SinkKind Kind = new(
         "nats",
         [
-            new("url", "nats://127.0.0.1:4222", "a comma-separated list of nats://[USER:PASSWORD@]HOST[:PORT] or tls://… URLs", text => text.Split(',').All(IsUrl)) { IsSecret = true },
+            new(
+                "url",
+                "nats://127.0.0.1:4222",
+                "a comma-separated list of nats://[USER:PASSWORD@]HOST[:PORT] or tls://… URLs",
+                text => text.Split(',').All(IsUrl))
+            {
+                IsSecret = true,
+            },
             SinkValues.ExistingFile("credentials_file"),
             SinkValues.Topic("subject_prefix", "bleepstore"),
             SinkValues.Topic("stream", "bleepstore"),

@@ -23,7 +23,9 @@ internal sealed class NatsStreamSetup(SinkSettings settings)
         {
             if (existing.Current != name)
             {
-                throw new InvalidOperationException($"the stream {existing.Current} already captures the subjects {subjects}; either change the 'stream' setting to {existing.Current} or remove the '{configured}' setting");
+                throw new InvalidOperationException(
+                    $"the stream {existing.Current} already captures the subjects {subjects}; "
+                        + $"either change the 'stream' setting to {existing.Current} or remove the '{configured}' setting");
             }
 
             var current = (await streams.GetStreamAsync(name, cancellationToken: cancellationToken)).Info.Config;

@@ -55,7 +55,8 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
                     await channel.QueueBindAsync(queue, exchange, "#", cancellationToken: cancellationToken);
                 }
 
-                await DeclareAsync(connection, channel => BindExistingQueueAsync(channel, exchange, queue, cancellationToken), CreateQueueAsync, cancellationToken);
+                await DeclareAsync(
+                    connection, channel => BindExistingQueueAsync(channel, exchange, queue, cancellationToken), CreateQueueAsync, cancellationToken);
             }
 
             var confirming = new CreateChannelOptions(publisherConfirmationsEnabled: true, publisherConfirmationTrackingEnabled: true);

@@ -9,7 +9,14 @@ internal static class RabbitMqKind
     public static readonly SinkKind Kind = new(
         "rabbitmq",
         [
-            new("url", "amqp://guest:guest@127.0.0.1:5672", "a comma-separated list of amqp://[USER:PASSWORD@]HOST[:PORT][/VIRTUAL-HOST] URLs, or of amqps:// URLs for TLS", IsUrlList) { IsSecret = true },
+            new(
+                "url",
+                "amqp://guest:guest@127.0.0.1:5672",
+                "a comma-separated list of amqp://[USER:PASSWORD@]HOST[:PORT][/VIRTUAL-HOST] URLs, or of amqps:// URLs for TLS",
+                IsUrlList)
+            {
+                IsSecret = true,
+            },
             SinkValues.Text("exchange", "bleepstore"),
             SinkValues.Text("queue", "bleepstore-events"),
             .. SinkValues.Tls(),
@@ -24,5 +31,6 @@ internal static class RabbitMqKind
     private static bool IsUrlList(string text)
         => RabbitMqHosts.Split(text) is var urls && urls.All(IsUrl) && urls.All(url => new Uri(url).Scheme == new Uri(urls[0]).Scheme);
 
-    private static bool IsUrl(string text) => Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "amqp" or "amqps" && url.Host.Length > 0 && url.Segments.Length <= 2;
+    private static bool IsUrl(string text)
+        => Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "amqp" or "amqps" && url.Host.Length > 0 && url.Segments.Length <= 2;
 }

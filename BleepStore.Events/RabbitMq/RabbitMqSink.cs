@@ -20,7 +20,9 @@ internal sealed partial class RabbitMqSink : IEventSink
         var queue = settings.Get("queue");
         var hosts = new RabbitMqHosts(urls, new SinkTls(settings));
         _connection = new BrokerConnection<RabbitMqChannel>(
-            token => RabbitMqChannel.OpenAsync(hosts, _exchange, queue == RabbitMqKind.NoQueue ? null : queue, token), connection => connection.Channel.IsOpen, e => Unavailable(e, connection: null));
+            token => RabbitMqChannel.OpenAsync(hosts, _exchange, queue == RabbitMqKind.NoQueue ? null : queue, token),
+            connection => connection.Channel.IsOpen,
+            e => Unavailable(e, connection: null));
     }
 
     public async Task PublishAsync(EventMessage message, CancellationToken cancellationToken)
@@ -32,7 +34,8 @@ internal sealed partial class RabbitMqSink : IEventSink
         try
         {
             connection = await _connection.GetAsync(timeout.Token);
-            await connection.Channel.BasicPublishAsync(_exchange, SinkConventions.RouteOf(message), mandatory: true, PropertiesOf(message), message.Body, timeout.Token);
+            await connection.Channel.BasicPublishAsync(
+                _exchange, SinkConventions.RouteOf(message), mandatory: true, PropertiesOf(message), message.Body, timeout.Token);
         }
         catch (PublishException e) when (e.IsReturn)
         {
@@ -68,13 +71,15 @@ internal sealed partial class RabbitMqSink : IEventSink
         ContentType = message.ContentType,
         Timestamp = new AmqpTimestamp(message.Time.ToUnixTimeSeconds()),
         AppId = "bleepstore",
-        Headers = message.TraceHeaders.Append((Name: "subject", Value: message.Subject)).ToDictionary(header => header.Name, header => (object?)header.Value, StringComparer.Ordinal),
+        Headers = message.TraceHeaders.Append((Name: "subject", Value: message.Subject))
+            .ToDictionary(header => header.Name, header => (object?)header.Value, StringComparer.Ordinal),
     };
 
     // An oversized message closes the channel and fails all in-flight publishes, so check whether this message was the cause.
     private static bool IsTooLarge(OperationInterruptedException exception, EventMessage message)
         => exception.ShutdownReason is { ReplyCode: Constants.PreconditionFailed, ReplyText: var text }
-            && MaxSize().Match(text) is { Success: true } match && message.Body.Length > long.Parse(match.Groups["size"].ValueSpan, CultureInfo.InvariantCulture);
+            && MaxSize().Match(text) is { Success: true } match
+            && message.Body.Length > long.Parse(match.Groups["size"].ValueSpan, CultureInfo.InvariantCulture);
 
     private static bool IsBrokerFailure(Exception exception)
         => exception is RabbitMQClientException or IOException or TimeoutException or OperationCanceledException or ObjectDisposedException;
@@ -88,6 +93,7 @@ internal sealed partial class RabbitMqSink : IEventSink
         _ => SinkConventions.CauseOf(exception),
     };
 
-    [GeneratedRegex("larger than configured max size (?<size>[0-9]+)", RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(
+        "larger than configured max size (?<size>[0-9]+)", RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant, matchTimeoutMilliseconds: 1000)]
     private static partial Regex MaxSize();
 }

@@ -15,7 +15,8 @@ internal static class RedisAddress
         {
             // The Redis client parses a mistyped URL as one long host name, which would include the password. To catch that mistake, reject
             // host names that contain '/' or '@'.
-            return Parse(text).EndPoints is { Count: > 0 } endpoints && !endpoints.OfType<DnsEndPoint>().Any(endpoint => endpoint.Host.AsSpan().ContainsAny('/', '@'));
+            return Parse(text).EndPoints is { Count: > 0 } endpoints
+                && !endpoints.OfType<DnsEndPoint>().Any(endpoint => endpoint.Host.AsSpan().ContainsAny('/', '@'));
         }
         catch (Exception e) when (e is ArgumentException or FormatException)
         {
@@ -41,7 +42,9 @@ internal static class RedisAddress
         options.EndPoints.Add(url.IdnHost, url.IsDefaultPort ? 6379 : url.Port);
         if (url.AbsolutePath.Trim('/') is { Length: > 0 } database)
         {
-            options.DefaultDatabase = int.TryParse(database, out var number) ? number : throw new FormatException("The Redis URL path must be a database number.");
+            options.DefaultDatabase = int.TryParse(database, out var number)
+                ? number
+                : throw new FormatException("The Redis URL path must be a database number.");
         }
 
         if (url.UserInfo.Split(':', 2) is [var user, var password])

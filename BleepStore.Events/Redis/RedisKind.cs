@@ -6,7 +6,11 @@ internal static class RedisKind
     public static readonly SinkKind Kind = new(
         "redis",
         [
-            new("url", "redis://127.0.0.1:6379", "redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE], rediss:// for TLS, or HOST:PORT,OPTION=VALUE,…", text => RedisAddress.IsValid(text))
+            new(
+                "url",
+                "redis://127.0.0.1:6379",
+                "redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE], rediss:// for TLS, or HOST:PORT,OPTION=VALUE,…",
+                text => RedisAddress.IsValid(text))
             {
                 IsSecret = true,
             },

@@ -79,7 +79,8 @@ internal sealed class RedisSink : IEventSink
     public ValueTask DisposeAsync() => _connection.DisposeAsync();
 
     private static bool ReachesOnlyReplicas(IConnectionMultiplexer redis)
-        => Array.FindAll(redis.GetServers(), server => server.IsConnected) is { Length: > 0 } connected && Array.TrueForAll(connected, server => server.IsReplica);
+        => Array.FindAll(redis.GetServers(), server => server.IsConnected) is { Length: > 0 } connected
+            && Array.TrueForAll(connected, server => server.IsReplica);
 
     private async Task AddAsync(IConnectionMultiplexer redis, EventMessage message, CancellationToken cancellationToken)
     {
@@ -88,7 +89,9 @@ internal sealed class RedisSink : IEventSink
             var mayRetry = attempt < MaxAttemptsWithoutCause;
             try
             {
-                var adding = _replicas == 0 ? redis.GetDatabase().ExecuteAsync("XADD", ArgumentsOf(message), CommandFlags.DemandMaster) : AddAndReplicateAsync(redis, message);
+                var adding = _replicas == 0
+                    ? redis.GetDatabase().ExecuteAsync("XADD", ArgumentsOf(message), CommandFlags.DemandMaster)
+                    : AddAndReplicateAsync(redis, message);
                 await adding.WaitAsync(cancellationToken);
                 return;
             }
@@ -129,7 +132,8 @@ internal sealed class RedisSink : IEventSink
 
         if (acknowledged < _replicas)
         {
-            throw SinkConventions.Unavailable(_broker, string.Create(CultureInfo.InvariantCulture, $"only {acknowledged} of {_replicas} required replicas acknowledged the event"));
+            throw SinkConventions.Unavailable(
+                _broker, string.Create(CultureInfo.InvariantCulture, $"only {acknowledged} of {_replicas} required replicas acknowledged the event"));
         }
     }
 
@@ -139,7 +143,8 @@ internal sealed class RedisSink : IEventSink
     {
         RedisServerException => exception.Message,
         TimeoutException => "the request timed out",
-        RedisConnectionException { FailureType: ConnectionFailureType.AuthenticationFailure } => "authentication failed; check the user name, password and TLS settings",
+        RedisConnectionException { FailureType: ConnectionFailureType.AuthenticationFailure }
+            => "authentication failed; check the user name, password and TLS settings",
         _ when exception.GetBaseException() is RedisConnectionException { FailureType: var type } => $"the connection failed ({type})",
         _ => SinkConventions.CauseOf(exception),
     };

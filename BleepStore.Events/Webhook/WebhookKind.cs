@@ -7,8 +7,18 @@ internal static class WebhookKind
         "webhook",
         [
             new("url", null, "an http:// or https:// URL", IsUrl) { IsRequired = true, IsSecret = true },
-            new("secret", null, "whsec_ followed by 24 to 64 bytes in Base64; generate one with: echo whsec_$(openssl rand -base64 32)", text => WebhookSignature.TryParseSecret(text, out _)) { IsSecret = true },
-            new("authorization", null, "the value of an Authorization header", text => text.Length > 0 && text.All(c => c is >= ' ' and <= '~')) { IsSecret = true },
+            new(
+                "secret",
+                null,
+                "whsec_ followed by 24 to 64 bytes in Base64; generate one with: echo whsec_$(openssl rand -base64 32)",
+                text => WebhookSignature.TryParseSecret(text, out _))
+            {
+                IsSecret = true,
+            },
+            new("authorization", null, "the value of an Authorization header", text => text.Length > 0 && text.All(c => c is >= ' ' and <= '~'))
+            {
+                IsSecret = true,
+            },
             SinkValues.Flag("allow_private"),
             new("proxy", null, "an http:// or https:// proxy URL", IsUrl) { IsSecret = true },
             .. SinkValues.Tls(),

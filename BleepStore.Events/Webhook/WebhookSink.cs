@@ -26,7 +26,9 @@ internal sealed class WebhookSink : IEventSink
         var url = new Uri(settings.Get("url"));
         _url = new Uri(url.GetComponents(UriComponents.HttpRequestUrl, UriFormat.UriEscaped));
         _authorization = settings["authorization"]
-            ?? (WebhookClient.FindCredential(url) is { } user ? "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user.UserName}:{user.Password}")) : null);
+            ?? (WebhookClient.FindCredential(url) is { } user
+                ? "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user.UserName}:{user.Password}"))
+                : null);
         _secret = settings["secret"] is { } text && WebhookSignature.TryParseSecret(text, out var secret) ? secret : [];
         _client = new BrokerConnection<WebhookClient>(
             _ => Task.FromResult(new WebhookClient(settings, new SinkTls(settings))), _ => true, e => Unavailable(SinkConventions.CauseOf(e), e));
@@ -89,7 +91,8 @@ internal sealed class WebhookSink : IEventSink
             using var response = await client.SendAsync(request, linked.Token);
             return response.IsSuccessStatusCode ? null : ToException(response);
         }
-        catch (Exception e) when (e is HttpRequestException or ObjectDisposedException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
+        catch (Exception e) when (e is HttpRequestException or ObjectDisposedException
+            || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
         {
             return Unavailable(e is OperationCanceledException ? "the request timed out" : SinkConventions.CauseOf(e), e);
         }

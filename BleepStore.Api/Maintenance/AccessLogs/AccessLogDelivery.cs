@@ -119,7 +119,10 @@ internal sealed partial class AccessLogDelivery(
                     Headers = new ContentHeaders(ContentType: "text/plain"),
                     Acl = new AccessControlList(
                         target.OwnerId,
-                        [new(GranteeKind.CanonicalUser, target.OwnerId, AclPermission.FullControl), .. log.Target.TargetGrants.Select(grant => grant.ToAclGrant())]),
+                        [
+                            new(GranteeKind.CanonicalUser, target.OwnerId, AclPermission.FullControl),
+                            .. log.Target.TargetGrants.Select(grant => grant.ToAclGrant()),
+                        ]),
                     Checksum = checksum,
                     Segments = written.Segments,
                     Encryption = encryption?.Record,
@@ -146,13 +149,24 @@ internal sealed partial class AccessLogDelivery(
         [LoggerMessage(1252, LogLevel.Error, "Failed to deliver the access log for bucket {Bucket} to bucket {Target}; the lines were discarded")]
         public static partial void Failed(ILogger logger, string bucket, string? target, Exception exception);
 
-        [LoggerMessage(1253, LogLevel.Warning, "Discarded the access log for bucket {Bucket}: target bucket {Target} does not exist or belongs to another account. Create the target bucket or change the logging configuration")]
+        [LoggerMessage(
+            1253,
+            LogLevel.Warning,
+            "Discarded the access log for bucket {Bucket}: target bucket {Target} does not exist or belongs to another account. "
+                + "Create the target bucket or change the logging configuration")]
         public static partial void NoTarget(ILogger logger, string bucket, string? target);
 
-        [LoggerMessage(1254, LogLevel.Warning, "Discarded the access log for bucket {Bucket}: the policy of target bucket {Target} denies s3:PutObject to logging.s3.amazonaws.com. Allow that action in the policy")]
+        [LoggerMessage(
+            1254,
+            LogLevel.Warning,
+            "Discarded the access log for bucket {Bucket}: the policy of target bucket {Target} denies s3:PutObject to logging.s3.amazonaws.com. "
+                + "Allow that action in the policy")]
         public static partial void Denied(ILogger logger, string bucket, string target);
 
-        [LoggerMessage(4400, LogLevel.Warning, "Discarded the access log for bucket {Bucket}: target bucket {Target} has reached its quota. Raise the quota or delete old logs")]
+        [LoggerMessage(
+            4400,
+            LogLevel.Warning,
+            "Discarded the access log for bucket {Bucket}: target bucket {Target} has reached its quota. Raise the quota or delete old logs")]
         public static partial void OverQuota(ILogger logger, string bucket, string target);
     }
 }

@@ -25,7 +25,11 @@ internal sealed partial class BackgroundWork(
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.WhenAll(
         RunAsync("orphan cleanup", async () => await sweeper.SweepAsync(stoppingToken) < 0, SweepInterval, stoppingToken),
         RunAsync("garbage collection", () => CollectAsync(stoppingToken), deletion.CollectionInterval, stoppingToken),
-        RunAsync("upload expiration", async () => await reaper.ReapBatchAsync(stoppingToken) || await reaper.ForgetResultsAsync(stoppingToken), ReapInterval, stoppingToken),
+        RunAsync(
+            "upload expiration",
+            async () => await reaper.ReapBatchAsync(stoppingToken) || await reaper.ForgetResultsAsync(stoppingToken),
+            ReapInterval,
+            stoppingToken),
         RunAsync("lifecycle processing", () => lifecycle.RunBatchAsync(stoppingToken), lifecycle.Interval, stoppingToken));
 
     private async ValueTask<bool> CollectAsync(CancellationToken cancellationToken)

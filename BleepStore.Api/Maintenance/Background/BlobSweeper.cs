@@ -127,7 +127,8 @@ internal sealed partial class BlobSweeper(
         }
     }
 
-    private bool IsExpired(UnsweptBoot ended, TimeBounds now) => settings.Quarantine == TimeSpan.Zero || now.Earliest - ended.QuarantinedAt >= settings.Quarantine;
+    private bool IsExpired(UnsweptBoot ended, TimeBounds now)
+        => settings.Quarantine == TimeSpan.Zero || now.Earliest - ended.QuarantinedAt >= settings.Quarantine;
 
     private async ValueTask<bool> TryDeleteAsync(StoredBlob blob, CancellationToken cancellationToken)
     {
@@ -145,7 +146,10 @@ internal sealed partial class BlobSweeper(
 
     private static partial class Log
     {
-        [LoggerMessage(EventId = 1211, Message = "Scanned the storage for unreferenced blobs: {Seen} blobs listed, {Quarantined} quarantined for later deletion, {Deleted} deleted after quarantine")]
+        [LoggerMessage(
+            EventId = 1211,
+            Message = "Scanned the storage for unreferenced blobs: {Seen} blobs listed, "
+                + "{Quarantined} quarantined for later deletion, {Deleted} deleted after quarantine")]
         public static partial void Swept(ILogger logger, LogLevel level, int seen, int quarantined, int deleted);
 
         [LoggerMessage(1213, LogLevel.Error, "Failed to delete unreferenced blob {Blob}; the next storage scan will retry")]

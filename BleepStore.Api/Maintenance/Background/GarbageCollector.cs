@@ -70,7 +70,9 @@ internal sealed partial class GarbageCollector(
                 await CollectAsync(entries, held, cancellationToken);
             }
 
-            if (!hasMore && Interlocked.Exchange(ref _failedRows, 0) is var count and > 0 && (_warnedAt is not { } warnedAt || time.GetElapsedTime(warnedAt) >= WarningInterval))
+            if (!hasMore
+                && Interlocked.Exchange(ref _failedRows, 0) is var count and > 0
+                && (_warnedAt is not { } warnedAt || time.GetElapsedTime(warnedAt) >= WarningInterval))
             {
                 _warnedAt = time.GetTimestamp();
                 Log.NotDeleted(logger, count, _failure);

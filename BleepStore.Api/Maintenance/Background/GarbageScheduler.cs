@@ -118,7 +118,8 @@ internal sealed class GarbageScheduler(IMetadataStore metadata, TimeProvider tim
     /// Continues the pass over the entries that were skipped earlier.
     /// A new reader cannot reach the data of these entries, so only existing readers (<paramref name="held"/>) can block their collection.
     /// </summary>
-    private async ValueTask<(List<GarbageEntry> Entries, bool HasMore)> ContinueRetryPassAsync(HeldContents held, int limit, CancellationToken cancellationToken)
+    private async ValueTask<(List<GarbageEntry> Entries, bool HasMore)> ContinueRetryPassAsync(
+        HeldContents held, int limit, CancellationToken cancellationToken)
     {
         var free = new List<GarbageEntry>();
         var page = await metadata.ReadGarbageAsync(_retryPosition, _seen?.Sequence ?? 0, RowsPerRetryPage, cancellationToken);

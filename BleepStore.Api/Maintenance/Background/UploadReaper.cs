@@ -55,7 +55,8 @@ internal sealed class UploadReaper(IMetadataStore metadata, TimeSpan lease, Time
     /// </remarks>
     public async ValueTask<bool> ForgetResultsAsync(CancellationToken cancellationToken)
         => metadata.IsShared
-            && await metadata.ExecuteAsync(new ForgetExpiredResults { Time = (await metadata.CheckTimeAsync(time.GetUtcNow(), cancellationToken)).Earliest }, cancellationToken);
+            && await metadata.ExecuteAsync(
+                new ForgetExpiredResults { Time = (await metadata.CheckTimeAsync(time.GetUtcNow(), cancellationToken)).Earliest }, cancellationToken);
 
     private async ValueTask<string?> FindBucketNameAsync(long bucketId, CancellationToken cancellationToken)
     {

@@ -79,7 +79,10 @@ internal sealed partial class BackupJobs : IAsyncDisposable
         [LoggerMessage(1241, LogLevel.Error, "Found a problem during a backup: {Finding}")]
         public static partial void CorruptionFound(ILogger logger, Finding finding);
 
-        [LoggerMessage(1242, LogLevel.Information, "Backup to {Target} ended ({State}): processed {Records} objects and parts; copied {Blobs} blobs ({Bytes} bytes); found {Damaged} errors")]
+        [LoggerMessage(
+            1242,
+            LogLevel.Information,
+            "Backup to {Target} ended ({State}): processed {Records} objects and parts; copied {Blobs} blobs ({Bytes} bytes); found {Damaged} errors")]
         public static partial void Ended(ILogger logger, string target, CheckState state, long records, long blobs, long bytes, long damaged);
 
         [LoggerMessage(1243, LogLevel.Error, "Backup to {Target} failed: {Reason}")]

@@ -28,7 +28,8 @@ internal sealed class BackupLock(BackupRepository repository, TimeProvider time)
 
     private readonly CancellationTokenSource _released = new();
     private readonly string _file
-        = $"{BackupLayout.Locks}/{BackupLayout.NewRun(time.GetUtcNow())}.{Host}.{Environment.ProcessId}.{RandomNumberGenerator.GetHexString(16, lowercase: true)}";
+        = $"{BackupLayout.Locks}/{BackupLayout.NewRun(time.GetUtcNow())}.{Host}.{Environment.ProcessId}."
+            + RandomNumberGenerator.GetHexString(16, lowercase: true);
 
     private Task _renewal = Task.CompletedTask;
 

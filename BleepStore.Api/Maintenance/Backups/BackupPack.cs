@@ -82,7 +82,9 @@ internal sealed class BackupPack
 
     /// <summary>Returns the combined size of the index and trailer, or null if the trailer is corrupt.</summary>
     public static int? IndexLength(ReadOnlySpan<byte> trailer)
-        => trailer.Length == TrailerSize && trailer[8..].SequenceEqual(Magic) && BinaryPrimitives.ReadInt32LittleEndian(trailer) is >= 0 and <= MaxEntries and var count
+        => trailer.Length == TrailerSize
+            && trailer[8..].SequenceEqual(Magic)
+            && BinaryPrimitives.ReadInt32LittleEndian(trailer) is >= 0 and <= MaxEntries and var count
             ? (count * EntrySize) + TrailerSize
             : null;
 

@@ -6,7 +6,12 @@ namespace BleepStore.Api.Maintenance.Backups;
 /// <summary>The outcome of a prune or dry run. See <see cref="RetentionPlan"/> for the snapshot lists.</summary>
 /// <param name="FreedBytes">An estimate of the space that is freed.</param>
 internal sealed record PruneResult(
-    IReadOnlyList<string> Removed, IReadOnlyList<string> Incomplete, IReadOnlyList<string> Corrupt, IReadOnlyList<string> KeptForRootKey, int TimelineCount, long FreedBytes);
+    IReadOnlyList<string> Removed,
+    IReadOnlyList<string> Incomplete,
+    IReadOnlyList<string> Corrupt,
+    IReadOnlyList<string> KeptForRootKey,
+    int TimelineCount,
+    long FreedBytes);
 
 /// <summary>
 /// Carries out a <see cref="RetentionPlan"/>. Deletes expired snapshots and unused files. Also compacts packs (files of object data) that
@@ -54,7 +59,8 @@ internal sealed class BackupPruning(PackCatalog catalog, BackupLock? targetLock)
         await DeleteAllAsync(BackupLayout.Snapshots, file => removed.Contains(BackupLayout.RunOf(file)), cancellationToken);
         if (plan.KnowsAllReferences && names is [.., var latest])
         {
-            await DeleteAllAsync(BackupLayout.Metadata, file => !BackupLayout.IsNewerThan(file, latest) && !plan.NeededChunks.Contains(file), cancellationToken);
+            await DeleteAllAsync(
+                BackupLayout.Metadata, file => !BackupLayout.IsNewerThan(file, latest) && !plan.NeededChunks.Contains(file), cancellationToken);
             await PrunePacksAsync(plan, latest, cancellationToken);
         }
 

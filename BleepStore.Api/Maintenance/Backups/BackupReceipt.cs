@@ -22,7 +22,8 @@ internal sealed record BackupReceipt(string Snapshot, DateTimeOffset? LastSucces
         => Parse(await metadata.FindPropertyAsync(property, cancellationToken));
 
     /// <summary>Records a committed snapshot. The caller holds the target's lock, so there is no competing update.</summary>
-    public static async Task SaveAsync(IMetadataStore metadata, string property, SnapshotManifest snapshot, DateTimeOffset now, CancellationToken cancellationToken)
+    public static async Task SaveAsync(
+        IMetadataStore metadata, string property, SnapshotManifest snapshot, DateTimeOffset now, CancellationToken cancellationToken)
     {
         var stored = await metadata.FindPropertyAsync(property, cancellationToken);
         var receipt = new BackupReceipt(snapshot.Name, snapshot.Damaged == 0 ? snapshot.TakenAt : Parse(stored)?.LastSuccess);

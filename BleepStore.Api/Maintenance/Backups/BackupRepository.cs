@@ -34,7 +34,8 @@ internal sealed class BackupRepository(IBackupTarget target)
         var owner = identity?.StoreId ?? (await ReadManifestsAsync(cancellationToken).FirstOrDefaultAsync(cancellationToken))?.StoreId;
         if (owner is null && bytes is not null)
         {
-            throw new BackupTargetException($"{target.Name} contains a {BackupLayout.IdentityFile} that BleepStore did not write. Use another folder or prefix.");
+            throw new BackupTargetException(
+                $"{target.Name} contains a {BackupLayout.IdentityFile} that BleepStore did not write. Use another folder or prefix.");
         }
 
         if (owner is not null && owner != storeId)
@@ -53,7 +54,10 @@ internal sealed class BackupRepository(IBackupTarget target)
     public async ValueTask<ImmutableArray<string>> ListSnapshotsAsync(CancellationToken cancellationToken)
     {
         var files = await ListAsync(BackupLayout.Snapshots, cancellationToken).ToListAsync(cancellationToken);
-        return [.. files.Where(file => file.Name.EndsWith(".json", StringComparison.Ordinal)).Select(file => BackupLayout.RunOf(file.Name)).Order(StringComparer.Ordinal)];
+        return [.. files
+            .Where(file => file.Name.EndsWith(".json", StringComparison.Ordinal))
+            .Select(file => BackupLayout.RunOf(file.Name))
+            .Order(StringComparer.Ordinal)];
     }
 
     /// <summary>Returns the name of the latest snapshot that matches a selector.</summary>
@@ -114,7 +118,8 @@ internal sealed class BackupRepository(IBackupTarget target)
         // Parse only the format number and store ID first, because manifests of every format have those fields.
         if (TryParse(bytes, BackupJson.Default.BackupIdentity) is { Format: > SnapshotManifest.CurrentFormat } header)
         {
-            throw new BackupTargetException($"{file} in {target.Name} has format {header.Format}, which is newer than this release supports. Upgrade BleepStore.");
+            throw new BackupTargetException(
+                $"{file} in {target.Name} has format {header.Format}, which is newer than this release supports. Upgrade BleepStore.");
         }
 
         return TryParse(bytes, BackupJson.Default.SnapshotManifest) is { Metadata.IsDefaultOrEmpty: false } manifest
@@ -209,7 +214,8 @@ internal sealed class BackupRepository(IBackupTarget target)
     {
         if (await target.ReadAsync(pack, offset, buffer, cancellationToken) != buffer.Length)
         {
-            throw new BackupTargetException($"{pack} in {target.Name} was removed or changed while it was being read, possibly by a prune. Run the command again.");
+            throw new BackupTargetException(
+                $"{pack} in {target.Name} was removed or changed while it was being read, possibly by a prune. Run the command again.");
         }
     }
 

@@ -57,10 +57,13 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
 
         progress.Begin("checking the target");
         var repository = new BackupRepository(target);
-        if (settings.IsScheduled && await FindReceiptAsync(target, cancellationToken) is { } last && (await repository.ListSnapshotsAsync(cancellationToken)).IsEmpty)
+        if (settings.IsScheduled
+            && await FindReceiptAsync(target, cancellationToken) is { } last
+            && (await repository.ListSnapshotsAsync(cancellationToken)).IsEmpty)
         {
             throw new BackupTargetException(
-                $"{target.Name} has no snapshots, but this store wrote {last.Snapshot} there. Check that the target is mounted. To start over, run 'bleepstore backup {target.Name}'.");
+                $"{target.Name} has no snapshots, but this store wrote {last.Snapshot} there. Check that the target is mounted. "
+                    + $"To start over, run 'bleepstore backup {target.Name}'.");
         }
 
         await RejectOwnBucketAsync(target, cancellationToken);
@@ -83,7 +86,8 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
 
         // Choose a run name that sorts after the latest snapshot and after every interrupted run. Pack file names contain the run name,
         // so a repeated name would overwrite packs that this run reuses.
-        var run = BackupLayout.NewRun(time.GetUtcNow(), catalog.Packs.Select(pack => BackupLayout.RunOf(pack.File.Name)).Append(latest).Max(StringComparer.Ordinal));
+        var run = BackupLayout.NewRun(
+            time.GetUtcNow(), catalog.Packs.Select(pack => BackupLayout.RunOf(pack.File.Name)).Append(latest).Max(StringComparer.Ordinal));
         var timeline = previous?.Timeline ?? (latest is null ? Timelines.First : run);
         var (location, sequence) = (await GetLocationAsync(cancellationToken), metadata.PublishedSequence);
         var manifest = await CopyAsync(catalog, parent, run, settings, progress, cancellationToken);
@@ -117,18 +121,21 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
     private async Task<string> GetLocationAsync(CancellationToken cancellationToken)
         => metadata is SharedMetadataStore shared && await shared.ReadIdentityAsync(cancellationToken) is { } database ? $"{Location}, {database}" : Location;
 
-    private static async Task PruneAsync(PackCatalog catalog, BackupLock targetLock, RetentionPolicy policy, CheckRun progress, CancellationToken cancellationToken)
+    private static async Task PruneAsync(
+        PackCatalog catalog, BackupLock targetLock, RetentionPolicy policy, CheckRun progress, CancellationToken cancellationToken)
     {
         var unverified = catalog.Packs.Where(pack => pack.IsIntact is null).ToList();
         var result = await new BackupPruning(catalog, targetLock).RunAsync(policy, cancellationToken);
         foreach (var name in result.Corrupt)
         {
-            progress.Report(new Finding(FindingKind.RecordInconsistent, ObjectLocation.Unknown, $"snapshot {name} can no longer be fully restored; run bleepstore backup verify"));
+            progress.Report(new Finding(
+                FindingKind.RecordInconsistent, ObjectLocation.Unknown, $"snapshot {name} can no longer be fully restored; run bleepstore backup verify"));
         }
 
         foreach (var pack in unverified.Where(pack => pack.IsIntact == false))
         {
-            progress.Report(new Finding(FindingKind.BlobDamaged, ObjectLocation.Unknown, $"{pack.File.Name} failed its checksum; run bleepstore backup verify --repair"));
+            progress.Report(new Finding(
+                FindingKind.BlobDamaged, ObjectLocation.Unknown, $"{pack.File.Name} failed its checksum; run bleepstore backup verify --repair"));
         }
     }
 
@@ -138,7 +145,8 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
     {
         var repository = catalog.Repository;
         var missing = catalog.Packs.Select(pack => pack.File.Name).Concat(manifest.Metadata.Select(chunk => chunk.File)).ToHashSet();
-        await foreach (var file in repository.ListAsync(BackupLayout.Packs, cancellationToken).Concat(repository.ListAsync(BackupLayout.Metadata, cancellationToken)))
+        var stored = repository.ListAsync(BackupLayout.Packs, cancellationToken).Concat(repository.ListAsync(BackupLayout.Metadata, cancellationToken));
+        await foreach (var file in stored)
         {
             missing.Remove(file.Name);
         }
@@ -187,7 +195,9 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
             Release = BuildInformation.Version,
             HighestBoot = await Timelines.HighestBootAsync(snapshot, cancellationToken),
             RootKeyId = rootKey?.Id,
-            RootKey = settings.WithRootKey ? rootKey?.ToHex() ?? throw new BackupTargetException("Cannot include the root key because it was not found.") : null,
+            RootKey = settings.WithRootKey
+                ? rootKey?.ToHex() ?? throw new BackupTargetException("Cannot include the root key because it was not found.")
+                : null,
             Buckets = counters.Buckets,
             Objects = counters.Objects,
             Bytes = counters.Bytes,

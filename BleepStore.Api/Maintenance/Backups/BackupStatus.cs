@@ -83,5 +83,10 @@ internal sealed class BackupStatus(BackupOptions options, TimeProvider time) : I
     }
 
     private sealed record State(
-        DateTimeOffset? LastSuccess = null, DateTimeOffset? LastRunAt = null, DateTimeOffset? LeaderSince = null, bool HasFailed = false, bool IsTargetDown = false, long Failures = 0);
+        DateTimeOffset? LastSuccess = null,
+        DateTimeOffset? LastRunAt = null,
+        DateTimeOffset? LeaderSince = null,
+        bool HasFailed = false,
+        bool IsTargetDown = false,
+        long Failures = 0);
 }

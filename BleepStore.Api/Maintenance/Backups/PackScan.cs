@@ -16,7 +16,11 @@ internal static class PackScan
     /// Passes each pending blob to <paramref name="consume"/>. Blobs that are missing or corrupt remain in <paramref name="pending"/>.
     /// </summary>
     public static async Task RunAsync(
-        PackCatalog catalog, BackupBlobSet pending, Func<BackupBlob, Stream, CancellationToken, Task> consume, CheckRun progress, CancellationToken cancellationToken)
+        PackCatalog catalog,
+        BackupBlobSet pending,
+        Func<BackupBlob, Stream, CancellationToken, Task> consume,
+        CheckRun progress,
+        CancellationToken cancellationToken)
     {
         var buffers = new ConcurrentBag<byte[]>();
         await Parallel.ForEachAsync(

@@ -101,7 +101,8 @@ internal sealed class RetentionPlan(PackCatalog catalog) : IDisposable
 
         if (stores.Count > 1)
         {
-            throw new BackupTargetException($"Cannot prune {catalog.Repository.Target.Name} because it contains snapshots of several stores. Give each store its own target.");
+            throw new BackupTargetException(
+                $"Cannot prune {catalog.Repository.Target.Name} because it contains snapshots of several stores. Give each store its own target.");
         }
 
         // A corrupt manifest has no known timeline, so it is counted in the timeline of the latest readable snapshot.

@@ -33,7 +33,8 @@ internal static class SnapshotCheck
 
                 foreach (var blob in FindLost(row, manifest.Format, isAvailable))
                 {
-                    report(new Finding(FindingKind.BlobMissing, GetLocation(row, buckets), $"the data is missing or corrupt in snapshot {manifest.Name}", blob));
+                    report(new Finding(
+                        FindingKind.BlobMissing, GetLocation(row, buckets), $"the data is missing or corrupt in snapshot {manifest.Name}", blob));
                 }
             }
         }

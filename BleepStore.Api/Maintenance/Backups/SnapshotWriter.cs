@@ -55,7 +55,8 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
             {
                 Inspect(row, progress);
                 var bytes = _rows.Add(row);
-                var isEnd = _rows.Length >= MinChunkBytes && Crc32C.Append(0, bytes) < uint.MaxValue / AverageExtraBytes * Math.Min(bytes.Length, AverageExtraBytes);
+                var isEnd = _rows.Length >= MinChunkBytes
+                    && Crc32C.Append(0, bytes) < uint.MaxValue / AverageExtraBytes * Math.Min(bytes.Length, AverageExtraBytes);
                 if (isEnd || _rows.Length >= MaxChunkBytes)
                 {
                     await FlushChunkAsync(cancellationToken);
@@ -85,7 +86,8 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
 
         foreach (var segment in row.Segments.Where(segment => segment.Kind == SegmentKind.Inline && !SnapshotCheck.IsInlineIntact(row, segment)))
         {
-            progress.Report(new Finding(FindingKind.BlobDamaged, SnapshotCheck.GetLocation(row, Buckets), "the inline data is missing or corrupt", new BlobId(segment.BlobId)));
+            progress.Report(new Finding(
+                FindingKind.BlobDamaged, SnapshotCheck.GetLocation(row, Buckets), "the inline data is missing or corrupt", new BlobId(segment.BlobId)));
         }
 
         foreach (var blob in BackupBlob.AllOf(row, SnapshotManifest.CurrentFormat).Where(blob => !catalog.Contains(blob)))
@@ -100,7 +102,8 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
     {
         if (rootKey?.IsWrappedByCurrentKey(wrapped.Span) == false)
         {
-            throw new BackupTargetException("Some secrets are not wrapped with the current root key. Wait for the key rotation to finish, then run the backup again.");
+            throw new BackupTargetException(
+                "Some secrets are not wrapped with the current root key. Wait for the key rotation to finish, then run the backup again.");
         }
     }
 

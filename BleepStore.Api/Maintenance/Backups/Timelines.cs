@@ -49,9 +49,11 @@ internal static class Timelines
     /// Returns a warning if the selected snapshot may come from another copy of the store. There is no warning if the user selected the
     /// snapshot by its full name.
     /// </summary>
-    public static async Task<string?> FindWarningAsync(BackupRepository repository, string? selector, SnapshotManifest selected, CancellationToken cancellationToken)
+    public static async Task<string?> FindWarningAsync(
+        BackupRepository repository, string? selector, SnapshotManifest selected, CancellationToken cancellationToken)
         => !selected.Name.Equals(selector, StringComparison.OrdinalIgnoreCase)
-            && await repository.ReadManifestsAsync(cancellationToken).FirstOrDefaultAsync(other => other.Timeline != selected.Timeline, cancellationToken) is { } found
+            && await repository.ReadManifestsAsync(cancellationToken)
+                .FirstOrDefaultAsync(other => other.Timeline != selected.Timeline, cancellationToken) is { } found
             ? $"Warning: several copies of the store have written to this target. The selected snapshot is in timeline {selected.Timeline}. "
                 + $"To restore the latest snapshot of timeline {found.Timeline} instead, pass --snapshot {found.Name}."
             : null;
@@ -66,8 +68,10 @@ internal static class Timelines
     // 1. The store's commit sequence number is lower than the snapshot's. This sign disappears after enough new commits.
     // 2. BootBase, a random value chosen at each server start, differs. This reveals a rollback to an earlier server run.
     // 3. The BackupReceipt, the store's record of its last snapshot, is outdated. This reveals a rollback within one server run.
-    private static async Task<bool> IsRolledBackAsync(IMetadataStore metadata, SnapshotManifest head, SnapshotSource source, CancellationToken cancellationToken)
+    private static async Task<bool> IsRolledBackAsync(
+        IMetadataStore metadata, SnapshotManifest head, SnapshotSource source, CancellationToken cancellationToken)
         => source.Sequence > (await metadata.ReadActivityAsync(cancellationToken)).LatestSequence
             || (source.BootBase != 0 && source.BootBase != await ReadBootBaseAsync(metadata, head.HighestBoot, cancellationToken))
-            || (source.Receipt is { } property && string.CompareOrdinal((await BackupReceipt.FindAsync(metadata, property, cancellationToken))?.Snapshot, head.Name) < 0);
+            || (source.Receipt is { } property
+                && string.CompareOrdinal((await BackupReceipt.FindAsync(metadata, property, cancellationToken))?.Snapshot, head.Name) < 0);
 }

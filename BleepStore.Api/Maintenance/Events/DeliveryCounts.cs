@@ -92,7 +92,10 @@ internal sealed partial class DeliveryCounts(ILogger<DeliveryCounts> logger) : I
         [LoggerMessage(1501, LogLevel.Warning, "Event {EventId} was rejected by {Target} and will be retried: {Reason}")]
         public static partial void Rejected(ILogger logger, string eventId, string target, string reason);
 
-        [LoggerMessage(1502, LogLevel.Error, "Event {EventId} was rejected by {Target} and moved to the dead-letter queue (retry it with 'bleepstore events redrive'): {Reason}")]
+        [LoggerMessage(
+            1502,
+            LogLevel.Error,
+            "Event {EventId} was rejected by {Target} and moved to the dead-letter queue (retry it with 'bleepstore events redrive'): {Reason}")]
         public static partial void DeadLettered(ILogger logger, string eventId, string target, string reason);
 
         [LoggerMessage(1503, LogLevel.Warning, "Paused event delivery to {Target}; events are queued until it recovers: {Reason}")]

@@ -63,7 +63,11 @@ internal sealed class EventDelivery : BackgroundService
         IEnumerable<HostedSink> hostedSinks, TimeProvider time)
     {
         (_settings, _live, _counts, _heartbeat, _hostedSinks) = (settings, live, counts, heartbeat, hostedSinks);
-        var formatter = new EventFormatter(new S3EventRecord(region.Name, RequestIds.HostId)) { UsesCloudEvents = settings.UsesCloudEvents, WriteAlternate = settings.WriteAlternate };
+        var formatter = new EventFormatter(new S3EventRecord(region.Name, RequestIds.HostId))
+        {
+            UsesCloudEvents = settings.UsesCloudEvents,
+            WriteAlternate = settings.WriteAlternate,
+        };
         _context = new DispatchContext(metadata, formatter, settings.Dispatch, counts, time);
         _backlog = new BacklogSampler(_context, [.. settings.Targets.Select(target => target.Name)]);
         heartbeat.GetEventStatus = GetStatus;
@@ -96,7 +100,9 @@ internal sealed class EventDelivery : BackgroundService
     /// </summary>
     public string? FindPauseReason() => GetTargets().FirstOrDefault(target => target.PauseReason is not null) is { } paused
         ? $"{paused.Name}: {paused.PauseReason}"
-        : FullTargets is [var full, ..] ? $"{full}: The backlog has reached queue.max_pending, so writes that produce events for this target are rejected." : null;
+        : FullTargets is [var full, ..]
+            ? $"{full}: The backlog has reached queue.max_pending, so writes that produce events for this target are rejected."
+            : null;
 
     /// <summary>Signals that an event may have been added to the outbox.</summary>
     public void OnCommitted(EventIntent intent)

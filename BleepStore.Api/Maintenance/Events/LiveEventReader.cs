@@ -89,7 +89,8 @@ internal sealed class LiveEventReader(LiveEvents live, DispatchContext context)
     {
         if (!rows.IsEmpty)
         {
-            await context.Metadata.ExecuteAsync(new AcknowledgeEvents { Time = context.Time.GetUtcNow(), Events = [.. rows.Select(row => row.Place)] }, cancellationToken);
+            await context.Metadata.ExecuteAsync(
+                new AcknowledgeEvents { Time = context.Time.GetUtcNow(), Events = [.. rows.Select(row => row.Place)] }, cancellationToken);
         }
     }
 }

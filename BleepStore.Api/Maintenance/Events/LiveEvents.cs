@@ -71,7 +71,8 @@ internal sealed class LiveEvents(IMetadataStore metadata, Heartbeat heartbeat, N
         return channel.Reader;
     }
 
-    public void Unsubscribe(ChannelReader<LiveEvent> events) => Update(() => _subscribers = _subscribers.RemoveAll(subscriber => subscriber.Channel.Reader == events));
+    public void Unsubscribe(ChannelReader<LiveEvent> events)
+        => Update(() => _subscribers = _subscribers.RemoveAll(subscriber => subscriber.Channel.Reader == events));
 
     public void SetPeerTargets(ImmutableArray<string> targets) => Update(() => _peerTargets = targets);
 
@@ -127,7 +128,9 @@ internal sealed class LiveEvents(IMetadataStore metadata, Heartbeat heartbeat, N
             change();
 
             // This name cannot collide with the name of a configured target, because configured names cannot contain a colon.
-            OwnTarget = _subscribers.IsEmpty ? null : OwnTarget ?? string.Create(CultureInfo.InvariantCulture, $"{Name}:{boot.Boot}:{++_sessions}:{metadata.PublishedSequence}");
+            OwnTarget = _subscribers.IsEmpty
+                ? null
+                : OwnTarget ?? string.Create(CultureInfo.InvariantCulture, $"{Name}:{boot.Boot}:{++_sessions}:{metadata.PublishedSequence}");
             Targets = OwnTarget is null ? _peerTargets : _peerTargets.Add(OwnTarget);
             _ended.UnionWith(previous.Except(Targets, StringComparer.Ordinal));
             if (OwnTarget != previousOwn)

@@ -34,7 +34,8 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         }
 
         var scope = ImportMark.Digest(run.Source.Address, mapping.Source, mapping.Prefix);
-        var import = new BucketImport(run, mapping, source, target, await ApplyAsync(settings.Documents.Keys.Except(LateSettings, StringComparer.Ordinal), checkpoint: null));
+        var import = new BucketImport(
+            run, mapping, source, target, await ApplyAsync(settings.Documents.Keys.Except(LateSettings, StringComparer.Ordinal), checkpoint: null));
         await import.CopyAsync(cancellationToken);
 
         // A checkpoint tells later runs which versions were imported. Sometimes this run cannot tell why the target lacks a version: a user
@@ -47,7 +48,9 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
             if (import._isIncomplete && settings.Documents.GetValueOrDefault(ImportedSetting.Lifecycle) is not null)
             {
                 late.Remove(ImportedSetting.Lifecycle);
-                run.Progress.NotPreserved(Subject("lifecycle rules"), "Some versions were not copied or updated, so the rules were not applied. Fix those errors and run the import again.");
+                run.Progress.NotPreserved(
+                    Subject("lifecycle rules"),
+                    "Some versions were not copied or updated, so the rules were not applied. Fix those errors and run the import again.");
             }
 
             await ApplyAsync(late, checkpoint: null);
@@ -59,11 +62,21 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         {
             var documents = names.ToDictionary(name => name, name => settings.Documents[name], StringComparer.Ordinal);
             var request = new SettingsRequest(
-                ImportMark.Digest(run.Source.Address, mapping.Source), documents, settings.IsRestricted, run.Options.IsDryRun, scope, checkpoint, mapping.IsTargetNamed);
+                ImportMark.Digest(run.Source.Address, mapping.Source),
+                documents,
+                settings.IsRestricted,
+                run.Options.IsDryRun,
+                scope,
+                checkpoint,
+                mapping.IsTargetNamed);
             var response = await target.ApplyAsync(request, cancellationToken);
             foreach (var result in response.Results)
             {
-                run.Progress.Report(result.IsLost ? ImportCount.Failed : null, result.IsLost ? "not preserved" : "kept", Subject(ImportedSetting.Get(result.Name).Title), result.Reason);
+                run.Progress.Report(
+                    result.IsLost ? ImportCount.Failed : null,
+                    result.IsLost ? "not preserved" : "kept",
+                    Subject(ImportedSetting.Get(result.Name).Title),
+                    result.Reason);
             }
 
             return response;
@@ -71,17 +84,23 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
     }
 
     // Check permissions up front. If the credentials cannot read tags or Object Lock settings, S3 silently omits them from its responses.
-    private static async Task CheckPermissionsAsync(ImportRun run, RemoteBucket source, RemoteSettings settings, string prefix, CancellationToken cancellationToken)
+    private static async Task CheckPermissionsAsync(
+        ImportRun run, RemoteBucket source, RemoteSettings settings, string prefix, CancellationToken cancellationToken)
     {
         var versions = source.Samples.FindAll(version => !version.IsDeleteMarker);
         if (versions.Count == 0 && source.Samples.Count > 0)
         {
-            versions = await source.Listing.ListAsync(prefix, RemoteListing.PageSize, cancellationToken).Where(version => !version.IsDeleteMarker).Take(1).ToListAsync(cancellationToken);
+            versions = await source.Listing.ListAsync(prefix, RemoteListing.PageSize, cancellationToken)
+                .Where(version => !version.IsDeleteMarker)
+                .Take(1)
+                .ToListAsync(cancellationToken);
         }
 
         if (settings.MayHaveLocks && source.Listing.HasVersions && !(await MayReadAsync("retention") && await MayReadAsync("legal-hold")))
         {
-            throw new InvalidDataException("The credentials cannot read Object Lock settings, so the copies would be unprotected. Grant s3:GetObjectRetention and s3:GetObjectLegalHold.");
+            throw new InvalidDataException(
+                "The credentials cannot read Object Lock settings, so the copies would be unprotected. "
+                    + "Grant s3:GetObjectRetention and s3:GetObjectLegalHold.");
         }
 
         if (!await MayReadAsync("tagging"))
@@ -92,7 +111,9 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         if (source.HasAcls && !await MayReadAsync("acl"))
         {
             source.HasAcls = false;
-            run.Progress.NotPreserved($"bucket {source.Name}: object ACLs", "The credentials cannot read object ACLs, so all copies are private. Grant s3:GetObjectAcl and s3:GetObjectVersionAcl.");
+            run.Progress.NotPreserved(
+                $"bucket {source.Name}: object ACLs",
+                "The credentials cannot read object ACLs, so all copies are private. Grant s3:GetObjectAcl and s3:GetObjectVersionAcl.");
         }
 
         // The permission counts as granted if the request succeeds for any sampled version. If the source denies access to another version,
@@ -118,12 +139,14 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
             {
                 if (isConfirmed)
                 {
-                    _progress.Report(ImportCount.KeptLocal, "deleted locally", Subject(version.Source), "It was imported earlier. Use --recopy-deleted to copy it again.");
+                    _progress.Report(
+                        ImportCount.KeptLocal, "deleted locally", Subject(version.Source), "It was imported earlier. Use --recopy-deleted to copy it again.");
                 }
                 else if (!recopies)
                 {
                     _isIncomplete = _hasUnconfirmedDeletions = true;
-                    _progress.NotCopied(Subject(version.Source), "It was probably deleted locally, but that cannot be confirmed. Use --recopy-deleted to copy it.");
+                    _progress.NotCopied(
+                        Subject(version.Source), "It was probably deleted locally, but that cannot be confirmed. Use --recopy-deleted to copy it.");
                 }
                 else if (!await TryCopyAsync(version, cancellationToken))
                 {
@@ -177,7 +200,9 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
                 return true;
             case VersionState.Occupied:
                 _isIncomplete = true;
-                _progress.NotCopied(Subject(version.Source), "The target already has a different object that this import did not write. Delete it from the target, then run the import again.");
+                _progress.NotCopied(
+                    Subject(version.Source),
+                    "The target already has a different object that this import did not write. Delete it from the target, then run the import again.");
                 return false;
             default:
                 return await TryCopyAsync(version, cancellationToken);
@@ -193,7 +218,9 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
     {
         try
         {
-            var losses = run.Options.IsDryRun ? (await _copier.DescribeAsync(version, cancellationToken)).Losses : await _copier.CopyAsync(version, cancellationToken);
+            var losses = run.Options.IsDryRun
+                ? (await _copier.DescribeAsync(version, cancellationToken)).Losses
+                : await _copier.CopyAsync(version, cancellationToken);
             Count(version, ImportCount.Copied, losses);
             return true;
         }
@@ -239,7 +266,8 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
                 return;
             }
 
-            var reasonToKeep = ImportMark.Parse(stored.Mark)?.Server != _origin.Server ? "It was imported from a different source endpoint, so --delete does not remove it."
+            var reasonToKeep = ImportMark.Parse(stored.Mark)?.Server != _origin.Server
+                ? "It was imported from a different source endpoint, so --delete does not remove it."
                 : !run.Options.Deletes ? "Use --delete to remove it."
                 : !isComplete ? "It is kept until the key's other versions are copied."
                 : null;

@@ -100,7 +100,8 @@ internal sealed class ImportLedger(ImportCheckpoint? previous)
         ? new ImportCheckpoint(scope, default, 0, 0, [])
         : new ImportCheckpoint(scope, _through, _accounted.Count, _accounted.Sum, [.. _failed.Order(StringComparer.Ordinal)]);
 
-    private static string DigestOf(RemoteVersion version) => DigestOf(version.Key, version.VersionId, version.IsDeleteMarker ? "" : version.ETag, version.LastModified);
+    private static string DigestOf(RemoteVersion version)
+        => DigestOf(version.Key, version.VersionId, version.IsDeleteMarker ? "" : version.ETag, version.LastModified);
 
     private static string DigestOf(StoredVersion version) => DigestOf(version.Key, version.VersionId, version.ETag, version.LastModified);
 
@@ -111,6 +112,7 @@ internal sealed class ImportLedger(ImportCheckpoint? previous)
     [System.Runtime.InteropServices.StructLayout(System.Runtime.InteropServices.LayoutKind.Auto)]
     private readonly record struct Tally(long Count, int Sum)
     {
-        public Tally Add(string digest, int times) => new(Count + times, unchecked(Sum + (times * BinaryPrimitives.ReadInt32BigEndian(Convert.FromBase64String(digest)))));
+        public Tally Add(string digest, int times)
+            => new(Count + times, unchecked(Sum + (times * BinaryPrimitives.ReadInt32BigEndian(Convert.FromBase64String(digest)))));
     }
 }

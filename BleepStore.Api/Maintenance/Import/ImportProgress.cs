@@ -33,7 +33,8 @@ internal sealed class ImportProgress(TextWriter writer)
     public long this[ImportCount count] => Interlocked.Read(ref _counts[(int)count]);
 
     /// <summary>Formats the name of a version for a finding.</summary>
-    public static string Subject(string bucket, string key, string versionId) => versionId == "null" ? $"{bucket}/{key}" : $"{bucket}/{key} (version {versionId})";
+    public static string Subject(string bucket, string key, string versionId)
+        => versionId == "null" ? $"{bucket}/{key}" : $"{bucket}/{key} (version {versionId})";
 
     public void Add(ImportCount count, long amount = 1) => Interlocked.Add(ref _counts[(int)count], amount);
 

@@ -26,8 +26,9 @@ internal sealed class ImportRetries(TimeProvider time)
     /// </summary>
     public static bool IsFailure(Exception e, CancellationToken cancellationToken)
         => !cancellationToken.IsCancellationRequested
-            && e is S3CallException or HttpRequestException or IOException or OperationCanceledException or InvalidDataException or XmlException or JsonException
-                or FormatException or OverflowException or ArgumentException or AmazonClientException or AmazonServiceException or CloudCredentialsException;
+            && e is S3CallException or HttpRequestException or IOException or OperationCanceledException or InvalidDataException
+                or XmlException or JsonException or FormatException or OverflowException or ArgumentException
+                or AmazonClientException or AmazonServiceException or CloudCredentialsException;
 
     /// <summary>Describes a failure for the report.</summary>
     public static string Describe(Exception e) => e switch
@@ -50,7 +51,8 @@ internal sealed class ImportRetries(TimeProvider time)
             }
             catch (Exception e) when (!cancellationToken.IsCancellationRequested && IsTransient(e))
             {
-                if (attempt >= (e is S3CallException { IsThrottled: true } ? MaxThrottledAttempts : MaxAttempts) || Volatile.Read(ref _exhausted) >= MaxExhaustedSteps)
+                if (attempt >= (e is S3CallException { IsThrottled: true } ? MaxThrottledAttempts : MaxAttempts)
+                    || Volatile.Read(ref _exhausted) >= MaxExhaustedSteps)
                 {
                     Interlocked.Increment(ref _exhausted);
                     throw;
@@ -65,7 +67,8 @@ internal sealed class ImportRetries(TimeProvider time)
     private static bool IsTransient(Exception e) => e switch
     {
         S3CallException error => error.IsThrottled || error.Code == "RequestTimeout"
-            || error.Status is HttpStatusCode.InternalServerError or HttpStatusCode.BadGateway or HttpStatusCode.GatewayTimeout or HttpStatusCode.RequestTimeout,
+            || error.Status is HttpStatusCode.InternalServerError or HttpStatusCode.BadGateway
+                or HttpStatusCode.GatewayTimeout or HttpStatusCode.RequestTimeout,
         HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } => false,
         _ => e is HttpRequestException or IOException or OperationCanceledException,
     };

@@ -41,7 +41,8 @@ internal sealed class ImportRun(S3Endpoint source, S3Endpoint target, ImportOpti
         {
             var call = new S3Call(HttpMethod.Get, null, null, ("continuation-token", token));
             var page = S3Documents.Parse(await Retries.RunAsync(() => Source.ReadAsync(call, cancellationToken), cancellationToken));
-            var list = page.Element("Buckets") ?? (page.Name == "ListAllMyBucketsResult" ? page : throw new InvalidDataException("The response is not a list of buckets."));
+            var list = page.Element("Buckets")
+                ?? (page.Name == "ListAllMyBucketsResult" ? page : throw new InvalidDataException("The response is not a list of buckets."));
             buckets.AddRange(list.Elements("Bucket").Select(bucket => bucket.Text("Name") ?? "").Select(name => new BucketMapping(name, "", name)));
             token = page.Text("ContinuationToken") is { Length: > 0 } next && next != token ? next : null;
         }
@@ -52,7 +53,8 @@ internal sealed class ImportRun(S3Endpoint source, S3Endpoint target, ImportOpti
     public async Task ImportAsync(IEnumerable<BucketMapping> buckets, CancellationToken cancellationToken)
     {
         var copied = new ConcurrentDictionary<BucketMapping, Func<Task>>();
-        await ForEachBucketAsync(buckets, "not copied", async bucket => copied[bucket] = await BucketImport.RunAsync(this, bucket, cancellationToken), cancellationToken);
+        await ForEachBucketAsync(
+            buckets, "not copied", async bucket => copied[bucket] = await BucketImport.RunAsync(this, bucket, cancellationToken), cancellationToken);
 
         // Apply the lifecycle rules, access logging and quotas after all buckets exist, because access logging can refer to another bucket.
         await ForEachBucketAsync(copied.Keys, "not preserved", bucket => copied[bucket](), cancellationToken);
@@ -118,7 +120,9 @@ internal sealed class ImportRun(S3Endpoint source, S3Endpoint target, ImportOpti
     public void Dispose() => _slots.Dispose();
 
     private Task ForEachBucketAsync(IEnumerable<BucketMapping> buckets, string finding, Func<BucketMapping, Task> process, CancellationToken cancellationToken)
-        => Parallel.ForEachAsync(buckets, new ParallelOptions { MaxDegreeOfParallelism = ParallelBuckets, CancellationToken = cancellationToken }, async (bucket, _) =>
+    {
+        var parallel = new ParallelOptions { MaxDegreeOfParallelism = ParallelBuckets, CancellationToken = cancellationToken };
+        return Parallel.ForEachAsync(buckets, parallel, async (bucket, _) =>
         {
             try
             {
@@ -129,4 +133,5 @@ internal sealed class ImportRun(S3Endpoint source, S3Endpoint target, ImportOpti
                 Progress.Report(ImportCount.Failed, finding, $"bucket {bucket.Source}", ImportRetries.Describe(e));
             }
         });
+    }
 }

@@ -48,7 +48,8 @@ internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> U
     /// </param>
     public static KeyPlan Create(KeyPair<StoredVersion> pair, ImportMark origin, DateTimeOffset now, TimeSpan clockLead)
     {
-        var unmatched = pair.Target.DistinctBy(stored => stored.VersionId, StringComparer.Ordinal).ToDictionary(stored => stored.VersionId, StringComparer.Ordinal);
+        var unmatched = pair.Target.DistinctBy(stored => stored.VersionId, StringComparer.Ordinal)
+            .ToDictionary(stored => stored.VersionId, StringComparer.Ordinal);
         var plans = pair.Source.DistinctBy(source => source.VersionId, StringComparer.Ordinal)
             .Select(source => Match(source, unmatched.Remove(source.VersionId, out var stored) ? stored : null, origin)).ToList();
         AdoptEarlierCopies(plans, unmatched);
@@ -58,7 +59,8 @@ internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> U
             plans[0] = newest with { IsCurrent = true };
         }
 
-        return new KeyPlan(plans, [.. unmatched.Values.Where(stored => ImportMark.Parse(stored.Mark)?.Bucket == origin.Bucket).OrderBy(stored => stored.Order)]);
+        return new KeyPlan(
+            plans, [.. unmatched.Values.Where(stored => ImportMark.Parse(stored.Mark)?.Bucket == origin.Bucket).OrderBy(stored => stored.Order)]);
     }
 
     private static VersionPlan Match(RemoteVersion source, StoredVersion? stored, ImportMark origin)
@@ -88,7 +90,8 @@ internal sealed record KeyPlan(List<VersionPlan> Versions, List<StoredVersion> U
         {
             var plan = plans[index];
             if (plan.State == VersionState.Missing
-                && candidates[plan.Source.LastModified].FirstOrDefault(stored => HasSameData(plan.Source, stored) && unmatched.ContainsKey(stored.VersionId)) is { } copy)
+                && candidates[plan.Source.LastModified].FirstOrDefault(stored => HasSameData(plan.Source, stored) && unmatched.ContainsKey(stored.VersionId))
+                    is { } copy)
             {
                 unmatched.Remove(copy.VersionId);
                 plans[index] = plan with { State = VersionState.Outdated, Stored = copy, Order = copy.Order };

@@ -94,7 +94,10 @@ internal static class LifecycleTranslation
     private static void NormalizeFilter(XElement rule)
     {
         var (filter, prefix) = (rule.Element("Filter"), rule.Element("Prefix"));
-        var all = (filter?.Elements() ?? []).SelectMany(element => element.Name == "And" ? element.Elements() : [element]).Concat(rule.Elements("Prefix")).ToList();
+        var all = (filter?.Elements() ?? [])
+            .SelectMany(element => element.Name == "And" ? element.Elements() : [element])
+            .Concat(rule.Elements("Prefix"))
+            .ToList();
         var conditions = all.Where(element => element.Value.Length > 0 || (all.Count == 1 && element.Name == "Prefix")).ToList();
         filter?.Remove();
         prefix?.Remove();
@@ -104,7 +107,9 @@ internal static class LifecycleTranslation
     // AWS does not allow ExpiredObjectDeleteMarker together with Days or Date, so move it to a separate rule.
     private static XElement? SplitMarkerExpiration(XElement rule, string id, Action<string> translate)
     {
-        if (rule.Element("Expiration") is not { } expiration || expiration.Element("ExpiredObjectDeleteMarker") is not { } marker || expiration.Elements().Count() < 2)
+        if (rule.Element("Expiration") is not { } expiration
+            || expiration.Element("ExpiredObjectDeleteMarker") is not { } marker
+            || expiration.Elements().Count() < 2)
         {
             return null;
         }
@@ -116,6 +121,12 @@ internal static class LifecycleTranslation
         }
 
         translate($"The expiration of delete markers in rule {id} is now the separate rule {id}-markers.");
-        return new XElement("Rule", new XElement("ID", id + "-markers"), rule.Element("Filter"), rule.Element("Prefix"), rule.Element("Status"), new XElement("Expiration", marker));
+        return new XElement(
+            "Rule",
+            new XElement("ID", id + "-markers"),
+            rule.Element("Filter"),
+            rule.Element("Prefix"),
+            rule.Element("Status"),
+            new XElement("Expiration", marker));
     }
 }

@@ -37,7 +37,8 @@ internal sealed class RemoteBucket
     public bool IsMinio => Endpoint.IsMinio || _ownerId is "";
 
     /// <summary>Opens a bucket and verifies that it can be listed.</summary>
-    public static async Task<RemoteBucket> OpenAsync(S3Endpoint endpoint, ImportRetries retries, string name, string prefix, CancellationToken cancellationToken)
+    public static async Task<RemoteBucket> OpenAsync(
+        S3Endpoint endpoint, ImportRetries retries, string name, string prefix, CancellationToken cancellationToken)
     {
         bool? isVersioned;
         try
@@ -63,7 +64,8 @@ internal sealed class RemoteBucket
     {
         try
         {
-            var text = await _retries.RunAsync(() => Endpoint.ReadAsync(new S3Call(HttpMethod.Get, Name, null, (subresource, "")), cancellationToken), cancellationToken);
+            var text = await _retries.RunAsync(
+                () => Endpoint.ReadAsync(new S3Call(HttpMethod.Get, Name, null, (subresource, "")), cancellationToken), cancellationToken);
 
             // A server that does not know the subresource may ignore it and list the bucket.
             return string.IsNullOrWhiteSpace(text) || (text.TrimStart().StartsWith('<') && S3Documents.Parse(text).Name == "ListBucketResult") ? null : text;
@@ -99,11 +101,13 @@ internal sealed class RemoteBucket
         try
         {
             var call = new S3Call(method, Name, version.Key, IdOf(version.VersionId), ("partNumber", partNumber?.ToString(CultureInfo.InvariantCulture)));
-            response = await Endpoint.SendAsync(call with { Headers = [range is null ? ("x-amz-checksum-mode", "ENABLED") : ("range", range)] }, cancellationToken);
+            response = await Endpoint.SendAsync(
+                call with { Headers = [range is null ? ("x-amz-checksum-mode", "ENABLED") : ("range", range)] }, cancellationToken);
         }
         catch (S3CallException e) when (e.Status == HttpStatusCode.BadRequest && partNumber is null && e.Code != "RequestTimeout")
         {
-            throw new InvalidDataException($"{e.Message} A version that is encrypted with a customer key (SSE-C) must be copied by a client that has the key.", e);
+            throw new InvalidDataException(
+                $"{e.Message} A version that is encrypted with a customer key (SSE-C) must be copied by a client that has the key.", e);
         }
 
         var headers = new RemoteHeaders(response);
@@ -158,7 +162,9 @@ internal sealed class RemoteBucket
     {
         try
         {
-            await _retries.RunAsync(() => Endpoint.ReadAsync(new S3Call(HttpMethod.Get, Name, version.Key, IdOf(version.VersionId), (subresource, "")), cancellationToken), cancellationToken);
+            await _retries.RunAsync(
+                () => Endpoint.ReadAsync(new S3Call(HttpMethod.Get, Name, version.Key, IdOf(version.VersionId), (subresource, "")), cancellationToken),
+                cancellationToken);
             return true;
         }
         catch (S3CallException e)
@@ -178,7 +184,8 @@ internal sealed class RemoteBucket
         // Some servers answer a GET for a delete marker as if the key did not exist. Use a listing to check whether the marker exists.
         if (isDeleteMarker)
         {
-            return !await Listing.ListAsync(key, RemoteListing.PageSize, cancellationToken).AnyAsync(version => version.Key == key && version.VersionId == versionId, cancellationToken);
+            return !await Listing.ListAsync(key, RemoteListing.PageSize, cancellationToken)
+                .AnyAsync(version => version.Key == key && version.VersionId == versionId, cancellationToken);
         }
 
         try

@@ -20,7 +20,9 @@ internal sealed class RemoteHeaders
         {
             // The HTTP client decodes headers as ISO 8859-1, but servers usually send UTF-8.
             var text = values.Count == 1 ? values.ToString() : string.Join(',', values);
-            _values[name] = !Ascii.IsValid(text) && Encoding.Latin1.GetBytes(text) is var bytes && System.Text.Unicode.Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : text;
+            _values[name] = !Ascii.IsValid(text) && Encoding.Latin1.GetBytes(text) is var bytes && System.Text.Unicode.Utf8.IsValid(bytes)
+                ? Encoding.UTF8.GetString(bytes)
+                : text;
         }
     }
 
@@ -76,7 +78,10 @@ internal sealed class RemoteHeaders
         var hold = this["x-amz-object-lock-legal-hold"]?.ToUpperInvariant() switch { null => LegalHold.Unset, "OFF" => LegalHold.Off, _ => LegalHold.On };
         var until = mode == RetentionMode.None
             ? default
-            : DateTimeOffset.Parse(this["x-amz-object-lock-retain-until-date"] ?? "", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal);
+            : DateTimeOffset.Parse(
+                this["x-amz-object-lock-retain-until-date"] ?? "",
+                CultureInfo.InvariantCulture,
+                DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal);
         return new ObjectLock(mode, until, hold);
     }
 

@@ -46,13 +46,15 @@ internal sealed class RemoteListing(S3Endpoint endpoint, ImportRetries retries, 
     {
         var page = await RequestAsync(prefix, position, pageSize, cancellationToken);
         var isEncoded = page.Text("EncodingType") == "url";
-        var versions = page.Elements().Where(element => element.Name.LocalName is "Version" or "DeleteMarker" or "Contents").Select(element => new RemoteVersion(
+        var entries = page.Elements().Where(element => element.Name.LocalName is "Version" or "DeleteMarker" or "Contents");
+        var versions = entries.Select(element => new RemoteVersion(
             Decode(element.Text("Key")) ?? throw new InvalidDataException("The listing has an entry without a key."),
             element.Text("VersionId") is { Length: > 0 } id ? id : ObjectRecord.NullVersion,
             element.Name == "DeleteMarker",
             long.Parse(element.Text("Size") ?? "0", CultureInfo.InvariantCulture),
             element.Text("ETag")?.Trim('"') ?? "",
-            DateTimeOffset.Parse(element.Text("LastModified") ?? "", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal),
+            DateTimeOffset.Parse(
+                element.Text("LastModified") ?? "", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal),
             element.Text("IsLatest") != "false")).ToList();
         var last = versions.LastOrDefault();
         (string?, string?)? next = page.Text("IsTruncated") != "true" ? null
@@ -62,7 +64,8 @@ internal sealed class RemoteListing(S3Endpoint endpoint, ImportRetries retries, 
 
         // Some servers list delete markers separately from versions, or do not sort the keys within a directory. Regroup such a page by
         // key, newest version first.
-        if (versions.Zip(versions.Skip(1)).Any(pair => KeyOrder.Compare(pair.First.Key, pair.Second.Key) is var order && (order > 0 || (order == 0 && pair.Second.IsLatest))))
+        if (versions.Zip(versions.Skip(1)).Any(
+            pair => KeyOrder.Compare(pair.First.Key, pair.Second.Key) is var order && (order > 0 || (order == 0 && pair.Second.IsLatest))))
         {
             versions = [.. versions.GroupBy(version => version.Key, StringComparer.Ordinal)
                 .SelectMany(history => history.OrderByDescending(version => version.IsLatest).ThenByDescending(version => version.LastModified))];
@@ -96,9 +99,12 @@ internal sealed class RemoteListing(S3Endpoint endpoint, ImportRetries retries, 
         }
 
         var objects = await SendAsync([("list-type", "2"), ("start-after", position.Key), ("continuation-token", position.Id), .. common]);
-        return objects.Name.LocalName.StartsWith("ListBucket", StringComparison.Ordinal) ? objects : throw new InvalidDataException("The response is not an S3 listing.");
+        return objects.Name.LocalName.StartsWith("ListBucket", StringComparison.Ordinal)
+            ? objects
+            : throw new InvalidDataException("The response is not an S3 listing.");
 
         async Task<XElement> SendAsync((string, string?)[] query)
-            => S3Documents.Parse(await retries.RunAsync(() => endpoint.ReadAsync(new S3Call(HttpMethod.Get, bucket, null, query), cancellationToken), cancellationToken));
+            => S3Documents.Parse(await retries.RunAsync(
+                () => endpoint.ReadAsync(new S3Call(HttpMethod.Get, bucket, null, query), cancellationToken), cancellationToken));
     }
 }

@@ -40,7 +40,8 @@ internal sealed class RemoteSettings(bool isMinioMode)
     public bool IsRestricted => new[] { ImportedSetting.Block, ImportedSetting.Ownership, ImportedSetting.Policy }.Any(name => !Documents.ContainsKey(name));
 
     /// <summary>True if the bucket has Object Lock enabled, or if its Object Lock setting could not be read.</summary>
-    public bool MayHaveLocks => !Documents.TryGetValue(ImportedSetting.Lock, out var document) || document?.Contains("Enabled", StringComparison.Ordinal) == true;
+    public bool MayHaveLocks
+        => !Documents.TryGetValue(ImportedSetting.Lock, out var document) || document?.Contains("Enabled", StringComparison.Ordinal) == true;
 
     /// <summary>Reads all settings.</summary>
     /// <param name="targetName">The target bucket's name. It replaces the source bucket's name in the translated documents.</param>
@@ -51,16 +52,21 @@ internal sealed class RemoteSettings(bool isMinioMode)
 
         // Read the ACL first, because some other settings are translated differently for MinIO. The ACL identifies MinIO even if a proxy
         // hides the Server header.
-        foreach (var setting in ImportedSetting.All.Where(setting => setting.Name != ImportedSetting.Quota).OrderBy(setting => setting.Name != ImportedSetting.Acl))
+        var ordered = ImportedSetting.All.Where(setting => setting.Name != ImportedSetting.Quota).OrderBy(setting => setting.Name != ImportedSetting.Acl);
+        foreach (var setting in ordered)
         {
-            await settings.TryAsync(setting.Title, async () => settings.Documents[setting.Name] = await settings.ReadAsync(bucket, setting, targetName, cancellationToken), cancellationToken);
+            await settings.TryAsync(
+                setting.Title,
+                async () => settings.Documents[setting.Name] = await settings.ReadAsync(bucket, setting, targetName, cancellationToken),
+                cancellationToken);
         }
 
         foreach (var (subresource, title) in Unsupported)
         {
             await settings.TryAsync(title, async () =>
             {
-                if (await bucket.FindSettingAsync(subresource, cancellationToken) is { } text && S3Documents.Parse(text).Elements().Any(element => element.HasElements))
+                if (await bucket.FindSettingAsync(subresource, cancellationToken) is { } text
+                    && S3Documents.Parse(text).Elements().Any(element => element.HasElements))
                 {
                     settings.Losses.Add((title, "This server does not support the setting."));
                 }
@@ -84,7 +90,9 @@ internal sealed class RemoteSettings(bool isMinioMode)
         {
             var call = new S3Call(HttpMethod.Get, bucket.Name, null, ("bucket", bucket.Name)) { Path = "/minio/admin/v3/get-bucket-quota" };
             var quota = JsonNode.Parse(await bucket.Endpoint.ReadAsync(call, cancellationToken)) as JsonObject;
-            Documents[ImportedSetting.Quota] = new[] { quota?["size"], quota?["quota"] }.Select(value => value?.ToJsonString()).FirstOrDefault(bytes => bytes is not (null or "0"));
+            Documents[ImportedSetting.Quota] = new[] { quota?["size"], quota?["quota"] }
+                .Select(value => value?.ToJsonString())
+                .FirstOrDefault(bytes => bytes is not (null or "0"));
         }
         catch (Exception e) when (ImportRetries.IsFailure(e, cancellationToken))
         {
@@ -133,7 +141,8 @@ internal sealed class RemoteSettings(bool isMinioMode)
         switch (setting.Name)
         {
             case ImportedSetting.Lifecycle:
-                LifecycleTranslation.Apply(document, isMinioMode, loss => Losses.Add((setting.Title, loss)), change => Translations.Add((setting.Title, change)));
+                LifecycleTranslation.Apply(
+                    document, isMinioMode, loss => Losses.Add((setting.Title, loss)), change => Translations.Add((setting.Title, change)));
                 break;
             case ImportedSetting.Versioning when document.Element("ExcludedPrefixes") is not null || document.Text("ExcludeFolders") == "true":
                 Losses.Add((setting.Title, "This server cannot exclude prefixes or folders from versioning."));
@@ -167,6 +176,8 @@ internal sealed class RemoteSettings(bool isMinioMode)
             text = translation.Document;
         }
 
-        return text.Replace($":::{bucket.Name}\"", $":::{targetName}\"", StringComparison.Ordinal).Replace($":::{bucket.Name}/", $":::{targetName}/", StringComparison.Ordinal);
+        return text
+            .Replace($":::{bucket.Name}\"", $":::{targetName}\"", StringComparison.Ordinal)
+            .Replace($":::{bucket.Name}/", $":::{targetName}/", StringComparison.Ordinal);
     }
 }

@@ -69,7 +69,8 @@ internal sealed class S3Endpoint(string name, Func<string, Uri> urlOf, string re
                 if (isRedirected || call.Content is not null || (int)response.StatusCode is not (301 or 307 or 400) || expected is not { Length: > 0 }
                     || expected == signedRegion || !expected.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
                 {
-                    throw new S3CallException(name, response.StatusCode, error?.Text("Code") ?? $"HTTP {(int)response.StatusCode}", error?.Text("Message") ?? "");
+                    throw new S3CallException(
+                        name, response.StatusCode, error?.Text("Code") ?? $"HTTP {(int)response.StatusCode}", error?.Text("Message") ?? "");
                 }
 
                 _regions[call.Bucket ?? ""] = expected;
@@ -118,11 +119,14 @@ internal sealed class S3Endpoint(string name, Func<string, Uri> urlOf, string re
     {
         var url = urlOf(signedRegion);
         var path = url.AbsolutePath.TrimEnd('/') + (call.Path
-            ?? $"/{PercentEncoding.Encode(call.Bucket ?? "", keepSlash: false)}{(call.Key is null ? "" : "/" + PercentEncoding.Encode(call.Key, keepSlash: true))}");
+            ?? $"/{PercentEncoding.Encode(call.Bucket ?? "", keepSlash: false)}"
+                + $"{(call.Key is null ? "" : "/" + PercentEncoding.Encode(call.Key, keepSlash: true))}");
         var query = string.Join('&', call.Query.Where(parameter => parameter.Value is not null).OrderBy(parameter => parameter.Name, StringComparer.Ordinal)
             .Select(parameter => $"{parameter.Name}={PercentEncoding.Encode(parameter.Value!, keepSlash: false)}"));
         var timestamp = time.GetUtcNow().ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
-        var payload = call.Content is not null ? UnsignedPayload : call.Document is null ? EmptyPayload : Convert.ToHexStringLower(SHA256.HashData(call.Document));
+        var payload = call.Content is not null ? UnsignedPayload
+            : call.Document is null ? EmptyPayload
+            : Convert.ToHexStringLower(SHA256.HashData(call.Document));
         var host = url.HostNameType == UriHostNameType.Dns ? url.IdnHost : url.Host;
         List<(string Name, string Value)> headers =
             [("host", url.IsDefaultPort ? host : $"{host}:{url.Port}"), ("x-amz-content-sha256", payload), ("x-amz-date", timestamp), .. call.Headers];
@@ -133,14 +137,16 @@ internal sealed class S3Endpoint(string name, Func<string, Uri> urlOf, string re
 
         headers.Sort((one, other) => string.CompareOrdinal(one.Name, other.Name));
         var names = string.Join(';', headers.Select(header => header.Name));
-        var canonical = $"{call.Method.Method}\n{path}\n{query}\n{string.Concat(headers.Select(header => $"{header.Name}:{header.Value}\n"))}\n{names}\n{payload}";
+        var headerLines = string.Concat(headers.Select(header => $"{header.Name}:{header.Value}\n"));
+        var canonical = $"{call.Method.Method}\n{path}\n{query}\n{headerLines}\n{names}\n{payload}";
         var scope = $"{timestamp[..8]}/{signedRegion}/s3/aws4_request";
         var toSign = $"AWS4-HMAC-SHA256\n{timestamp}\n{scope}\n{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(canonical)))}";
         var signature = Convert.ToHexStringLower(HMACSHA256.HashData(GetSigningKey(keys.SecretKey, scope), Encoding.UTF8.GetBytes(toSign)));
         headers.Add(("Authorization", $"AWS4-HMAC-SHA256 Credential={keys.AccessKey}/{scope}, SignedHeaders={names}, Signature={signature}"));
         headers.Add(("User-Agent", "bleepstore-import"));
 
-        var request = new HttpRequestMessage(call.Method, new Uri($"{url.GetLeftPart(UriPartial.Authority)}{path}{(query.Length == 0 ? "" : "?")}{query}", Verbatim))
+        var request = new HttpRequestMessage(
+            call.Method, new Uri($"{url.GetLeftPart(UriPartial.Authority)}{path}{(query.Length == 0 ? "" : "?")}{query}", Verbatim))
         {
             Content = call.Content ?? (call.Document is null ? null : new ByteArrayContent(call.Document)),
         };
@@ -166,7 +172,8 @@ internal sealed class S3Endpoint(string name, Func<string, Uri> urlOf, string re
             return known.Item3;
         }
 
-        var key = scope.Split('/').Aggregate(Encoding.UTF8.GetBytes("AWS4" + secret), (current, part) => HMACSHA256.HashData(current, Encoding.UTF8.GetBytes(part)));
+        var key = scope.Split('/')
+            .Aggregate(Encoding.UTF8.GetBytes("AWS4" + secret), (current, part) => HMACSHA256.HashData(current, Encoding.UTF8.GetBytes(part)));
         _signingKey = Tuple.Create(secret, scope, key);
         return key;
     }

@@ -18,7 +18,8 @@ internal sealed class TargetBucket(S3Endpoint endpoint, ImportRetries retries, s
     /// <summary>Returns whether the server runs in the MinIO compatibility mode. Writes nothing.</summary>
     public async Task<bool> IsMinioModeAsync(CancellationToken cancellationToken)
     {
-        var probe = new SettingsRequest(Name, new(StringComparer.Ordinal), IsRestricted: false, IsDryRun: true, Scope: "", Checkpoint: null, IsTargetNamed: true);
+        var probe = new SettingsRequest(
+            Name, new(StringComparer.Ordinal), IsRestricted: false, IsDryRun: true, Scope: "", Checkpoint: null, IsTargetNamed: true);
         return (await ApplyAsync(probe, cancellationToken)).IsMinioMode;
     }
 
@@ -58,6 +59,7 @@ internal sealed class TargetBucket(S3Endpoint endpoint, ImportRetries retries, s
         string action, TRequest request, JsonTypeInfo<TRequest> requestType, JsonTypeInfo<TResponse> responseType, CancellationToken cancellationToken)
     {
         var call = CreateCall(action) with { Document = JsonSerializer.SerializeToUtf8Bytes(request, requestType) };
-        return JsonSerializer.Deserialize(await retries.RunAsync(() => endpoint.ReadAsync(call, cancellationToken), cancellationToken), responseType) ?? throw new JsonException();
+        return JsonSerializer.Deserialize(await retries.RunAsync(() => endpoint.ReadAsync(call, cancellationToken), cancellationToken), responseType)
+            ?? throw new JsonException();
     }
 }

@@ -24,7 +24,9 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
     /// <summary>Copies a version, and returns a message for each property that was not preserved.</summary>
     public async Task<List<string>> CopyAsync(VersionPlan plan, CancellationToken cancellationToken)
     {
-        var parts = plan.Source.ETag.Split('-') is [_, var suffix] && int.TryParse(suffix, NumberStyles.None, CultureInfo.InvariantCulture, out var count) ? count : 0;
+        var parts = plan.Source.ETag.Split('-') is [_, var suffix] && int.TryParse(suffix, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
+            ? count
+            : 0;
         var hasParts = parts > 0 ? await HasPartsAsync(plan.Source, parts, cancellationToken) : null;
         var losses = hasParts == true || plan.Source.Size > S3Limits.MaxPutBytes
             ? await CopyPartsAsync(plan, hasParts == true ? parts : null, cancellationToken)
@@ -75,9 +77,12 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
         cancellationToken);
 
     public Task RemoveAsync(StoredVersion stored, CancellationToken cancellationToken) => SendAsync(
-        ImportProtocol.Remove, new VersionRequest(new ObjectRecord { Key = stored.Key, VersionId = stored.VersionId, Order = stored.Order, Acl = ImportedAcl.Private }), cancellationToken);
+        ImportProtocol.Remove,
+        new VersionRequest(new ObjectRecord { Key = stored.Key, VersionId = stored.VersionId, Order = stored.Order, Acl = ImportedAcl.Private }),
+        cancellationToken);
 
-    private async Task<(VersionRequest Request, List<string> Losses)> DescribeAsync(VersionPlan plan, RemoteHeaders? headers, CancellationToken cancellationToken)
+    private async Task<(VersionRequest Request, List<string> Losses)> DescribeAsync(
+        VersionPlan plan, RemoteHeaders? headers, CancellationToken cancellationToken)
     {
         var version = await source.DescribeAsync(plan.Source, headers, trustsTagCount: true, cancellationToken);
         var losses = new List<string>();
@@ -95,7 +100,9 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
 
         if (bucket.IsRestricted && version.Acl.Grants.Any(grant => grant.Kind == GranteeKind.Group))
         {
-            losses.Add("The ACL's public grants were dropped to keep the object private. The source restricts public access with a setting that could not be imported.");
+            losses.Add(
+                "The ACL's public grants were dropped to keep the object private. "
+                    + "The source restricts public access with a setting that could not be imported.");
             version = version with { Acl = version.Acl with { Grants = version.Acl.Grants.RemoveAll(grant => grant.Kind == GranteeKind.Group) } };
         }
 
@@ -115,7 +122,9 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
 
     private async Task<List<string>> CopyWholeAsync(VersionPlan plan, CancellationToken cancellationToken)
     {
-        var (response, headers) = plan.Source.IsDeleteMarker ? default : await source.OpenAsync(HttpMethod.Get, plan.Source, partNumber: null, cancellationToken);
+        var (response, headers) = plan.Source.IsDeleteMarker
+            ? default
+            : await source.OpenAsync(HttpMethod.Get, plan.Source, partNumber: null, cancellationToken);
         using (response)
         {
             var (request, losses) = await DescribeAsync(plan, headers, cancellationToken);
@@ -157,7 +166,9 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
         async Task<VersionResponse> CopyPartAsync(int number, CancellationToken token)
         {
             var start = (number - 1) * RangeBytes;
-            var range = parts is null ? string.Create(CultureInfo.InvariantCulture, $"bytes={start}-{Math.Min(start + RangeBytes, plan.Source.Size) - 1}") : null;
+            var range = parts is null
+                ? string.Create(CultureInfo.InvariantCulture, $"bytes={start}-{Math.Min(start + RangeBytes, plan.Source.Size) - 1}")
+                : null;
             var (response, headers) = await source.OpenAsync(HttpMethod.Get, plan.Source, parts is null ? null : number, token, range);
             using (response)
             {
@@ -200,7 +211,8 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
         }
     }
 
-    private async Task<VersionResponse> RelayAsync(string action, VersionRequest request, HttpResponseMessage response, long size, CancellationToken cancellationToken)
+    private async Task<VersionResponse> RelayAsync(
+        string action, VersionRequest request, HttpResponseMessage response, long size, CancellationToken cancellationToken)
     {
         using var stall = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         stall.CancelAfter(S3Endpoint.StallTimeout);

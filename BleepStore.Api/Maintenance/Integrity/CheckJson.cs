@@ -60,7 +60,10 @@ internal static class CheckJson
         long Number(string name) => view.GetProperty(name).GetInt64();
         var tally = new CheckTotals(
             Number("records"), Number("blobs"), Number("bytes_read"), Number("damaged"), Number("repaired"), Number("orphans"), Number("skipped"));
-        run.ApplyRemoteStatus(view.GetProperty("phase").GetString() ?? "", view.GetProperty("share") is { ValueKind: JsonValueKind.Number } share ? share.GetDouble() : null, tally);
+        run.ApplyRemoteStatus(
+            view.GetProperty("phase").GetString() ?? "",
+            view.GetProperty("share") is { ValueKind: JsonValueKind.Number } share ? share.GetDouble() : null,
+            tally);
         if (view.GetProperty("state").GetString() is var state and not "running")
         {
             run.End(

@@ -50,7 +50,8 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     public string Phase { get; private set; } = "";
 
     /// <summary>The estimated progress of the phase from 0 to 1, or null if unknown.</summary>
-    public double? Progress => State == CheckState.Done ? 1 : _expectedBytes > 0 ? Math.Min(1, (double)Interlocked.Read(ref _bytes) / _expectedBytes) : _progress;
+    public double? Progress
+        => State == CheckState.Done ? 1 : _expectedBytes > 0 ? Math.Min(1, (double)Interlocked.Read(ref _bytes) / _expectedBytes) : _progress;
 
     /// <summary>Begins a phase.</summary>
     /// <param name="phase">The name of the phase.</param>

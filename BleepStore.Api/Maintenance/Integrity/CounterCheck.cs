@@ -25,10 +25,14 @@ internal sealed class CounterCheck(FsckScope scope)
     {
         { Version.IsDeleteMarker: true } => sum,
         { IsLatest: true } => sum with { Counters = new(sum.Counters.Objects + 1, sum.Counters.Bytes + row.Version.Size) },
-        _ => new(sum.Counters with { Bytes = sum.Counters.Bytes + row.Version.Size }) { Details = new(sum.NoncurrentVersions + 1, sum.Uploads, sum.UploadBytes) },
+        _ => new(sum.Counters with { Bytes = sum.Counters.Bytes + row.Version.Size })
+        {
+            Details = new(sum.NoncurrentVersions + 1, sum.Uploads, sum.UploadBytes),
+        },
     };
 
-    public static BucketUsage AddUpload(BucketUsage sum, long partBytes) => sum with { Details = new(sum.NoncurrentVersions, sum.Uploads + 1, sum.UploadBytes + partBytes) };
+    public static BucketUsage AddUpload(BucketUsage sum, long partBytes)
+        => sum with { Details = new(sum.NoncurrentVersions, sum.Uploads + 1, sum.UploadBytes + partBytes) };
 
     /// <summary>
     /// Compares the counters with the totals from a scan.
@@ -108,9 +112,11 @@ internal sealed class CounterCheck(FsckScope scope)
 
         var detail = counters.Counters == sum.Counters
             ? $"counters show {DescribeDetails(counters)}, but found {DescribeDetails(sum)}"
-            : $"counters show {counters.Counters.Objects} objects and {counters.Counters.Bytes} bytes, but found {sum.Counters.Objects} objects and {sum.Counters.Bytes} bytes";
+            : $"counters show {counters.Counters.Objects} objects and {counters.Counters.Bytes} bytes, "
+                + $"but found {sum.Counters.Objects} objects and {sum.Counters.Bytes} bytes";
         scope.Run.Report(new Finding(FindingKind.CountersWrong, new ObjectLocation(bucket.Name, Key: null), detail, Blob: null, isRepaired));
     }
 
-    private static string DescribeDetails(BucketUsage usage) => $"{usage.NoncurrentVersions} noncurrent versions and {usage.Uploads} uploads of {usage.UploadBytes} bytes";
+    private static string DescribeDetails(BucketUsage usage)
+        => $"{usage.NoncurrentVersions} noncurrent versions and {usage.Uploads} uploads of {usage.UploadBytes} bytes";
 }

@@ -35,7 +35,14 @@ internal sealed class Fsck(IMetadataStore metadata, IObjectStorage storage, Obje
 
 /// <summary>State shared by the phases of an fsck run.</summary>
 internal sealed class FsckScope(
-    IMetadataStore metadata, MetadataReadAhead readAhead, IObjectStorage storage, ObjectReader reader, ReaderRegistry readers, TimeProvider time, FsckSettings settings, CheckRun run)
+    IMetadataStore metadata,
+    MetadataReadAhead readAhead,
+    IObjectStorage storage,
+    ObjectReader reader,
+    ReaderRegistry readers,
+    TimeProvider time,
+    FsckSettings settings,
+    CheckRun run)
 {
     public IMetadataStore Metadata { get; } = metadata;
 

@@ -145,7 +145,8 @@ internal sealed partial class IntegrityChecks : IHealthCondition
         [LoggerMessage(1232, LogLevel.Information, "{Source} found {Finding}")]
         public static partial void MinorFinding(ILogger logger, CorruptionSource source, Finding finding);
 
-        [LoggerMessage(1233, LogLevel.Information, "{Check} ended ({State}): {Records} objects and parts checked, {Bytes} bytes read, {Damaged} unrepaired errors")]
+        [LoggerMessage(
+            1233, LogLevel.Information, "{Check} ended ({State}): {Records} objects and parts checked, {Bytes} bytes read, {Damaged} unrepaired errors")]
         public static partial void Ended(ILogger logger, string check, CheckState state, long records, long bytes, long damaged);
 
         [LoggerMessage(1234, LogLevel.Error, "{Check} failed: {Reason}")]

@@ -120,7 +120,8 @@ internal sealed class RecordCheck(FsckScope scope)
         if (!record.HasForeignETag && found.Count == listed.Count && listed.Count == record.PartCount && found.All(part => part.ETag.Length == 32)
             && Operations.Uploads.PartList.ComputeETag(found.ToImmutable()) is var eTag && eTag != record.ETag)
         {
-            await subject.ReportAsync(scope.Run, FindingKind.RecordInconsistent, $"the ETag computed from the parts is {eTag}, but the record has {record.ETag}");
+            await subject.ReportAsync(
+                scope.Run, FindingKind.RecordInconsistent, $"the ETag computed from the parts is {eTag}, but the record has {record.ETag}");
         }
     }
 
@@ -141,7 +142,8 @@ internal sealed class RecordCheck(FsckScope scope)
             await subject.ReportAsync(
                 scope.Run,
                 FindingKind.RecordInconsistent,
-                $"the manifest lists {listed.Count} parts totaling {size} bytes{(isContiguous ? "" : " with gaps")}, but the record has {record.PartCount} parts and {record.Size} bytes");
+                $"the manifest lists {listed.Count} parts totaling {size} bytes{(isContiguous ? "" : " with gaps")}, "
+                    + $"but the record has {record.PartCount} parts and {record.Size} bytes");
         }
 
         return listed;

@@ -16,7 +16,8 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
 
     /// <summary>Returns a message that lists this node's offline disks, or null if all its disks are online.</summary>
     public string? FindLimitation()
-        => pool.Context.Layout.Disks.OfType<ILocalDisk>().Where(disk => !disk.Status.IsOnline).Select(disk => disk.Status.Path).ToList() is { Count: > 0 } offline
+        => pool.Context.Layout.Disks.OfType<ILocalDisk>().Where(disk => !disk.Status.IsOnline).Select(disk => disk.Status.Path).ToList()
+            is { Count: > 0 } offline
             ? $"the shards on offline disks are not verified: {string.Join(", ", offline)}"
             : null;
 
@@ -65,7 +66,8 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
                 // The blob stays in the repair queue.
             }
 
-            if ((await pool.Context.Catalog.FindAsync(id, cancellationToken)).Blob is not { } blob || pool.Context.Layout.PlacementOf(blob).Slots.All(slot => slot.IsConfirmed))
+            if ((await pool.Context.Catalog.FindAsync(id, cancellationToken)).Blob is not { } blob
+                || pool.Context.Layout.PlacementOf(blob).Slots.All(slot => slot.IsConfirmed))
             {
                 return true;
             }

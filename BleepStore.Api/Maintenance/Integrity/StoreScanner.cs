@@ -78,7 +78,8 @@ internal sealed class StoreScanner(IMetadataStore metadata, ReaderRegistry reade
         for (var (after, count) = (0, RecordsPerPage); count == RecordsPerPage || !metadata.IsShared;)
         {
             using var reader = readers.Enter(metadata.PublishedSequence);
-            var page = await (readAhead?.ListPartsAsync(uploadId, after, cancellationToken) ?? metadata.ListPartsAsync(uploadId, after, RecordsPerPage, cancellationToken));
+            var page = await (readAhead?.ListPartsAsync(uploadId, after, cancellationToken)
+                ?? metadata.ListPartsAsync(uploadId, after, RecordsPerPage, cancellationToken));
             if (page.IsEmpty)
             {
                 yield break;

@@ -46,7 +46,13 @@ internal sealed class LifecycleScan
     private int _noncurrentSeen;
 
     public LifecycleScan(
-        IMetadataStore metadata, BucketRecord bucket, LifecycleConfiguration rules, LifecycleCalendar calendar, TimeProvider time, LifecycleCounts counts, EventIntents? events)
+        IMetadataStore metadata,
+        BucketRecord bucket,
+        LifecycleConfiguration rules,
+        LifecycleCalendar calendar,
+        TimeProvider time,
+        LifecycleCounts counts,
+        EventIntents? events)
     {
         (_metadata, _bucket, _rules, _calendar, _time, _counts, _events) = (metadata, bucket, rules, calendar, time, counts, events);
         _rulesText = bucket.Configurations[ExpireObjects.Configuration];

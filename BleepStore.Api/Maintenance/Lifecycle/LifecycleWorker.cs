@@ -171,7 +171,11 @@ internal sealed partial class LifecycleWorker(
 
     private static partial class Log
     {
-        [LoggerMessage(4500, LogLevel.Warning, "Skipped the lifecycle rules of bucket {Bucket} until the next pass: the backlog of its event target is full. Run 'bleepstore events show' to check the target")]
+        [LoggerMessage(
+            4500,
+            LogLevel.Warning,
+            "Skipped the lifecycle rules of bucket {Bucket} until the next pass: the backlog of its event target is full. "
+                + "Run 'bleepstore events show' to check the target")]
         public static partial void BucketSkipped(ILogger logger, string bucket);
 
         [LoggerMessage(1241, LogLevel.Information, "Applied lifecycle rules to {Count} object versions and multipart uploads in bucket {Bucket}")]

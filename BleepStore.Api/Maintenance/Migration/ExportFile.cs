@@ -57,7 +57,9 @@ internal sealed class ExportFile
             catch (Exception e) when (e is not (IOException or OutOfMemoryException))
             {
                 // A missing or null field causes an exception wherever that field is first used, so the exception type varies.
-                var reason = e is JsonException or InvalidDataException or MetadataFormatException or RootKeyException ? e.Message : "A field is missing or has an invalid value.";
+                var reason = e is JsonException or InvalidDataException or MetadataFormatException or RootKeyException
+                    ? e.Message
+                    : "A field is missing or has an invalid value.";
                 throw new InvalidDataException($"Entry {number} of section {ImportReport.Quote(section)} is invalid. {reason}", e);
             }
         }
@@ -119,7 +121,8 @@ internal sealed class ExportFile
             throw new InvalidDataException("A newer release wrote the file. Import it with that release.");
         }
 
-        if (header.TryGetProperty(MetadataExport.PrecisionField, out var check) && !(check.TryGetInt64(out var value) && value == MetadataExport.PrecisionValue))
+        if (header.TryGetProperty(MetadataExport.PrecisionField, out var check)
+            && !(check.TryGetInt64(out var value) && value == MetadataExport.PrecisionValue))
         {
             throw new InvalidDataException("A tool has rounded the large integers in the file, which corrupts blob ids. Import the original file.");
         }
@@ -140,7 +143,8 @@ internal sealed class ExportFile
             throw new InvalidDataException($"This release does not support rows of kind {ImportReport.Quote(Text(native, "kind"))}.");
         }
 
-        var record = native.GetProperty("record").Deserialize(RecordOptions.GetTypeInfo(MetadataExport.GetTypeInfo(kind).Type)) ?? throw new InvalidDataException("Its record is null.");
+        var record = native.GetProperty("record").Deserialize(RecordOptions.GetTypeInfo(MetadataExport.GetTypeInfo(kind).Type))
+            ?? throw new InvalidDataException("Its record is null.");
         if (record is ObjectRecord version
             && (string.IsNullOrEmpty(version.Key) || version.Order <= 0 || version.Order > DateTimeOffset.MaxValue.UtcTicks
                 || (version.UploadId is null && version.Size != version.Segments.Sum(segment => segment.Length))))
@@ -168,5 +172,6 @@ internal sealed class ExportFile
         }));
     }
 
-    private static string Text(JsonElement entry, string name) => entry.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString()! : "";
+    private static string Text(JsonElement entry, string name)
+        => entry.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString()! : "";
 }

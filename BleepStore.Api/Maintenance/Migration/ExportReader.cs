@@ -79,7 +79,8 @@ internal sealed class ExportReader(Stream file)
                             return Step.NeedsMore;
                         }
 
-                        using (var document = JsonDocument.Parse(_buffer.AsMemory(_start + (int)consumed, (int)(reader.BytesConsumed - consumed)).TrimStart(" \r\n\t,:"u8)))
+                        using (var document = JsonDocument.Parse(
+                            _buffer.AsMemory(_start + (int)consumed, (int)(reader.BytesConsumed - consumed)).TrimStart(" \r\n\t,:"u8)))
                         {
                             entry = document.RootElement.Clone();
                         }

@@ -78,7 +78,9 @@ internal sealed class IdentityImportPlanner(ImportPlan plan)
         // For an IAM user, keep only the access keys that will exist after the import. For an account's root user, keep the full list,
         // because the server uses the list at startup to find the root account.
         var keys = identity.AccessKeys.Union((pair.Stored?.Record as IdentityRecord)?.AccessKeys ?? [], StringComparer.Ordinal)
-            .Where(key => plan.Workspace.Contains(ImportSet.AccessKey, key) || (identity.Kind == IdentityKind.AccountRoot && identity.AccessKeys.Contains(key))).ToList();
+            .Where(key => plan.Workspace.Contains(ImportSet.AccessKey, key)
+                || (identity.Kind == IdentityKind.AccountRoot && identity.AccessKeys.Contains(key)))
+            .ToList();
         if (keys.Count == 0 && plan.WasDeletedAtSource(pair, "identities", identity.CreatedAt))
         {
             plan.RequireReplace(name);

@@ -35,7 +35,8 @@ internal static class ImportBlobCheck
         foreach (var batch in ListBlobs(workspace).Chunk(BatchSize))
         {
             var missing = new ConcurrentBag<Segment>();
-            await Parallel.ForEachAsync(batch, new ParallelOptions { MaxDegreeOfParallelism = Concurrency, CancellationToken = cancellationToken }, async (segment, token) =>
+            var parallel = new ParallelOptions { MaxDegreeOfParallelism = Concurrency, CancellationToken = cancellationToken };
+            await Parallel.ForEachAsync(batch, parallel, async (segment, token) =>
             {
                 if (!await ExistsAsync(storage, BlobWriter.ToBlob(segment), token))
                 {

@@ -12,7 +12,8 @@ internal sealed record ImportOptions(bool Replace, bool SkipMissing, RootKey? Ro
 /// <summary>The inputs of import planning, and the rules that apply to every kind of row.</summary>
 /// <param name="State">The state that earlier imports left in the database.</param>
 /// <param name="HasServed">Whether a server has ever used the target database.</param>
-internal sealed record ImportPlan(ExportFile Export, ImportWorkspace Workspace, ImportReport Report, ImportOptions Options, ImportState State, bool HasServed, DateTimeOffset Now)
+internal sealed record ImportPlan(
+    ExportFile Export, ImportWorkspace Workspace, ImportReport Report, ImportOptions Options, ImportState State, bool HasServed, DateTimeOffset Now)
 {
     /// <summary>Returns true if a database row was imported from an earlier export, but the current export no longer contains it.</summary>
     public bool WasDeletedAtSource(RowPair pair, string section, DateTimeOffset createdAt)

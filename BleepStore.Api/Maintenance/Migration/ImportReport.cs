@@ -47,7 +47,9 @@ internal sealed record ImportFinding(bool IsError, string Problem, string Advice
         IsError: false, "Access keys are left out because the export has no secrets", "Export with --include-credentials, or create new keys.");
 
     public static readonly ImportFinding NoRootKey = new(
-        IsError: false, "Secrets are encrypted with a root key that is not in the export", "The server will not start until you copy the source's root key file or set BLEEPSTORE_ROOT_KEY.");
+        IsError: false,
+        "Secrets are encrypted with a root key that is not in the export",
+        "The server will not start until you copy the source's root key file or set BLEEPSTORE_ROOT_KEY.");
 
     public static readonly ImportFinding ForeignObject = new(
         IsError: false, "Objects exported by another product are left out", "Copy them with 'bleepstore import s3://BUCKET'.");

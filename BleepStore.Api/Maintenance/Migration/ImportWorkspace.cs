@@ -66,7 +66,8 @@ internal sealed class ImportWorkspace : IDisposable
     /// Sets the row that the target database will hold after the import. If no result is set for a pair, the import skips the exported row
     /// and removes the stored row.
     /// </summary>
-    public void SetResult(RowPair pair, SnapshotRow result) => _database.Cached("UPDATE entries SET result = ? WHERE rowid = ?").Bind(_encoding.Encode(result)).Bind(pair.Id).Run();
+    public void SetResult(RowPair pair, SnapshotRow result)
+        => _database.Cached("UPDATE entries SET result = ? WHERE rowid = ?").Bind(_encoding.Encode(result)).Bind(pair.Id).Run();
 
     /// <summary>Lists the rows that the import must add to or change in the target database, with their encoded sizes.</summary>
     public IEnumerable<(ImportedRow Row, int SizeBytes)> ListWrites(SnapshotRowKind kind)
@@ -83,9 +84,11 @@ internal sealed class ImportWorkspace : IDisposable
         """).First(row => new ImportCounts(row.Int64(0), row.Int64(1), row.Int64(2), row.Int64(3), row.Int64(4)));
 
     /// <summary>Adds a name to a set. Returns false if it was already there.</summary>
-    public bool Add(ImportSet set, string name) => _database.Cached("INSERT OR IGNORE INTO sets VALUES (?, ?) RETURNING 1").Bind((long)set).Bind(name).First(_ => true);
+    public bool Add(ImportSet set, string name)
+        => _database.Cached("INSERT OR IGNORE INTO sets VALUES (?, ?) RETURNING 1").Bind((long)set).Bind(name).First(_ => true);
 
-    public bool Contains(ImportSet set, string name) => _database.Cached("SELECT 1 FROM sets WHERE kind = ? AND name = ?").Bind((long)set).Bind(name).First(_ => true);
+    public bool Contains(ImportSet set, string name)
+        => _database.Cached("SELECT 1 FROM sets WHERE kind = ? AND name = ?").Bind((long)set).Bind(name).First(_ => true);
 
     public bool AreEqual(SnapshotRow left, SnapshotRow right) => _encoding.Encode(left).ToArray().AsSpan().SequenceEqual(_encoding.Encode(right));
 
@@ -122,7 +125,9 @@ internal sealed class ImportWorkspace : IDisposable
     private IEnumerable<T> Scan<T>(string query, SnapshotRowKind kind, Func<SqliteStatement, T> read)
     {
         var sql = $"{query} kind = ? AND rowid > ? ORDER BY rowid";
-        for (var after = 0L; _database.Cached(sql).Bind((long)kind).Bind(after).All(PageSize, row => (Id: row.Int64(0), Value: read(row))) is [_, ..] page; after = page[^1].Id)
+        for (var after = 0L;
+            _database.Cached(sql).Bind((long)kind).Bind(after).All(PageSize, row => (Id: row.Int64(0), Value: read(row))) is [_, ..] page;
+            after = page[^1].Id)
         {
             foreach (var (_, value) in page)
             {

@@ -53,7 +53,8 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
     private long _count;
 
     /// <summary>The section names, in file order.</summary>
-    public static IReadOnlyList<string> Sections { get; } = ["accounts", "buckets", "credentials", "identities", "multipart_parts", "multipart_uploads", "objects", "store_keys"];
+    public static IReadOnlyList<string> Sections { get; } =
+        ["accounts", "buckets", "credentials", "identities", "multipart_parts", "multipart_uploads", "objects", "store_keys"];
 
     /// <summary>Writes the export and returns the number of entries.</summary>
     public async Task<long> WriteAsync(Stream file, DateTimeOffset now, CancellationToken cancellationToken)
@@ -79,11 +80,15 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
         await WriteSectionAsync(json, "credentials", IdentityRowsAsync(SnapshotRowKind.Credential, cancellationToken), cancellationToken);
         await WriteSectionAsync(json, "identities", IdentityRowsAsync(SnapshotRowKind.Identity, cancellationToken), cancellationToken);
         await WriteSectionAsync(json, "multipart_parts", ObjectRowsAsync(static kind => kind == SnapshotRowKind.Part, cancellationToken), cancellationToken);
-        await WriteSectionAsync(json, "multipart_uploads", ObjectRowsAsync(static kind => kind == SnapshotRowKind.Upload, cancellationToken), cancellationToken);
+        await WriteSectionAsync(
+            json, "multipart_uploads", ObjectRowsAsync(static kind => kind == SnapshotRowKind.Upload, cancellationToken), cancellationToken);
         await WriteSectionAsync(
             json,
             "objects",
-            ObjectRowsAsync(static kind => kind is SnapshotRowKind.CurrentObject or SnapshotRowKind.Version or SnapshotRowKind.ManifestChunk or SnapshotRowKind.CompletedUpload or SnapshotRowKind.Numbers, cancellationToken),
+            ObjectRowsAsync(
+                static kind => kind is SnapshotRowKind.CurrentObject or SnapshotRowKind.Version or SnapshotRowKind.ManifestChunk
+                    or SnapshotRowKind.CompletedUpload or SnapshotRowKind.Numbers,
+                cancellationToken),
             cancellationToken);
         await WriteSectionAsync(json, "store_keys", IdentityRowsAsync(SnapshotRowKind.StoreKey, cancellationToken), cancellationToken);
         json.WriteEndObject();
@@ -93,7 +98,8 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
 
     private static string Time(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
-    private async IAsyncEnumerable<SnapshotRow> IdentityRowsAsync(SnapshotRowKind kind, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<SnapshotRow> IdentityRowsAsync(
+        SnapshotRowKind kind, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await foreach (var row in SnapshotRows.ReadIdentitiesAsync(snapshot, cancellationToken))
         {
@@ -106,7 +112,9 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
 
     private async IAsyncEnumerable<SnapshotRow> BucketRowsAsync([System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        for (string? after = null; await snapshot.ListBucketsAsync(ownerId: null, prefix: "", after, limit: 1000, cancellationToken) is { IsEmpty: false } page; after = page[^1].Name)
+        for (string? after = null;
+            await snapshot.ListBucketsAsync(ownerId: null, prefix: "", after, limit: 1000, cancellationToken) is { IsEmpty: false } page;
+            after = page[^1].Name)
         {
             foreach (var bucket in page)
             {
@@ -116,7 +124,8 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
         }
     }
 
-    private async IAsyncEnumerable<SnapshotRow> ObjectRowsAsync(Func<SnapshotRowKind, bool> isWanted, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<SnapshotRow> ObjectRowsAsync(
+        Func<SnapshotRowKind, bool> isWanted, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await foreach (var row in SnapshotRows.ReadAsync(snapshot, cancellationToken))
         {
@@ -171,7 +180,9 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
 
     private IEnumerable<(string Name, Action<Utf8JsonWriter> Write)> FieldsOf(SnapshotRow row)
     {
-        var bucket = row.BucketId != 0 ? _buckets.GetValueOrDefault(row.BucketId) : (row.Record as UploadRecord)?.BucketId is { } id ? _buckets.GetValueOrDefault(id) : null;
+        var bucket = row.BucketId != 0 ? _buckets.GetValueOrDefault(row.BucketId)
+            : (row.Record as UploadRecord)?.BucketId is { } id ? _buckets.GetValueOrDefault(id)
+            : null;
         return
         [
             .. GetDescriptiveFields(row, bucket).Select(field => (field.Name, (Action<Utf8JsonWriter>)(json => WriteValue(json, field.Value)))),
@@ -185,15 +196,19 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
         BucketRecord record => [("created_at", record.CreatedAt), ("name", record.Name), ("owner_id", record.OwnerId), ("region", record.Region)],
         CredentialRecord credential =>
         [
-            ("access_key_id", credential.AccessKey), ("active", credential.Active), ("created_at", credential.CreatedAt), ("display_name", credential.DisplayName),
+            ("access_key_id", credential.AccessKey), ("active", credential.Active), ("created_at", credential.CreatedAt),
+            ("display_name", credential.DisplayName),
             ("owner_id", credential.AccountId), ("secret_key", SecretOf(credential)),
         ],
         ObjectRecord version =>
         [
-            ("bucket", bucket), ("key", version.Key), ("size", version.Size), ("etag", version.ETag), ("last_modified", version.LastModified), ("storage_class", version.StorageClass),
-            ("content_type", version.Headers.ContentType), ("content_encoding", version.Headers.ContentEncoding), ("content_language", version.Headers.ContentLanguage),
+            ("bucket", bucket), ("key", version.Key), ("size", version.Size), ("etag", version.ETag), ("last_modified", version.LastModified),
+            ("storage_class", version.StorageClass),
+            ("content_type", version.Headers.ContentType), ("content_encoding", version.Headers.ContentEncoding),
+            ("content_language", version.Headers.ContentLanguage),
             ("content_disposition", version.Headers.ContentDisposition), ("cache_control", version.Headers.CacheControl), ("expires", version.Headers.Expires),
-            ("delete_marker", version.IsDeleteMarker), ("version_id", version.VersionId), ("owner_id", version.Acl.OwnerId), ("user_metadata", version.UserMetadata),
+            ("delete_marker", version.IsDeleteMarker), ("version_id", version.VersionId), ("owner_id", version.Acl.OwnerId),
+            ("user_metadata", version.UserMetadata),
         ],
         UploadRecord upload =>
         [
@@ -201,7 +216,13 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
             ("storage_class", upload.StorageClass), ("content_type", upload.Headers.ContentType), ("user_metadata", upload.UserMetadata),
         ],
         PartRecord part =>
-            [("upload_id", part.UploadId), ("part_number", (long)part.PartNumber), ("size", part.Size), ("etag", part.ETag), ("last_modified", part.LastModified)],
+        [
+            ("upload_id", part.UploadId),
+            ("part_number", (long)part.PartNumber),
+            ("size", part.Size),
+            ("etag", part.ETag),
+            ("last_modified", part.LastModified),
+        ],
         _ => [],
     };
 

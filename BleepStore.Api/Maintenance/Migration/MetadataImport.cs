@@ -70,7 +70,9 @@ internal sealed class MetadataImport
 
         if (state.Pending is { } pending && ((export.ExportedAt ?? default) < pending.ExportedAt || !export.Sections.IsSupersetOf(pending.Sections)))
         {
-            throw new InvalidDataException("An earlier import was interrupted, and this export is older or has fewer tables than the export used then. Run the import again with that export, or with a new, complete export.");
+            throw new InvalidDataException(
+                "An earlier import was interrupted, and this export is older or has fewer tables than the export used then. "
+                    + "Run the import again with that export, or with a new, complete export.");
         }
 
         var bucket = "";
@@ -118,7 +120,14 @@ internal sealed class MetadataImport
 
     private async Task SaveStateAsync(ImportState state, CancellationToken cancellationToken)
     {
-        var command = new UpdateImportState { Time = _plan.Now, Expected = _storedState, Value = state.ToJson(), ExpectedBoot = _highestBoot, StoreId = _plan.Export.StoreId };
+        var command = new UpdateImportState
+        {
+            Time = _plan.Now,
+            Expected = _storedState,
+            Value = state.ToJson(),
+            ExpectedBoot = _highestBoot,
+            StoreId = _plan.Export.StoreId,
+        };
         _storedState = await _metadata.ExecuteAsync(command, cancellationToken) ? command.Value : throw ConcurrentChange();
     }
 
@@ -148,7 +157,8 @@ internal sealed class MetadataImport
     private bool IsInUse(GarbageEntry entry) => entry switch
     {
         { Segment: { } segment } => _plan.Workspace.Contains(ImportSet.UsedBlob, ImportWorkspace.NameOf(segment)),
-        { UploadId: { } id } => _plan.Workspace.Contains(ImportSet.OpenUpload, id) || (entry.Kind == GarbageKind.Upload && _plan.Workspace.Contains(ImportSet.CompletedUpload, id)),
+        { UploadId: { } id } => _plan.Workspace.Contains(ImportSet.OpenUpload, id)
+            || (entry.Kind == GarbageKind.Upload && _plan.Workspace.Contains(ImportSet.CompletedUpload, id)),
         _ => false,
     };
 

@@ -131,12 +131,14 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
     {
         var chunks = List(SnapshotRowKind.ManifestChunk);
         var listed = chunks.SelectMany(chunk => ((ManifestChunk)chunk.Row.Record).Parts).ToHashSet();
-        var parts = List(SnapshotRowKind.Part).FindAll(entry => entry.Row.Record is PartRecord part && listed.Contains(new ManifestPart(part.PartNumber, part.Size)));
+        var parts = List(SnapshotRowKind.Part)
+            .FindAll(entry => entry.Row.Record is PartRecord part && listed.Contains(new ManifestPart(part.PartNumber, part.Size)));
         rows.AddRange([.. chunks, .. parts, .. List(SnapshotRowKind.CompletedUpload)]);
         return parts.Count == version.PartCount;
 
         List<(RowPair Pair, SnapshotRow Row)> List(SnapshotRowKind kind)
-            => Workspace.List(kind, version.UploadId!).ConvertAll(pair => (pair, (preferStored ? pair.Stored ?? pair.Exported : pair.Exported ?? pair.Stored)!));
+            => Workspace.List(kind, version.UploadId!)
+                .ConvertAll(pair => (pair, (preferStored ? pair.Stored ?? pair.Exported : pair.Exported ?? pair.Stored)!));
     }
 
     private void PlanUpload(RowPair pair, UploadRecord upload)
@@ -150,7 +152,10 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
 
         var name = $"{pair.Bucket}/{upload.Key} (upload)";
         List<(RowPair Pair, SnapshotRow Row)> rows =
-            [(pair, (pair.Stored ?? pair.Exported)!), .. Workspace.List(SnapshotRowKind.Part, upload.UploadId).Select(part => WithLatestLocations((part, Newer(part))))];
+        [
+            (pair, (pair.Stored ?? pair.Exported)!),
+            .. Workspace.List(SnapshotRowKind.Part, upload.UploadId).Select(part => WithLatestLocations((part, Newer(part)))),
+        ];
         if (plan.WasDeletedAtSource(pair, Uploads, upload.InitiatedAt))
         {
             plan.RequireReplace(name);
@@ -180,7 +185,10 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
         var (pair, row) = entry;
         var segments = ImportSteps.KeepLocations(ImportSteps.KeepLocations(row.Segments, pair.Stored?.Segments ?? []), pair.Exported?.Segments ?? []);
         return segments.SequenceEqual(row.Segments) ? entry
-            : (pair, row with { Record = row.Record is PartRecord part ? part with { Segments = segments } : (ObjectRecord)row.Record with { Segments = segments } });
+            : (pair, row with
+            {
+                Record = row.Record is PartRecord part ? part with { Segments = segments } : (ObjectRecord)row.Record with { Segments = segments },
+            });
     }
 
     private bool HasData(SnapshotRow row) => row.Segments.All(segment => segment.Kind == SegmentKind.Inline
@@ -188,7 +196,8 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
         : !Workspace.Contains(ImportSet.MissingBlob, ImportBlobCheck.LocationOf(segment)));
 
     private void Drop(string name, bool isStale) => plan.Report.Add(
-        plan.Options.SkipMissing || (isStale && plan.Options.Replace) ? ImportFinding.Dropped : isStale ? ImportFinding.Outdated : ImportFinding.MissingData, name);
+        plan.Options.SkipMissing || (isStale && plan.Options.Replace) ? ImportFinding.Dropped : isStale ? ImportFinding.Outdated : ImportFinding.MissingData,
+        name);
 
     private void Keep(List<(RowPair Pair, SnapshotRow Row)> rows, string section, string name, EncryptionRecord? encryption)
     {

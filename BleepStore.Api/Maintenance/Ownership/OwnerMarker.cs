@@ -53,7 +53,8 @@ internal sealed record OwnerMarker(string Slot, OwnershipToken Token, DatabaseId
 }
 
 /// <summary>The stored JSON format of the owner file and of the metadata's list of accepted tokens.</summary>
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(OwnerMarker))]
 [JsonSerializable(typeof(Dictionary<string, LedgerSlot>), TypeInfoPropertyName = "Ledger")]
 internal sealed partial class OwnershipJson : JsonSerializerContext;

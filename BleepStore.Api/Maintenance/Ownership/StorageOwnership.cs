@@ -166,7 +166,8 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
 
     private async ValueTask<OwnerMarker> ReadMarkerAsync(CancellationToken cancellationToken)
     {
-        var absent = new OwnerMarker(settings.ReplicaOf is { } node ? $"node {node}" : SharedSlot, Token: OwnershipToken.None, settings.Database, settings.Storage);
+        var absent = new OwnerMarker(
+            settings.ReplicaOf is { } node ? $"node {node}" : SharedSlot, Token: OwnershipToken.None, settings.Database, settings.Storage);
         return await file!.ReadAsync(cancellationToken) is not { } content
             ? absent
             : OwnerMarker.TryParse(content) ?? absent with { Token = OwnerMarker.Unreadable };

@@ -42,7 +42,8 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
             }
 
             var value = PoolRows.EncodeGenerations(raised.UnionBy(highest, disk => disk.Key).Select(disk => (disk.Key.Value, disk.Value)));
-            if (await metadata.ExecuteAsync(new UpdateProperty { Time = time.GetUtcNow(), Name = PoolRows.GenerationsPrefix + node, Expected = own, Value = value }, cancellationToken))
+            var command = new UpdateProperty { Time = time.GetUtcNow(), Name = PoolRows.GenerationsPrefix + node, Expected = own, Value = value };
+            if (await metadata.ExecuteAsync(command, cancellationToken))
             {
                 return;
             }

@@ -7,7 +7,8 @@ namespace BleepStore.Api.Maintenance.Pool;
 /// <summary>
 /// Runs the disk pool's background work. At startup, logs unusable directories and disks that are missing from the configuration.
 /// </summary>
-internal sealed partial class PoolMaintenance(PoolObjectStorage pool, LocalDiskSet disks, Heartbeat heartbeat, StorageOwnership ownership, ILogger<PoolMaintenance> logger)
+internal sealed partial class PoolMaintenance(
+    PoolObjectStorage pool, LocalDiskSet disks, Heartbeat heartbeat, StorageOwnership ownership, ILogger<PoolMaintenance> logger)
     : BackgroundService
 {
     public override Task StartAsync(CancellationToken cancellationToken)
@@ -26,7 +27,8 @@ internal sealed partial class PoolMaintenance(PoolObjectStorage pool, LocalDiskS
         return base.StartAsync(cancellationToken);
     }
 
-    protected override Task ExecuteAsync(CancellationToken stoppingToken) => new PoolWorker(pool, () => heartbeat.IsLeader, ownership.VerifyAsync).RunAsync(stoppingToken);
+    protected override Task ExecuteAsync(CancellationToken stoppingToken)
+        => new PoolWorker(pool, () => heartbeat.IsLeader, ownership.VerifyAsync).RunAsync(stoppingToken);
 
     private static partial class Log
     {
@@ -36,7 +38,8 @@ internal sealed partial class PoolMaintenance(PoolObjectStorage pool, LocalDiskS
         [LoggerMessage(
             4911,
             LogLevel.Warning,
-            "Disk {Path} is not in the configuration, but stays in use because it may hold data. Add it to storage.disks, or run 'bleepstore disk drain' to stop using it")]
+            "Disk {Path} is not in the configuration, but stays in use because it may hold data. "
+                + "Add it to storage.disks, or run 'bleepstore disk drain' to stop using it")]
         public static partial void Unconfigured(ILogger logger, string path);
     }
 }

@@ -218,13 +218,17 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
         public static partial void LeadershipChanged(ILogger logger, string leads);
 
         [LoggerMessage(1252, LogLevel.Warning,
-            "Evicted server {Name} (process {ProcessId}, started at {StartedAt:u}, boot {Boot}) because it sent no heartbeat for {Seconds} s. Check whether it is still running")]
+            "Evicted server {Name} (process {ProcessId}, started at {StartedAt:u}, boot {Boot}) because it sent no heartbeat for {Seconds} s. "
+                + "Check whether it is still running")]
         public static partial void PeerEvicted(ILogger logger, string name, int processId, DateTimeOffset startedAt, uint boot, double seconds);
 
         [LoggerMessage(1253, LogLevel.Warning, "Failed to send heartbeat to the metadata database: {Reason}")]
         public static partial void HeartbeatFailed(ILogger logger, string reason);
 
-        [LoggerMessage(1254, LogLevel.Information, "Failed to remove this server from the list of running servers; it will be evicted when its heartbeat expires: {Reason}")]
+        [LoggerMessage(
+            1254,
+            LogLevel.Information,
+            "Failed to remove this server from the list of running servers; it will be evicted when its heartbeat expires: {Reason}")]
         public static partial void DeregistrationFailed(ILogger logger, string reason);
     }
 }

@@ -53,7 +53,8 @@ internal sealed class AdminAuthorizer(IPrincipalPolicies policies, QueryAuthoriz
             throw AdminErrors.AccessDenied("Only the root user can manage the root user's keys.");
         }
 
-        var isOwn = call.Caller is { Session: null, KeyPolicy: null, IsExpiringKey: false, User: { } own } && string.Equals(own, user, StringComparison.OrdinalIgnoreCase)
+        var isOwn = call.Caller is { Session: null, KeyPolicy: null, IsExpiringKey: false, User: { } own }
+            && string.Equals(own, user, StringComparison.OrdinalIgnoreCase)
             && await DecideAsync(call, action, "*", cancellationToken) != PolicyDecision.Deny
             && await DecideAsync(call, iamAction, call.Caller.Arn, cancellationToken) != PolicyDecision.Deny;
         if (!isOwn)
@@ -86,5 +87,6 @@ internal sealed class AdminAuthorizer(IPrincipalPolicies policies, QueryAuthoriz
 
     private static bool IsOtherAllow(PolicyStatement statement)
         => statement.Effect == PolicyEffect.Allow
-            && (statement.Actions.IsNegated || !statement.Actions.Patterns.Any(pattern => pattern.Source.StartsWith("admin:", StringComparison.OrdinalIgnoreCase)));
+            && (statement.Actions.IsNegated
+                || !statement.Actions.Patterns.Any(pattern => pattern.Source.StartsWith("admin:", StringComparison.OrdinalIgnoreCase)));
 }

@@ -61,7 +61,8 @@ internal sealed class AdminCall(VerifiedRequest request, Caller.Account caller, 
     public string Get(string name) => Find(name) ?? throw AdminErrors.Invalid($"The query parameter {name} is required.");
 
     /// <summary>Returns every value of a repeated query parameter.</summary>
-    public ImmutableArray<string> FindAll(string name) => [.. Incoming.Query.Parameters.Where(parameter => parameter.Name == name).Select(parameter => parameter.Value)];
+    public ImmutableArray<string> FindAll(string name)
+        => [.. Incoming.Query.Parameters.Where(parameter => parameter.Name == name).Select(parameter => parameter.Value)];
 
     public async Task<byte[]> ReadAsync(CancellationToken cancellationToken)
     {

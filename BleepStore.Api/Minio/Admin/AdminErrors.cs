@@ -15,15 +15,18 @@ internal sealed class MinioAdminException(int status, string code, string messag
 /// <summary>The errors of the MinIO admin API. Clients depend on the codes.</summary>
 internal static class AdminErrors
 {
-    public static MinioAdminException AccessDenied(string reason = "") => new(StatusCodes.Status403Forbidden, "AccessDenied", $"Access Denied. {reason}".TrimEnd());
+    public static MinioAdminException AccessDenied(string reason = "")
+        => new(StatusCodes.Status403Forbidden, "AccessDenied", $"Access Denied. {reason}".TrimEnd());
 
-    public static MinioAdminException Invalid(string message, Exception? inner = null) => new(StatusCodes.Status400BadRequest, "XMinioAdminInvalidArgument", message, inner);
+    public static MinioAdminException Invalid(string message, Exception? inner = null)
+        => new(StatusCodes.Status400BadRequest, "XMinioAdminInvalidArgument", message, inner);
 
     public static MinioAdminException Conflict(string message) => new(StatusCodes.Status409Conflict, "XMinioAdminConflict", message);
 
     public static MinioAdminException NotSupported(string message) => new(StatusCodes.Status501NotImplemented, "NotImplemented", message);
 
-    public static MinioAdminException NoSuchKey() => new(StatusCodes.Status404NotFound, "XMinioInvalidIAMCredentials", "The specified service account is not found.");
+    public static MinioAdminException NoSuchKey()
+        => new(StatusCodes.Status404NotFound, "XMinioInvalidIAMCredentials", "The specified service account is not found.");
 
     public static MinioAdminException NotFound(IdentityKind kind, string name) => new(
         StatusCodes.Status404NotFound,

@@ -13,7 +13,8 @@ internal static class AdminViews
 
     public static JsonArray List(IEnumerable<JsonNode?> items) => new([.. items]);
 
-    public static JsonObject Map(IEnumerable<(string Name, JsonNode? Value)> entries) => new(entries.Select(entry => KeyValuePair.Create(entry.Name, entry.Value)));
+    public static JsonObject Map(IEnumerable<(string Name, JsonNode? Value)> entries)
+        => new(entries.Select(entry => KeyValuePair.Create(entry.Name, entry.Value)));
 
     public static string Status(IdentityRecord identity) => identity.IsDisabled ? "disabled" : "enabled";
 
@@ -36,12 +37,14 @@ internal static class AdminViews
     {
         if (!AccessKeys.IsAccessKey(accessKey))
         {
-            throw new MinioAdminException(StatusCodes.Status400BadRequest, "XMinioAdminInvalidAccessKey", $"The access key must be {AccessKeys.AllowedAccessKeys}.");
+            throw new MinioAdminException(
+                StatusCodes.Status400BadRequest, "XMinioAdminInvalidAccessKey", $"The access key must be {AccessKeys.AllowedAccessKeys}.");
         }
 
         if (!MinioKeys.IsSecret(secret))
         {
-            throw new MinioAdminException(StatusCodes.Status400BadRequest, "XMinioAdminInvalidSecretKey", $"The secret key must be {MinioKeys.AllowedSecrets}.");
+            throw new MinioAdminException(
+                StatusCodes.Status400BadRequest, "XMinioAdminInvalidSecretKey", $"The secret key must be {MinioKeys.AllowedSecrets}.");
         }
     }
 
@@ -53,7 +56,8 @@ internal static class AdminViews
 
     /// <summary>Loads an identity of the caller's account.</summary>
     /// <exception cref="MinioAdminException">The identity does not exist.</exception>
-    public static async Task<IdentityRecord> GetAsync(this IdentityEditor identities, AdminCall call, IdentityKind kind, string name, CancellationToken cancellationToken)
+    public static async Task<IdentityRecord> GetAsync(
+        this IdentityEditor identities, AdminCall call, IdentityKind kind, string name, CancellationToken cancellationToken)
         => (IamNames.IsName(name, IamLimits.MaxName) ? await identities.FindAsync(call.Account, kind, name, cancellationToken) : null)
             ?? throw AdminErrors.NotFound(kind, name);
 }

@@ -18,7 +18,8 @@ internal sealed class AttachmentOperations(IdentityEditor identities, PolicyCata
         new("GET", "idp/builtin/policy-entities", "admin:ListUserPolicies", ListEntitiesAsync) { IsEncrypted = true },
     ];
 
-    private static JsonObject GroupView(IdentityRecord group) => new() { ["group"] = group.Name, ["policies"] = AdminViews.List(AdminViews.PolicyNames(group)) };
+    private static JsonObject GroupView(IdentityRecord group)
+        => new() { ["group"] = group.Name, ["policies"] = AdminViews.List(AdminViews.PolicyNames(group)) };
 
     private async Task<JsonNode?> AssociateAsync(AdminCall call, bool isAttach, CancellationToken cancellationToken)
     {
@@ -34,7 +35,8 @@ internal sealed class AttachmentOperations(IdentityEditor identities, PolicyCata
         var changed = names.Where(name => AdminViews.PolicyNames(identity).Contains(name, StringComparer.Ordinal) != isAttach).ToArray();
         if (changed.Length == 0)
         {
-            throw new MinioAdminException(StatusCodes.Status400BadRequest, "XMinioAdminPolicyChangeAlreadyApplied", "The specified policy change is already in effect.");
+            throw new MinioAdminException(
+                StatusCodes.Status400BadRequest, "XMinioAdminPolicyChangeAlreadyApplied", "The specified policy change is already in effect.");
         }
 
         await ApplyAsync(call, identity, isAttach ? changed : [], isAttach ? [] : changed, cancellationToken);
@@ -46,7 +48,8 @@ internal sealed class AttachmentOperations(IdentityEditor identities, PolicyCata
         var names = (call.Find("policyName") ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         var identity = await GetTargetAsync(call, call.Find("isGroup") == "true", call.Get("userOrGroup"), names, cancellationToken);
         var current = AdminViews.PolicyNames(identity).ToArray();
-        await ApplyAsync(call, identity, [.. names.Except(current, StringComparer.Ordinal)], [.. current.Except(names, StringComparer.Ordinal)], cancellationToken);
+        await ApplyAsync(
+            call, identity, [.. names.Except(current, StringComparer.Ordinal)], [.. current.Except(names, StringComparer.Ordinal)], cancellationToken);
         return null;
     }
 
@@ -85,7 +88,9 @@ internal sealed class AttachmentOperations(IdentityEditor identities, PolicyCata
         var (userNames, groupNames, policyNames) = (call.FindAll("user"), call.FindAll("group"), call.FindAll("policy"));
         var users = await identities.ListAllAsync(call.Account, IdentityKind.User, cancellationToken);
         var groups = await identities.ListAllAsync(call.Account, IdentityKind.Group, cancellationToken);
-        var holders = users.Concat(groups).SelectMany(AdminViews.PolicyNames, (identity, policy) => (identity, policy)).ToLookup(pair => pair.policy, pair => pair.identity, StringComparer.Ordinal);
+        var holders = users.Concat(groups)
+            .SelectMany(AdminViews.PolicyNames, (identity, policy) => (identity, policy))
+            .ToLookup(pair => pair.policy, pair => pair.identity, StringComparer.Ordinal);
         var isUnfiltered = userNames.IsEmpty && groupNames.IsEmpty && policyNames.IsEmpty;
         return new JsonObject
         {
@@ -94,7 +99,8 @@ internal sealed class AttachmentOperations(IdentityEditor identities, PolicyCata
             {
                 ["user"] = user.Name,
                 ["policies"] = AdminViews.List(AdminViews.PolicyNames(user)),
-                ["memberOfMappings"] = AdminViews.List(groups.Where(group => !group.AttachedPolicies.IsEmpty && user.Groups.Contains(group.Name, StringComparer.Ordinal)).Select(GroupView)),
+                ["memberOfMappings"] = AdminViews.List(
+                    groups.Where(group => !group.AttachedPolicies.IsEmpty && user.Groups.Contains(group.Name, StringComparer.Ordinal)).Select(GroupView)),
             })),
             ["groupMappings"] = AdminViews.List(groups.Where(group => groupNames.Contains(group.Name, StringComparer.Ordinal)).Select(GroupView)),
             ["policyMappings"] = AdminViews.List(holders.Where(policy => isUnfiltered || policyNames.Contains(policy.Key, StringComparer.Ordinal))

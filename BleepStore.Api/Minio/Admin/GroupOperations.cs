@@ -61,7 +61,8 @@ internal sealed class GroupOperations(IdentityEditor identities, AdminAuthorizer
     {
         if (group.References > 0)
         {
-            throw new MinioAdminException(StatusCodes.Status400BadRequest, "XMinioAdminGroupNotEmpty", "The specified group is not empty. Remove its members first.");
+            throw new MinioAdminException(
+                StatusCodes.Status400BadRequest, "XMinioAdminGroupNotEmpty", "The specified group is not empty. Remove its members first.");
         }
 
         await identities.RemoveDependenciesAsync(group, cancellationToken);

@@ -101,7 +101,8 @@ internal sealed partial class MinioAdminRoutes(
         if (operation is null)
         {
             throw AdminErrors.NotSupported(
-                $"The MinIO admin call {incoming.Method} {path} is not supported by BleepStore. It supports mc quota and mc admin info, user, group, policy and accesskey. For other tasks, see 'bleepstore --help'.");
+                $"The MinIO admin call {incoming.Method} {path} is not supported by BleepStore. "
+                    + "It supports mc quota and mc admin info, user, group, policy and accesskey. For other tasks, see 'bleepstore --help'.");
         }
 
         var call = new AdminCall(verified, caller, secret, cipher, record);
@@ -121,7 +122,8 @@ internal sealed partial class MinioAdminRoutes(
         return (operation.Status, encrypt is null ? body : encrypt(body));
     }
 
-    private async Task<(VerifiedRequest Request, Caller.Account Caller, string Secret)> AuthenticateAsync(IncomingRequest incoming, CancellationToken cancellationToken)
+    private async Task<(VerifiedRequest Request, Caller.Account Caller, string Secret)> AuthenticateAsync(
+        IncomingRequest incoming, CancellationToken cancellationToken)
     {
         // Require Signature Version 4 in the Authorization header. A presigned URL would give admin access to anyone who has the URL.
         // Signature Version 2 does not sign the query parameters.

@@ -29,9 +29,11 @@ internal sealed class PayloadCipher : IDisposable
     private readonly SemaphoreSlim _derivation = new(1, 1);
     private int _waiting;
 
-    private delegate void Seal(ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> plaintext, Span<byte> ciphertext, Span<byte> tag, ReadOnlySpan<byte> associatedData);
+    private delegate void Seal(
+        ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> plaintext, Span<byte> ciphertext, Span<byte> tag, ReadOnlySpan<byte> associatedData);
 
-    private delegate void Open(ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> ciphertext, ReadOnlySpan<byte> tag, Span<byte> plaintext, ReadOnlySpan<byte> associatedData);
+    private delegate void Open(
+        ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> ciphertext, ReadOnlySpan<byte> tag, Span<byte> plaintext, ReadOnlySpan<byte> associatedData);
 
     /// <summary>
     /// Derives the encryption key for one response, and returns a function that encrypts the response. Call this before the request changes
@@ -61,7 +63,9 @@ internal sealed class PayloadCipher : IDisposable
         {
             if (payload[SaltBytes] == Argon2ChaCha20)
             {
-                using var chaCha = ChaCha20Poly1305.IsSupported ? new ChaCha20Poly1305(key) : throw AdminErrors.NotSupported("ChaCha20-Poly1305 is not supported on this platform.");
+                using var chaCha = ChaCha20Poly1305.IsSupported
+                    ? new ChaCha20Poly1305(key)
+                    : throw AdminErrors.NotSupported("ChaCha20-Poly1305 is not supported on this platform.");
                 return Decrypt(chaCha.Encrypt, chaCha.Decrypt, payload);
             }
 

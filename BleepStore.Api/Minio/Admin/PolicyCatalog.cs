@@ -58,7 +58,8 @@ internal sealed class PolicyCatalog(IdentityEditor identities)
         var document = policy.Document ?? "{}";
         try
         {
-            return JsonNode.Parse(policy.SourceDocument is { } source && MinioPolicyTranslator.TranslateIdentityPolicy(source).Document == document ? source : document);
+            return JsonNode.Parse(
+                policy.SourceDocument is { } source && MinioPolicyTranslator.TranslateIdentityPolicy(source).Document == document ? source : document);
         }
         catch (PolicyException)
         {
@@ -99,7 +100,8 @@ internal sealed class PolicyCatalog(IdentityEditor identities)
         var original = source == document ? null : source;
         if ((policy.Document, policy.SourceDocument) != (document, original))
         {
-            AdminErrors.Check(await identities.ChangeAsync(policy, new ReplacePolicyDocument(document, original, []), cancellationToken), IdentityKind.Policy, name);
+            AdminErrors.Check(
+                await identities.ChangeAsync(policy, new ReplacePolicyDocument(document, original, []), cancellationToken), IdentityKind.Policy, name);
         }
     }
 
@@ -109,7 +111,11 @@ internal sealed class PolicyCatalog(IdentityEditor identities)
     private async Task<IdentityRecord> CreateAsync(AdminCall call, string name, string source, CancellationToken cancellationToken)
     {
         var document = Translate(source);
-        var record = IdentityEditor.NewRecord(call.Account, IdentityKind.Policy, name) with { Document = document, SourceDocument = source == document ? null : source };
+        var record = IdentityEditor.NewRecord(call.Account, IdentityKind.Policy, name) with
+        {
+            Document = document,
+            SourceDocument = source == document ? null : source,
+        };
         var status = await identities.CreateAsync(record, IamLimits.MaxPolicies, cancellationToken);
         AdminErrors.Check(status == IdentityStatus.Exists ? IdentityStatus.Done : status, IdentityKind.Policy, name);
         var stored = await identities.GetAsync(call, IdentityKind.Policy, name, cancellationToken);

@@ -22,7 +22,8 @@ internal sealed class PolicyOperations(IdentityEditor identities, PolicyCatalog 
         var name = AdminViews.CheckName(call.Get("name"));
 
         // mc sends the policy file unchanged. A file that was saved on Windows may have a byte order mark or be encoded as UTF-16.
-        using var reader = new StreamReader(new MemoryStream(await call.ReadAsync(cancellationToken)), new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true));
+        using var reader = new StreamReader(
+            new MemoryStream(await call.ReadAsync(cancellationToken)), new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true));
         try
         {
             await policies.PutAsync(call, name, (await reader.ReadToEndAsync(cancellationToken)).Trim(), cancellationToken);
@@ -68,7 +69,8 @@ internal sealed class PolicyOperations(IdentityEditor identities, PolicyCatalog 
         var status = await identities.DeleteAsync(call.Account, IdentityKind.Policy, name, cancellationToken);
         if (status == IdentityStatus.InUse)
         {
-            throw new MinioAdminException(StatusCodes.Status400BadRequest, "XMinioIAMPolicyInUse", "The policy cannot be removed, because it is in use. Detach it first.");
+            throw new MinioAdminException(
+                StatusCodes.Status400BadRequest, "XMinioIAMPolicyInUse", "The policy cannot be removed, because it is in use. Detach it first.");
         }
 
         AdminErrors.Check(status, IdentityKind.Policy, name);

@@ -34,7 +34,9 @@ internal sealed class ServiceAccountOperations(ServiceAccounts accounts, MinioKe
     }
 
     private DateTimeOffset? ToExpiry(DateTimeOffset? expiration)
-        => MinioKeys.ToExpiry(expiration) is not { } expiry ? null : expiry > time.GetUtcNow() ? expiry : throw AdminErrors.Invalid("The expiration must be in the future.");
+        => MinioKeys.ToExpiry(expiration) is not { } expiry ? null
+            : expiry > time.GetUtcNow() ? expiry
+            : throw AdminErrors.Invalid("The expiration must be in the future.");
 
     private async Task<JsonNode?> AddAsync(AdminCall call, CancellationToken cancellationToken)
     {

@@ -35,7 +35,8 @@ internal sealed class ServiceAccountQueries(ServiceAccounts accounts, IdentityEd
         {
             // Do not add a reason to the error message. mc falls back to listing the caller's own keys only if it receives the plain
             // "Access Denied." message.
-            if (!await authorizer.IsAllowedAsync(call, "admin:ListUsers", cancellationToken) || !await authorizer.IsAllowedAsync(call, Action, cancellationToken))
+            if (!await authorizer.IsAllowedAsync(call, "admin:ListUsers", cancellationToken)
+                || !await authorizer.IsAllowedAsync(call, Action, cancellationToken))
             {
                 throw AdminErrors.AccessDenied();
             }

@@ -22,7 +22,8 @@ internal sealed class ServiceAccounts(IdentityEditor identities, MinioKeys keys,
         var user = string.IsNullOrEmpty(name) ? call.Caller.User : name == RootName(call) ? null : name;
         await authorizer.RequireForOwnerAsync(call, user, action, iamAction, cancellationToken);
         return user is not null ? await identities.GetAsync(call, IdentityKind.User, user, cancellationToken)
-            : await identities.FindAsync(call.Account, IdentityKind.AccountRoot, "", cancellationToken) ?? throw AdminErrors.NotFound(IdentityKind.User, RootName(call));
+            : await identities.FindAsync(call.Account, IdentityKind.AccountRoot, "", cancellationToken)
+                ?? throw AdminErrors.NotFound(IdentityKind.User, RootName(call));
     }
 
     /// <summary>Returns the service account identified by the <c>accessKey</c> query parameter.</summary>

@@ -83,7 +83,8 @@ internal sealed class UserOperations(IdentityEditor identities, MinioKeys keys, 
     }
 
     private async Task<JsonNode?> ListAsync(AdminCall call, CancellationToken cancellationToken)
-        => AdminViews.Map((await identities.ListAllAsync(call.Account, IdentityKind.User, cancellationToken)).Select(user => (user.Name, (JsonNode?)View(user))));
+        => AdminViews.Map((await identities.ListAllAsync(call.Account, IdentityKind.User, cancellationToken))
+            .Select(user => (user.Name, (JsonNode?)View(user))));
 
     private async Task<JsonNode?> GetAsync(AdminCall call, CancellationToken cancellationToken)
     {

@@ -26,7 +26,8 @@ internal sealed record IamArchive(
 
     /// <summary>Whether every required file is present.</summary>
     [JsonIgnore]
-    public bool IsComplete => this is { Policies: not null, Users: not null, Groups: not null, ServiceAccounts: not null, UserMappings: not null, GroupMappings: not null };
+    public bool IsComplete
+        => this is { Policies: not null, Users: not null, Groups: not null, ServiceAccounts: not null, UserMappings: not null, GroupMappings: not null };
 
     /// <summary>Combines the files of a ZIP archive into one JSON object, with a property for each file.</summary>
     /// <exception cref="InvalidDataException">The file is not a complete IAM export, or is too large.</exception>
@@ -69,7 +70,8 @@ internal sealed record IamArchive(
         {
             // The reader removes a byte order mark and decodes UTF-16, in case the file was edited.
             using var reader = new StreamReader(new MemoryStream(bytes));
-            return JsonNode.Parse(await reader.ReadToEndAsync(cancellationToken), documentOptions: new JsonDocumentOptions { AllowDuplicateProperties = false });
+            return JsonNode.Parse(
+                await reader.ReadToEndAsync(cancellationToken), documentOptions: new JsonDocumentOptions { AllowDuplicateProperties = false });
         }
         catch (JsonException e)
         {

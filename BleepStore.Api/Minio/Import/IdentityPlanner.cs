@@ -74,7 +74,8 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
         var external = Sorted(archive.UserMappings).Concat(Sorted(archive.ExternalMappings)).Where(pair => archive.Users?.ContainsKey(pair.Key) != true)
             .Concat(Sorted(archive.GroupMappings).Where(pair => archive.Groups?.ContainsKey(pair.Key) != true));
         plan.Problems.AddRange(external.Where(pair => !string.IsNullOrEmpty(pair.Value?.Policy)).Select(pair
-            => $"policy mapping {pair.Key}: Not imported, because it belongs to an LDAP or OpenID Connect identity. Attach {pair.Value?.Policy} to a role instead."));
+            => $"policy mapping {pair.Key}: Not imported, because it belongs to an LDAP or OpenID Connect identity. "
+                + $"Attach {pair.Value?.Policy} to a role instead."));
         return users;
     }
 
@@ -102,7 +103,8 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
         }
     }
 
-    private static IEnumerable<KeyValuePair<string, T>> Sorted<T>(Dictionary<string, T>? items) => (items ?? []).OrderBy(pair => pair.Key, StringComparer.Ordinal);
+    private static IEnumerable<KeyValuePair<string, T>> Sorted<T>(Dictionary<string, T>? items)
+        => (items ?? []).OrderBy(pair => pair.Key, StringComparer.Ordinal);
 
     private static (IdentityKind Kind, string Key) KeyOf(IdentityKind kind, string name) => (kind, IdentityRecord.KeyOf(name));
 
@@ -156,8 +158,13 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
 
     private ImmutableArray<string> PoliciesOf(string subject, IamArchive.Mapping? mapping)
     {
-        var names = (mapping?.Policy ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Distinct(StringComparer.Ordinal).ToArray();
-        plan.Notes.AddRange(names.Where(name => !_policyArns.ContainsKey(name)).Select(name => $"{subject}: Ignored the policy {name}, which does not exist at the source."));
+        var names = (mapping?.Policy ?? "")
+            .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+            .Distinct(StringComparer.Ordinal)
+            .ToArray();
+        plan.Notes.AddRange(names
+            .Where(name => !_policyArns.ContainsKey(name))
+            .Select(name => $"{subject}: Ignored the policy {name}, which does not exist at the source."));
         return [.. names.Where(_policyArns.ContainsKey).Select(name => _policyArns[name])];
     }
 
@@ -166,7 +173,8 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
         var local = _local.GetValueOrDefault(KeyOf(IdentityKind.User, name));
         return !AccessKeys.IsAccessKey(name) ? $"The name must be {AccessKeys.AllowedAccessKeys}."
             : !MinioKeys.IsSecret(user?.SecretKey ?? "") ? $"The secret key must be {MinioKeys.AllowedSecrets}."
-            : _claimed.Contains(KeyOf(IdentityKind.User, name)) || (local is not null && local.Name != name) ? "The name differs from another user's name only in case."
+            : _claimed.Contains(KeyOf(IdentityKind.User, name)) || (local is not null && local.Name != name)
+                ? "The name differs from another user's name only in case."
             : local is not null && !ImportMark.IsImported(local) ? "A user with this name exists on this server and was not created by an import."
             : await keys.FindAsync(name, cancellationToken) is { } key && (key.IsAccountRoot || key.AccountId != account || key.PrincipalId != name)
                 ? "The access key belongs to another identity on this server."
@@ -201,20 +209,24 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
     {
         var bare = wanted with { AttachedPolicies = [], Groups = [] };
         var status = await identities.CreateAsync(bare with { Tags = ImportMark.For(bare) }, int.MaxValue, cancellationToken);
-        return status != IdentityStatus.Done || (wanted.AttachedPolicies.IsEmpty && wanted.Groups.IsEmpty) ? status : await UpdateAsync(bare, wanted, cancellationToken);
+        return status != IdentityStatus.Done || (wanted.AttachedPolicies.IsEmpty && wanted.Groups.IsEmpty)
+            ? status
+            : await UpdateAsync(bare, wanted, cancellationToken);
     }
 
     private ValueTask<IdentityStatus> UpdateAsync(IdentityRecord local, IdentityRecord wanted, CancellationToken cancellationToken)
     {
-        IdentityChange change = wanted.Document is { } document ? new ReplacePolicyDocument(document, wanted.SourceDocument, ImportMark.For(wanted)) : new ChangeAccess
-        {
-            Attach = IdentityEditor.Attachments(wanted.AttachedPolicies.Except(local.AttachedPolicies, StringComparer.Ordinal)),
-            Detach = IdentityEditor.Attachments(local.AttachedPolicies.Except(wanted.AttachedPolicies, StringComparer.Ordinal)),
-            Join = [.. wanted.Groups.Except(local.Groups, StringComparer.Ordinal)],
-            Leave = [.. local.Groups.Except(wanted.Groups, StringComparer.Ordinal)],
-            IsDisabled = wanted.IsDisabled == local.IsDisabled ? null : wanted.IsDisabled,
-            Tags = ImportMark.For(wanted),
-        };
+        IdentityChange change = wanted.Document is { } document
+            ? new ReplacePolicyDocument(document, wanted.SourceDocument, ImportMark.For(wanted))
+            : new ChangeAccess
+            {
+                Attach = IdentityEditor.Attachments(wanted.AttachedPolicies.Except(local.AttachedPolicies, StringComparer.Ordinal)),
+                Detach = IdentityEditor.Attachments(local.AttachedPolicies.Except(wanted.AttachedPolicies, StringComparer.Ordinal)),
+                Join = [.. wanted.Groups.Except(local.Groups, StringComparer.Ordinal)],
+                Leave = [.. local.Groups.Except(wanted.Groups, StringComparer.Ordinal)],
+                IsDisabled = wanted.IsDisabled == local.IsDisabled ? null : wanted.IsDisabled,
+                Tags = ImportMark.For(wanted),
+            };
         return identities.ChangeAsync(local, change, cancellationToken);
     }
 

@@ -56,7 +56,9 @@ internal sealed class KeyPlanner(IMetadataStore metadata, MinioKeys keys, IamArc
 
             if (!key.IsImported)
             {
-                plan.Problems.Add($"key {key.AccessKey}: An earlier import created this key, but this import does not include it. It was kept because it was changed on this server.");
+                plan.Problems.Add(
+                    $"key {key.AccessKey}: An earlier import created this key, but this import does not include it. "
+                        + "It was kept because it was changed on this server.");
             }
             else if (delete)
             {
@@ -64,7 +66,9 @@ internal sealed class KeyPlanner(IMetadataStore metadata, MinioKeys keys, IamArc
             }
             else
             {
-                plan.Problems.Add($"key {key.AccessKey}: An earlier import created this key, but this import does not include it. Add --delete to delete it from this server.");
+                plan.Problems.Add(
+                    $"key {key.AccessKey}: An earlier import created this key, but this import does not include it. "
+                        + "Add --delete to delete it from this server.");
             }
         }
     }
@@ -91,7 +95,9 @@ internal sealed class KeyPlanner(IMetadataStore metadata, MinioKeys keys, IamArc
         {
             Active = service.Status is "on" or "enabled",
             // In BleepStore, an account's root user has no user name. Replace ${aws:username} with the name of MinIO's root user.
-            Policy = user is null ? policy?.Replace("${aws:username}", JsonEncodedText.Encode(service.Parent!).Value, StringComparison.OrdinalIgnoreCase) : policy,
+            Policy = user is null
+                ? policy?.Replace("${aws:username}", JsonEncodedText.Encode(service.Parent!).Value, StringComparison.OrdinalIgnoreCase)
+                : policy,
             ExpiresAt = MinioKeys.ToExpiry(service.Expiration),
             Name = string.IsNullOrEmpty(service.Name) ? null : service.Name,
             Description = string.IsNullOrEmpty(service.Description) ? null : service.Description,
@@ -103,7 +109,11 @@ internal sealed class KeyPlanner(IMetadataStore metadata, MinioKeys keys, IamArc
         var subject = $"key {wanted.AccessKey}";
         if (await keys.FindAsync(wanted.AccessKey, cancellationToken) is not { } local)
         {
-            plan.Add(IamImportPhase.Keys, subject, isNew: true, token => keys.CreateAsync(wanted with { IsImported = true, WasImported = true }, int.MaxValue, token));
+            plan.Add(
+                IamImportPhase.Keys,
+                subject,
+                isNew: true,
+                token => keys.CreateAsync(wanted with { IsImported = true, WasImported = true }, int.MaxValue, token));
             return;
         }
 

@@ -96,7 +96,8 @@ internal sealed class OidcClient(BleepStoreOptions options, OidcSettings setting
     private static WebIdentityException DescribeFailure(HttpStatusCode status, string? error) => new(WebIdentityError.Rejected, error switch
     {
         "invalid_grant" => "The identity provider rejected the authorization code. It may have expired. Sign in again.",
-        "invalid_client" or "unauthorized_client" => "The identity provider rejected the console's credentials. Check console.oidc.client_id and console.oidc.client_secret.",
+        "invalid_client" or "unauthorized_client"
+            => "The identity provider rejected the console's credentials. Check console.oidc.client_id and console.oidc.client_secret.",
         null when status == HttpStatusCode.OK => "The identity provider returned no ID token. Allow the openid scope for the console's client.",
         _ => $"The identity provider's token endpoint returned HTTP {(int)status} ({LogText.Escape(error ?? "no error code", maxLength: 64)}).",
     });
@@ -125,7 +126,8 @@ internal sealed class OidcClient(BleepStoreOptions options, OidcSettings setting
 
             // The provider's TLS certificate may be signed by a private CA. The thumbprints to trust come from the provider's record in
             // IAM.
-            var registration = await metadata.FindIdentityAsync(settings.RootAccountId, IdentityKind.OidcProvider, OidcNames.NameOf(Client.Issuer), cancellationToken);
+            var registration = await metadata.FindIdentityAsync(
+                settings.RootAccountId, IdentityKind.OidcProvider, OidcNames.NameOf(Client.Issuer), cancellationToken);
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             timeout.CancelAfter(CallTimeout);
             return await call(new OidcProvider(Client.Issuer) { Thumbprints = registration?.Provider?.Thumbprints ?? [] }, timeout.Token);

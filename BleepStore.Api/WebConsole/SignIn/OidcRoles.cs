@@ -25,13 +25,16 @@ internal sealed class OidcRoles(OidcSettings settings, IMetadataStore metadata, 
 
     /// <summary>Converts the user's name to a valid role session name.</summary>
     public static string SessionNameOf(WebIdentityToken token)
-        => string.Concat(UserNameOf(token).Take(StsLimits.MaxSessionName).Select(c => char.IsAsciiLetterOrDigit(c) || "+=,.@-".Contains(c, StringComparison.Ordinal) ? c : '_'))
+        => string.Concat(
+            UserNameOf(token).Take(StsLimits.MaxSessionName)
+                .Select(c => char.IsAsciiLetterOrDigit(c) || "+=,.@-".Contains(c, StringComparison.Ordinal) ? c : '_'))
             .PadRight(StsLimits.MinSessionName, '_');
 
     /// <summary>Verifies the token and returns the roles whose trust policies allow it, in the configured order.</summary>
     /// <param name="configured">Role ARNs, or role names in the root account.</param>
     /// <exception cref="WebIdentityException">The token is invalid, or none of the roles exists.</exception>
-    public async Task<List<IdentityRecord>> ListAllowedAsync(IEnumerable<string> configured, WebIdentityToken token, IncomingRequest incoming, CancellationToken cancellationToken)
+    public async Task<List<IdentityRecord>> ListAllowedAsync(
+        IEnumerable<string> configured, WebIdentityToken token, IncomingRequest incoming, CancellationToken cancellationToken)
     {
         var name = SessionNameOf(token);
         var request = new QueryRequest(new S3Query([new("RoleSessionName", name, HasValue: true)]), Caller.Anonymous.Instance, incoming);
@@ -47,7 +50,10 @@ internal sealed class OidcRoles(OidcSettings settings, IMetadataStore metadata, 
 
             try
             {
-                var options = WebIdentityClaims.ReadSessionOptions(token, name) with { Identity = await sts.VerifyAsync(token, role.AccountId, cancellationToken) };
+                var options = WebIdentityClaims.ReadSessionOptions(token, name) with
+                {
+                    Identity = await sts.VerifyAsync(token, role.AccountId, cancellationToken),
+                };
                 isVerified = true;
                 if (sts.IsTrusted(request, role, options))
                 {

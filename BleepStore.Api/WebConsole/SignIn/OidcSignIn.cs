@@ -20,7 +20,8 @@ internal sealed class OidcSignIn(BleepStoreOptions options, S3RequestParser pars
     private const int MaxFormBytes = 16 * 1024;
 
     /// <summary>Returns true if the request is for one of these endpoints.</summary>
-    public bool CanHandle(HttpContext context) => options.Console.Oidc is not null && (context.Request.Method, context.Request.Path.Value) is ("POST", StartPath or TokenPath);
+    public bool CanHandle(HttpContext context)
+        => options.Console.Oidc is not null && (context.Request.Method, context.Request.Path.Value) is ("POST", StartPath or TokenPath);
 
     /// <summary>Handles the request and writes a JSON response.</summary>
     public async Task HandleAsync(HttpContext context, string requestId)
@@ -35,8 +36,12 @@ internal sealed class OidcSignIn(BleepStoreOptions options, S3RequestParser pars
         catch (WebIdentityException e)
         {
             body = Fail(context, record, e.Error == WebIdentityError.Unreachable
-                ? new S3Error(StatusCodes.Status502BadGateway, "ProviderUnreachable", $"The server cannot reach the identity provider at {client.Issuer}. Try again later.")
-                : new S3Error(StatusCodes.Status403Forbidden, "SignInFailed", e.Reason is { } reason ? $"The identity provider is misconfigured: {reason}" : e.Message));
+                ? new S3Error(
+                    StatusCodes.Status502BadGateway,
+                    "ProviderUnreachable",
+                    $"The server cannot reach the identity provider at {client.Issuer}. Try again later.")
+                : new S3Error(
+                    StatusCodes.Status403Forbidden, "SignInFailed", e.Reason is { } reason ? $"The identity provider is misconfigured: {reason}" : e.Message));
         }
         catch (S3Exception e)
         {
@@ -99,13 +104,20 @@ internal sealed class OidcSignIn(BleepStoreOptions options, S3RequestParser pars
         var allowed = await roles.ListAllowedAsync(client.Roles, token, incoming, cancellationToken);
         return allowed.Count == 0
             ? throw new S3Exception(new S3Error(
-                StatusCodes.Status403Forbidden, "NoRole", $"{OidcRoles.UserNameOf(token)} is not allowed to use any of the console's roles. Ask your administrator for access."))
+                StatusCodes.Status403Forbidden,
+                "NoRole",
+                $"{OidcRoles.UserNameOf(token)} is not allowed to use any of the console's roles. Ask your administrator for access."))
             : new JsonObject
             {
                 ["id_token"] = token.Text,
                 ["name"] = OidcRoles.UserNameOf(token),
                 ["session_name"] = OidcRoles.SessionNameOf(token),
-                ["roles"] = new JsonArray([.. allowed.Select(role => new JsonObject { ["arn"] = IdentityArn.Of(role), ["name"] = role.Name, ["seconds"] = role.MaxSessionSeconds })]),
+                ["roles"] = new JsonArray([.. allowed.Select(role => new JsonObject
+                {
+                    ["arn"] = IdentityArn.Of(role),
+                    ["name"] = role.Name,
+                    ["seconds"] = role.MaxSessionSeconds,
+                })]),
             };
     }
 

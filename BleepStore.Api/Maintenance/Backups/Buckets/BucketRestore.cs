@@ -27,7 +27,8 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
 
     private readonly RestorePlanner _planner = new(metadata, reader);
 
-    public async Task RunAsync(IBackupTarget target, BucketRestoreSettings settings, BucketRestoreReport report, CheckRun progress, CancellationToken cancellationToken)
+    public async Task RunAsync(
+        IBackupTarget target, BucketRestoreSettings settings, BucketRestoreReport report, CheckRun progress, CancellationToken cancellationToken)
     {
         progress.Begin("metadata");
         var repository = new BackupRepository(target);
@@ -41,7 +42,8 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
         var source = await SnapshotBucket.GetAsync(repository, manifest, settings.Bucket, cancellationToken);
         if (settings.Prefix.Length > 0 && !await source.ReadAsync(settings.Prefix, cancellationToken).AnyAsync(cancellationToken))
         {
-            throw new BackupTargetException($"Snapshot {manifest.Name} has no objects with that prefix in {settings.Bucket}. Check the prefix, or choose another snapshot.");
+            throw new BackupTargetException(
+                $"Snapshot {manifest.Name} has no objects with that prefix in {settings.Bucket}. Check the prefix, or choose another snapshot.");
         }
 
         using var catalog = new PackCatalog(repository);
@@ -57,7 +59,11 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
             {
                 await Parallel.ForEachAsync(
                     group,
-                    new ParallelOptions { MaxDegreeOfParallelism = group.Key ? ConcurrentLargeKeys : ConcurrentSmallKeys, CancellationToken = cancellationToken },
+                    new ParallelOptions
+                    {
+                        MaxDegreeOfParallelism = group.Key ? ConcurrentLargeKeys : ConcurrentSmallKeys,
+                        CancellationToken = cancellationToken,
+                    },
                     (versions, token) => RestoreKeyAsync(context, versions, token));
             }
         }
@@ -75,7 +81,9 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
             return name;
         }
 
-        var snapshots = await repository.ReadManifestsAsync(cancellationToken).Select(manifest => (manifest.Name, manifest.Timeline)).ToListAsync(cancellationToken);
+        var snapshots = await repository.ReadManifestsAsync(cancellationToken)
+            .Select(manifest => (manifest.Name, manifest.Timeline))
+            .ToListAsync(cancellationToken);
         if (snapshots.TrueForAll(snapshot => snapshot.Timeline == snapshots[0].Timeline))
         {
             return name;
@@ -87,7 +95,8 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
         var foreign = snapshots.Where(snapshot => snapshot.Timeline != own).Select(snapshot => snapshot.Name);
         return BackupRepository.FindSnapshot((await repository.ListSnapshotsAsync(cancellationToken)).RemoveRange(foreign), selector)
             ?? throw new BackupTargetException(
-                $"{repository.Target.Name} has snapshots from several copies of the store, and this server's copy wrote none of the matching snapshots. Pass a full name from 'bleepstore backup list' to --snapshot.");
+                $"{repository.Target.Name} has snapshots from several copies of the store, and this server's copy wrote none of the matching snapshots. "
+                    + "Pass a full name from 'bleepstore backup list' to --snapshot.");
     }
 
     private async ValueTask RestoreKeyAsync(Context context, IEnumerable<SnapshotVersion> versions, CancellationToken cancellationToken)
@@ -133,7 +142,8 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
     private async Task<bool> TryWriteAsync(Context context, SnapshotVersion version, List<RestoreStep> steps, CancellationToken cancellationToken)
     {
         var (record, format) = (version.Record, context.Source.Manifest.Format);
-        if (version.Parts.Count != record.PartCount || version.Parts.Append(version.Row).Any(row => SnapshotCheck.FindLost(row, format, context.Catalog.Contains).Any()))
+        if (version.Parts.Count != record.PartCount
+            || version.Parts.Append(version.Row).Any(row => SnapshotCheck.FindLost(row, format, context.Catalog.Contains).Any()))
         {
             throw new InvalidDataException("the data is missing or corrupt in the backup");
         }
@@ -160,12 +170,14 @@ internal sealed class BucketRestore(IMetadataStore metadata, BlobWriter blobs, O
 
             if (outcome.Status is WriteStatus.ByteQuotaExceeded or WriteStatus.ObjectQuotaExceeded)
             {
-                throw new BackupTargetException($"The restore would exceed the quota of bucket {bucket.Name}. Raise it with 'bleepstore bucket quota set', then run the restore again.");
+                throw new BackupTargetException(
+                    $"The restore would exceed the quota of bucket {bucket.Name}. Raise it with 'bleepstore bucket quota set', then run the restore again.");
             }
 
             if (!outcome.IsDone)
             {
-                throw new BackupTargetException($"A client changed bucket {bucket.Name} or aborted an upload during the restore ({outcome.Status}). Run the restore again.");
+                throw new BackupTargetException(
+                    $"A client changed bucket {bucket.Name} or aborted an upload during the restore ({outcome.Status}). Run the restore again.");
             }
 
             context.Progress.CountBytes(record.Size);

@@ -7,7 +7,8 @@ namespace BleepStore.Api.Maintenance.Backups.Buckets;
 /// <param name="Unchanged">Versions that the store already has.</param>
 /// <param name="Conflicts">Versions that were skipped because the store has different data under their key.</param>
 /// <param name="ConflictKeys">The keys of the first <see cref="CheckRun.MaxRetainedFindings"/> conflicts.</param>
-internal sealed record BucketRestoreResult(bool DryRun, long Restored, long RestoredBytes, long Unchanged, long Conflicts, string[] ConflictKeys, string[] Notes)
+internal sealed record BucketRestoreResult(
+    bool DryRun, long Restored, long RestoredBytes, long Unchanged, long Conflicts, string[] ConflictKeys, string[] Notes)
 {
     /// <summary>Distinguishes this record from the other lines of <c>--json</c> output.</summary>
     public string Type { get; init; } = "result";

@@ -14,7 +14,8 @@ internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider t
 {
     /// <summary>Returns the destination bucket, or null if it does not exist and this is a dry run.</summary>
     /// <exception cref="BackupTargetException">The bucket cannot receive the objects. Nothing was changed.</exception>
-    public async Task<BucketRecord?> PrepareAsync(BucketRecord source, BucketRestoreSettings settings, BucketRestoreReport report, CancellationToken cancellationToken)
+    public async Task<BucketRecord?> PrepareAsync(
+        BucketRecord source, BucketRestoreSettings settings, BucketRestoreReport report, CancellationToken cancellationToken)
     {
         var name = settings.ToBucket ?? source.Name;
         if (await metadata.FindBucketAsync(name, cancellationToken) is null)
@@ -29,7 +30,9 @@ internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider t
 
         if (bucket.OwnerId != source.OwnerId && settings.ToBucket is null)
         {
-            throw new BackupTargetException($"Bucket {name} now belongs to another account. To restore the objects into it anyway and make that account their owner, pass --to-bucket {name}.");
+            throw new BackupTargetException(
+                $"Bucket {name} now belongs to another account. "
+                    + $"To restore the objects into it anyway and make that account their owner, pass --to-bucket {name}.");
         }
 
         var feature = source.ObjectLockEnabled && !bucket.ObjectLockEnabled ? "Object Lock"
@@ -37,7 +40,9 @@ internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider t
             : null;
         if (feature is not null)
         {
-            throw new BackupTargetException($"The bucket in the snapshot uses {feature}, but {name} does not. Enable {feature} on {name}, or restore into a new bucket with --to-bucket.");
+            throw new BackupTargetException(
+                $"The bucket in the snapshot uses {feature}, but {name} does not. "
+                    + $"Enable {feature} on {name}, or restore into a new bucket with --to-bucket.");
         }
 
         if (bucket.Configurations.ContainsKey(LifecycleConfiguration.Document.Name))
@@ -50,7 +55,9 @@ internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider t
             await new CountUsage(name, bucket.BucketId) { Time = time.GetUtcNow() }.RunToEndAsync(metadata, cancellationToken);
         }
 
-        if (!settings.IsDryRun && source.Configurations.ContainsKey(ObjectVersions.ImportConfiguration) && !bucket.Configurations.ContainsKey(ObjectVersions.ImportConfiguration))
+        if (!settings.IsDryRun
+            && source.Configurations.ContainsKey(ObjectVersions.ImportConfiguration)
+            && !bucket.Configurations.ContainsKey(ObjectVersions.ImportConfiguration))
         {
             await AllowImportedVersionIdsAsync(bucket, cancellationToken);
         }
@@ -77,7 +84,8 @@ internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider t
     {
         if (await metadata.FindAccountAsync(source.OwnerId, cancellationToken) is null)
         {
-            throw new BackupTargetException($"The account that owned {source.Name} does not exist in this store. Create a bucket and pass it with --to-bucket.");
+            throw new BackupTargetException(
+                $"The account that owned {source.Name} does not exist in this store. Create a bucket and pass it with --to-bucket.");
         }
 
         // Always omit the lifecycle rules, because they could expire the objects as they arrive. If the bucket gets a new name, also omit

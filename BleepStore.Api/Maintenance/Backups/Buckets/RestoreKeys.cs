@@ -54,7 +54,8 @@ internal sealed class RestoreKeys(ObjectKeys keys, StoreKeys storeKeys, RootKey 
         }
         catch (RootKeyException e)
         {
-            throw new InvalidDataException($"its encryption key is unavailable; the restore needs the root key {manifest.RootKeyId} or the KMS key that encrypted the object", e);
+            throw new InvalidDataException(
+                $"its encryption key is unavailable; the restore needs the root key {manifest.RootKeyId} or the KMS key that encrypted the object", e);
         }
     }
 }

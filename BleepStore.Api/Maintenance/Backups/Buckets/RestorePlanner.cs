@@ -36,7 +36,9 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
         if (existing is null && version.Order > latest.Order)
         {
             // A user may have removed this delete marker to recover the object. Restoring the marker would hide the object again.
-            return version.IsDeleteMarker && !latest.IsDeleteMarker ? ([], true) : ([new RestoreStep(RestoreMode.Original, version.Order, latest.Order)], false);
+            return version.IsDeleteMarker && !latest.IsDeleteMarker
+                ? ([], true)
+                : ([new RestoreStep(RestoreMode.Original, version.Order, latest.Order)], false);
         }
 
         if (existing is null)
@@ -67,7 +69,8 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
         // older null version may hold data that the write would destroy.
         var replacesData = !latest.IsDeleteMarker
             || (bucket.Versioning != VersioningState.Enabled
-                && await metadata.FindVersionAsync(bucket.BucketId, version.Key, ObjectRecord.NullVersion, cancellationToken) is { IsDeleteMarker: false } hidden
+                && await metadata.FindVersionAsync(bucket.BucketId, version.Key, ObjectRecord.NullVersion, cancellationToken)
+                    is { IsDeleteMarker: false } hidden
                 && !(HasSameContent(hidden, version) && HasSameEncryption(hidden, version)));
         return replacesData && !overwrite ? (steps, true) : ([.. steps, new RestoreStep(RestoreMode.NewVersion, version.Order, latest.Order)], false);
     }

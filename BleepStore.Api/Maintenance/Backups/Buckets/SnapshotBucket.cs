@@ -11,7 +11,8 @@ internal sealed record SnapshotVersion(SnapshotRow Row, ObjectRecord Record, Lis
 /// <summary>One bucket in a snapshot.</summary>
 /// <param name="StoreKeys">The SSE-S3 keys of the store that was backed up, encrypted with that store's root key.</param>
 /// <param name="FirstChunk">The index of the chunk (metadata file) where the bucket's rows start.</param>
-internal sealed record SnapshotBucket(BackupRepository Repository, SnapshotManifest Manifest, BucketRecord Record, List<StoreKeyRecord> StoreKeys, int FirstChunk)
+internal sealed record SnapshotBucket(
+    BackupRepository Repository, SnapshotManifest Manifest, BucketRecord Record, List<StoreKeyRecord> StoreKeys, int FirstChunk)
 {
     private const int RowsPerBatch = 500;
 

@@ -81,7 +81,10 @@ internal sealed class VersionWriter(IMetadataStore metadata, BlobWriter blobs, P
     {
         if (row.Segments is not [var segment])
         {
-            return row.Segments.IsEmpty ? WrittenContent.Empty : throw new InvalidDataException("its data is stored in several segments, which a bucket restore does not support; restore the whole store instead");
+            return row.Segments.IsEmpty
+                ? WrittenContent.Empty
+                : throw new InvalidDataException(
+                    "its data is stored in several segments, which a bucket restore does not support; restore the whole store instead");
         }
 
         var stored = BlobWriter.ToBlob(segment);
@@ -95,7 +98,10 @@ internal sealed class VersionWriter(IMetadataStore metadata, BlobWriter blobs, P
         var written = await blobs.WriteAsync(bucket.Name, key, content, stored.Length, isPart: !(isCurrentObject && isPlain), dataKey: null, cancellationToken);
         return isPlain
             ? written
-            : written with { Segments = [.. written.Segments.Select(copy => copy with { Length = segment.Length, KeySalt = DataKey.PinBlobId(segment.KeySalt, stored.Id) })] };
+            : written with
+            {
+                Segments = [.. written.Segments.Select(copy => copy with { Length = segment.Length, KeySalt = DataKey.PinBlobId(segment.KeySalt, stored.Id) })],
+            };
     }
 
     private RestoreVersion CreateCommand(ObjectRecord version, RestoreStep step) => new()

@@ -26,7 +26,8 @@ internal sealed record S3Access(string? EndpointUrl, string? Region, AWSCredenti
     /// </summary>
     /// <param name="service">Selects the endpoint environment variable. For example, <c>S3</c> selects <c>AWS_ENDPOINT_URL_S3</c>.</param>
     /// <exception cref="BackupTargetException">The profile is missing or unreadable.</exception>
-    public static S3Access Read(string? endpointUrl, string? region, bool useManagedIdentity, IReadOnlyDictionary<string, string> environment, string service = "S3")
+    public static S3Access Read(
+        string? endpointUrl, string? region, bool useManagedIdentity, IReadOnlyDictionary<string, string> environment, string service = "S3")
     {
         try
         {
@@ -54,7 +55,8 @@ internal sealed record S3Access(string? EndpointUrl, string? Region, AWSCredenti
     {
         if (EndpointUrl is not null && (!Uri.TryCreate(EndpointUrl, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https")))
         {
-            throw new BackupTargetException($"{EndpointUrl} is not a valid {service} endpoint. Use a URL such as https://{service.ToLowerInvariant()}.example.com.");
+            throw new BackupTargetException(
+                $"{EndpointUrl} is not a valid {service} endpoint. Use a URL such as https://{service.ToLowerInvariant()}.example.com.");
         }
 
         // Validate the region here. The SDK validates it too, but the SDK's exception would be reported as an internal error.
