@@ -15,7 +15,8 @@ root.Subcommands.Add(new PostgresCommand());
 try
 {
     // After Ctrl-C, allow time to stop the child servers and delete their data.
-    return await root.Parse(args).InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = TimeSpan.FromSeconds(30) });
+    return await root.Parse(args)
+        .InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = TimeSpan.FromSeconds(30) });
 }
 catch (LoadException e)
 {

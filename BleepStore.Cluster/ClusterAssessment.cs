@@ -30,7 +30,8 @@ internal static class ClusterAssessment
             Warnings = status.Nodes.Length == 1 ? [] : FindRejoinWarnings(status),
             UnderReplicatedBlobs = pool?.UnderReplicated.Blobs,
             UnderReplicatedBytes = pool?.UnderReplicated.Bytes,
-            Nodes = [.. status.Nodes.Select(node => node with { SafeToStop = hasQuorum && outsiders.Length == 0 && IsSafeToStop(status, node) && IsDispensable(pool, node) })],
+            Nodes = [.. status.Nodes.Select(
+                node => node with { SafeToStop = hasQuorum && outsiders.Length == 0 && IsSafeToStop(status, node) && IsDispensable(pool, node) })],
         };
     }
 
@@ -45,9 +46,12 @@ internal static class ClusterAssessment
     // After the set of disks changes, the pool checks where the shards (replicas or erasure-coded pieces) of every blob are stored. Until
     // that check finishes, the count of under-replicated blobs may be too low, so the check itself is reported as a problem.
     private static ImmutableArray<string> FindProblems(PoolStatus? pool)
-        => pool is { IsSurveying: true, Problems.IsEmpty: true } ? ["The cluster is checking the placement of all objects after a change of its disks."] : pool?.Problems ?? [];
+        => pool is { IsSurveying: true, Problems.IsEmpty: true }
+            ? ["The cluster is checking the placement of all objects after a change of its disks."]
+            : pool?.Problems ?? [];
 
-    private static bool IsDispensable(PoolStatus? pool, ClusterNodeStatus node) => pool is null || node.State == "expected" || pool.Nodes.GetValueOrDefault(node.Id).IsDispensable;
+    private static bool IsDispensable(PoolStatus? pool, ClusterNodeStatus node)
+        => pool is null || node.State == "expected" || pool.Nodes.GetValueOrDefault(node.Id).IsDispensable;
 
     private static IEnumerable<string> FindProblems(ClusterStatus status, ClusterNodeStatus node, bool hasPoolProblems)
     {
@@ -74,7 +78,8 @@ internal static class ClusterAssessment
         var others = status.Nodes.Where(other => other.Addr != node.Addr && other.State != "expected").ToList();
         var voters = status.Nodes.Count(other => other.State is not ("expected" or "learner"));
         return others.Count > voters / 2
-            && others.TrueForAll(other => other is { State: "leader" or "follower", Health: { IsReady: true, MetadataLag: not null } } && !MayLackReplicas(status, other));
+            && others.TrueForAll(
+                other => other is { State: "leader" or "follower", Health: { IsReady: true, MetadataLag: not null } } && !MayLackReplicas(status, other));
     }
 
     private static bool MayLackReplicas(ClusterStatus status, ClusterNodeStatus node)

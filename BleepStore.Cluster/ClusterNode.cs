@@ -38,7 +38,14 @@ internal sealed class ClusterNode : IAsyncDisposable
     private volatile ReplicatedRowStore? _rows;
 
     private ClusterNode(
-        ClusterSettings settings, ClusterCertificates certificates, PeerServer server, StaleNodeDetector detector, EtcdProcess? etcd, IMembership membership, TimeProvider time, ILoggerFactory loggers)
+        ClusterSettings settings,
+        ClusterCertificates certificates,
+        PeerServer server,
+        StaleNodeDetector detector,
+        EtcdProcess? etcd,
+        IMembership membership,
+        TimeProvider time,
+        ILoggerFactory loggers)
     {
         (_settings, _certificates, _server, _detector, _etcd, _membership) = (settings, certificates, server, detector, etcd, membership);
         (_loggers, _logger) = (loggers, loggers.CreateLogger<ClusterNode>());
@@ -70,7 +77,13 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// <param name="fatal">Called if the node must stop: it was removed from the cluster, or it holds a different store.</param>
     [SuppressMessage("Reliability", "CA2000", Justification = "The node disposes them.")]
     public static async Task<ClusterNode> StartAsync(
-        ClusterSettings settings, bool hasBlobs, bool isConverting, TimeProvider time, ILoggerFactory loggers, Action<string> fatal, CancellationToken cancellationToken)
+        ClusterSettings settings,
+        bool hasBlobs,
+        bool isConverting,
+        TimeProvider time,
+        ILoggerFactory loggers,
+        Action<string> fatal,
+        CancellationToken cancellationToken)
     {
         var certificates = ClusterCertificates.Create(settings.Secret, settings.Self.Host, time.GetUtcNow());
         var logger = loggers.CreateLogger<ClusterNode>();
@@ -89,7 +102,8 @@ internal sealed class ClusterNode : IAsyncDisposable
             EtcdProcess StartEtcd() => new(settings, certificates, detector, hasBlobs, time, logger, fatal);
             using (var none = new PeerReplicas([], certificates, time))
             {
-                ReplicatedRowStore OpenOwnRows() => OpenRows(settings with { Others = [] }, certificates, detector.OwnGeneration, none, maxCommits: null, time, logger);
+                ReplicatedRowStore OpenOwnRows()
+                    => OpenRows(settings with { Others = [] }, certificates, detector.OwnGeneration, none, maxCommits: null, time, logger);
                 await ClusterRecovery.DiscardEtcdAsync(settings, StartEtcd, OpenOwnRows, time, cancellationToken);
             }
 
@@ -145,7 +159,14 @@ internal sealed class ClusterNode : IAsyncDisposable
     public static IRowStore OpenRowsForCommand(ClusterSettings settings, TimeProvider time)
     {
         var certificates = ClusterCertificates.Create(settings.Secret, settings.Self.Host, time.GetUtcNow());
-        return OpenRows(settings, certificates, new EtcdGeneration(settings), new PeerReplicas(PeerRegistry.GetPeers(settings), certificates, time), maxCommits: null, time, NullLogger.Instance);
+        return OpenRows(
+            settings,
+            certificates,
+            new EtcdGeneration(settings),
+            new PeerReplicas(PeerRegistry.GetPeers(settings), certificates, time),
+            maxCommits: null,
+            time,
+            NullLogger.Instance);
     }
 
     /// <summary>
@@ -153,7 +174,8 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// Returns 64 hex digits.
     /// </summary>
     public static string DeriveRootKey(string secret)
-        => Convert.ToHexStringLower(HKDF.DeriveKey(HashAlgorithmName.SHA256, Encoding.UTF8.GetBytes(secret), 32, salt: [], info: "bleepstore root key"u8.ToArray()));
+        => Convert.ToHexStringLower(
+            HKDF.DeriveKey(HashAlgorithmName.SHA256, Encoding.UTF8.GetBytes(secret), 32, salt: [], info: "bleepstore root key"u8.ToArray()));
 
     /// <summary>Opens the cluster metadata for the server.</summary>
     public IRowStore OpenRows(TimeProvider time)
@@ -168,7 +190,11 @@ internal sealed class ClusterNode : IAsyncDisposable
     public async Task<IDiskSet> ShareDisksAsync(IDiskSet local, TimeProvider time, CancellationToken cancellationToken)
     {
         var (stopping, storeId) = (_shutdown.Token, _replica?.FindStoreId());
-        var disks = new ClusterDisks(_settings.Self, local, _server, _certificates, time, _logger) { StoreId = storeId, RefreshPeers = () => RefreshMembershipAsync(stopping) };
+        var disks = new ClusterDisks(_settings.Self, local, _server, _certificates, time, _logger)
+        {
+            StoreId = storeId,
+            RefreshPeers = () => RefreshMembershipAsync(stopping),
+        };
         try
         {
             disks.SetPeers(PeerRegistry.GetPeers(_settings));
@@ -217,7 +243,8 @@ internal sealed class ClusterNode : IAsyncDisposable
             File.Delete(path + ".new");
             await Task.Run(() => rows.CopyTo(path + ".new"), cancellationToken);
             File.Move(path + ".new", path, overwrite: true);
-            return new ClusterSnapshot(path, new FileInfo(path).Length, status.Term, status.Nodes.FirstOrDefault(node => node.Id == _settings.Self.Id)?.AppliedIndex ?? 0);
+            return new ClusterSnapshot(
+                path, new FileInfo(path).Length, status.Term, status.Nodes.FirstOrDefault(node => node.Id == _settings.Self.Id)?.AppliedIndex ?? 0);
         }
         catch (IOException e)
         {
@@ -252,7 +279,9 @@ internal sealed class ClusterNode : IAsyncDisposable
     {
         var members = await FindMembersAsync(cancellationToken);
         var leaving = members.FirstOrDefault(member => member.Peer.Id == name || member.Peer.Addr == name)
-            ?? throw new ClusterChangeException($"Node {name} was not found. The members are: {string.Join(", ", members.Select(member => member.Peer.Id.Length == 0 ? member.Peer.Addr : member.Peer.Id))}.");
+            ?? throw new ClusterChangeException(
+                $"Node {name} was not found. "
+                + $"The members are: {string.Join(", ", members.Select(member => member.Peer.Id.Length == 0 ? member.Peer.Addr : member.Peer.Id))}.");
         if (members.Length == 1)
         {
             throw new ClusterChangeException($"Cannot remove {name} because it is the only node.");
@@ -268,7 +297,9 @@ internal sealed class ClusterNode : IAsyncDisposable
             ImmutableArray<string> incomplete = Pool is { } pool && !await pool.TryDrainAsync(leaving.Peer.Id, cancellationToken)
                 ? [.. members.Where(member => member != leaving).Select(member => member.Peer.Id.Length == 0 ? member.Peer.Addr : member.Peer.Id)]
                 : [];
-            incomplete = incomplete.IsEmpty && _replica is { } rows ? await _peerReplicas.FindBehindAsync(rows.Sync(), leaving.Peer, cancellationToken) : incomplete;
+            incomplete = incomplete.IsEmpty && _replica is { } rows
+                ? await _peerReplicas.FindBehindAsync(rows.Sync(), leaving.Peer, cancellationToken)
+                : incomplete;
             if (!incomplete.IsEmpty)
             {
                 return new ClusterRemoval("copying", incomplete);
@@ -298,7 +329,13 @@ internal sealed class ClusterNode : IAsyncDisposable
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The store owns its log.")]
     private static ReplicatedRowStore OpenRows(
-        ClusterSettings settings, ClusterCertificates certificates, EtcdGeneration generation, PeerReplicas replicas, int? maxCommits, TimeProvider time, ILogger logger)
+        ClusterSettings settings,
+        ClusterCertificates certificates,
+        EtcdGeneration generation,
+        PeerReplicas replicas,
+        int? maxCommits,
+        TimeProvider time,
+        ILogger logger)
     {
         var members = PeerRegistry.GetPeers(settings).Select(peer => peer.EtcdClient).Prepend(settings.Self.EtcdClient);
         var etcd = settings.Etcd ?? new EtcdOptions([.. members], Tls: certificates.ClientOptions) { GetClusterId = generation.GetClusterId };
@@ -369,7 +406,8 @@ internal sealed class ClusterNode : IAsyncDisposable
     {
         if (await _membership.FindAsync(cancellationToken) is { } members && members.Any(member => member.Peer.EtcdPeer == _settings.Self.EtcdPeer))
         {
-            ImmutableArray<ClusterMember> otherMembers = [.. members.Where(member => member.Peer.Id.Length > 0 && member.Peer.EtcdPeer != _settings.Self.EtcdPeer)];
+            ImmutableArray<ClusterMember> otherMembers =
+                [.. members.Where(member => member.Peer.Id.Length > 0 && member.Peer.EtcdPeer != _settings.Self.EtcdPeer)];
             _peerReplicas.SetPeers(otherMembers);
             _detector.ExpectedNodes = [.. members.Select(member => member.Peer).Where(peer => peer.Id.Length == 0 && peer.EtcdPeer != _settings.Self.EtcdPeer)];
             foreach (var learner in otherMembers.Where(member => member is { HasStarted: true, IsLearner: true }))

@@ -81,7 +81,8 @@ public interface IObjectStorage : IAsyncDisposable
 public sealed class StorageFullException(string message, Exception? innerException = null) : IOException(message, innerException);
 
 /// <summary>Thrown when the storage provider is unavailable. Maps to HTTP 503.</summary>
-public sealed class StorageUnavailableException(string message, bool isThrottled = false, Exception? innerException = null) : IOException(message, innerException)
+public sealed class StorageUnavailableException(string message, bool isThrottled = false, Exception? innerException = null)
+    : IOException(message, innerException)
 {
     /// <summary>Whether the provider is throttling requests.</summary>
     public bool IsThrottled { get; } = isThrottled;

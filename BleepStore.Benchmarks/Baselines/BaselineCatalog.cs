@@ -21,7 +21,9 @@ internal static class BaselineCatalog
     public static async Task RunAsync(string name, string directory, int sizeBytes, string readyFile, CancellationToken cancellationToken)
     {
         using var committer = name is "inline" or "file" ? new GroupCommitter(directory) : null;
-        await using var groups = name is "postgres" ? await PostgresGroupCommitter.OpenAsync(Environment.GetEnvironmentVariable("ConnectionStrings__postgres") ?? "", cancellationToken) : null;
+        await using var groups = name is "postgres"
+            ? await PostgresGroupCommitter.OpenAsync(Environment.GetEnvironmentVariable("ConnectionStrings__postgres") ?? "", cancellationToken)
+            : null;
         RequestDelegate handler = name switch
         {
             "noop" => static _ => Task.CompletedTask,

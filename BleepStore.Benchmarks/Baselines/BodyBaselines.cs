@@ -34,7 +34,8 @@ internal static class BodyBaselines
     public static RequestDelegate PutInline(GroupCommitter committer) => CreatePutHandler((path, eTag, body) => committer.AddAsync(path, eTag, body));
 
     /// <summary>Stores the body in a PostgreSQL row.</summary>
-    public static RequestDelegate PutInPostgres(PostgresGroupCommitter groups) => CreatePutHandler((path, _, body) => groups.AddAsync(Encoding.UTF8.GetBytes(path), body));
+    public static RequestDelegate PutInPostgres(PostgresGroupCommitter groups)
+        => CreatePutHandler((path, _, body) => groups.AddAsync(Encoding.UTF8.GetBytes(path), body));
 
     private static RequestDelegate CreatePutHandler(Func<string, string, byte[], Task> add) => async context =>
     {

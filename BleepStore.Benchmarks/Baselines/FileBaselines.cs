@@ -52,7 +52,8 @@ internal static class FileBaselines
         {
             var buffer = ArrayPool<byte>.Shared.Rent(StepBytes);
             var offset = 0L;
-            for (int filled; (filled = await context.Request.Body.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, context.RequestAborted)) > 0;)
+            for (int filled;
+                (filled = await context.Request.Body.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, context.RequestAborted)) > 0;)
             {
                 RandomAccess.Write(file, buffer.AsSpan(0, filled), offset);
                 offset += filled;

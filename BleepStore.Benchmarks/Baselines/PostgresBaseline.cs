@@ -10,7 +10,8 @@ internal static class PostgresBaseline
 {
     private const int BodyBytes = 1024;
 
-    public static async Task<LatencyHistogram> RunAsync(string connectionString, int writers, TimeSpan warmup, TimeSpan duration, CancellationToken cancellationToken)
+    public static async Task<LatencyHistogram> RunAsync(
+        string connectionString, int writers, TimeSpan warmup, TimeSpan duration, CancellationToken cancellationToken)
     {
         await using var groups = await PostgresGroupCommitter.OpenAsync(connectionString, cancellationToken);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -25,7 +26,9 @@ internal static class PostgresBaseline
             for (var number = 0; !end.IsCancellationRequested; number++)
             {
                 var started = Stopwatch.GetTimestamp();
-                await groups.AddAsync(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{writer:d4}/{number * 2654435761 % 1000003:d8}")), new byte[BodyBytes]);
+                await groups.AddAsync(
+                    Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{writer:d4}/{number * 2654435761 % 1000003:d8}")),
+                    new byte[BodyBytes]);
                 if (Stopwatch.GetElapsedTime(startedAt) > warmup)
                 {
                     lock (latency)

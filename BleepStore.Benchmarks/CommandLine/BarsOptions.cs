@@ -22,7 +22,8 @@ internal sealed class BarsOptions
     private readonly Option<string[]> _only = new("--only")
     {
         HelpName = "NAMES",
-        Description = $"Comma-separated groups to run: {string.Join(", ", TargetCatalog.Groups.Select(group => group.IsLong ? $"{group.Name} (long)" : group.Name))}",
+        Description = "Comma-separated groups to run: "
+            + $"{string.Join(", ", TargetCatalog.Groups.Select(group => group.IsLong ? $"{group.Name} (long)" : group.Name))}",
         CustomParser = result => result.Tokens.SelectMany(token => token.Value.Split(',')).ToArray(),
         DefaultValueFactory = _ => [],
     };
@@ -31,7 +32,11 @@ internal sealed class BarsOptions
     private readonly Option<double?> _seconds = new("--seconds") { HelpName = "N", Description = "Seconds per measurement (default: 3)" };
     private readonly Option<int?> _rounds = new("--rounds") { HelpName = "N", Description = "Number of interleaved rounds (default: 5)" };
     private readonly Option<Uri?> _peer = new("--peer") { HelpName = "URL", Description = "Another S3 server to compare with", CustomParser = UrlParser.Parse };
-    private readonly Option<PeerKind> _peerKind = new("--peer-kind") { HelpName = "KIND", Description = "Product at --peer, which selects the performance targets: minio, ceph or other (default: other)" };
+    private readonly Option<PeerKind> _peerKind = new("--peer-kind")
+    {
+        HelpName = "KIND",
+        Description = "Product at --peer, which selects the performance targets: minio, ceph or other (default: other)",
+    };
     private readonly EndpointOptions _peerServer = new("peer-");
     private readonly ReportOptions _reports = new();
 

@@ -11,7 +11,12 @@ internal sealed class EndpointOptions(string prefix)
     private readonly Option<string> _accessKey = new($"--{prefix}access-key") { HelpName = "KEY", DefaultValueFactory = _ => "bleepstore" };
     private readonly Option<string> _secretKey = new($"--{prefix}secret-key") { HelpName = "KEY", DefaultValueFactory = _ => "bleepstore-secret" };
     private readonly Option<string> _region = new($"--{prefix}region") { HelpName = "NAME", DefaultValueFactory = _ => "us-east-1" };
-    private readonly Option<string> _bucket = new($"--{prefix}bucket") { HelpName = "NAME", Description = "Bucket to use (created if missing)", DefaultValueFactory = _ => "benchmark" };
+    private readonly Option<string> _bucket = new($"--{prefix}bucket")
+    {
+        HelpName = "NAME",
+        Description = "Bucket to use (created if missing)",
+        DefaultValueFactory = _ => "benchmark",
+    };
     private readonly Option<int[]> _processes = new($"--{prefix}pid")
     {
         HelpName = "ID",

@@ -14,10 +14,19 @@ internal sealed class LoadOptions
     private readonly EndpointOptions _server = new("");
     private readonly EndpointOptions _peerServer = new("peer-");
     private readonly ReportOptions _reports = new();
-    private readonly Option<Uri?> _peer = new("--peer") { HelpName = "URL", Description = "Another S3 server to compare with, in alternating runs", CustomParser = UrlParser.Parse };
+    private readonly Option<Uri?> _peer = new("--peer")
+    {
+        HelpName = "URL",
+        Description = "Another S3 server to compare with, in alternating runs",
+        CustomParser = UrlParser.Parse,
+    };
     private readonly Option<string> _workload = new("--workload") { HelpName = "NAME", DefaultValueFactory = _ => "get" };
     private readonly ByteSizeOption _size = new("--size", "1KiB") { Description = "Object size" };
-    private readonly Option<int?> _keys = new("--keys") { HelpName = "N", Description = "Number of objects or uploads (default: 20,000; fewer for large objects)" };
+    private readonly Option<int?> _keys = new("--keys")
+    {
+        HelpName = "N",
+        Description = "Number of objects or uploads (default: 20,000; fewer for large objects)",
+    };
     private readonly Option<string> _form = new("--form")
     {
         HelpName = "FORM",
@@ -47,7 +56,10 @@ internal sealed class LoadOptions
     private readonly Option<double> _warmup = new("--warmup") { HelpName = "N", Description = "Warmup time in seconds", DefaultValueFactory = _ => 2 };
     private readonly Option<int?> _requests = new("--requests") { HelpName = "N", Description = "Stop after this many requests and skip the warmup" };
     private readonly Option<int?> _rounds = new("--rounds") { HelpName = "N", Description = "Runs per server (default: 1, or 5 with --peer)" };
-    private readonly Option<bool> _unprepared = new("--unprepared") { Description = "Do not create test data. Use this if the data exists or the target is a baseline server from the 'spike' command" };
+    private readonly Option<bool> _unprepared = new("--unprepared")
+    {
+        Description = "Do not create test data. Use this if the data exists or the target is a baseline server from the 'spike' command",
+    };
 
     public LoadOptions()
     {

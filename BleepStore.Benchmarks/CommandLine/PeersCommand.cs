@@ -22,14 +22,17 @@ internal sealed class PeersCommand : Command
     };
 
     private readonly PositiveOption<double> _seconds = new("--seconds", "Seconds per round (tripled for 16 MiB uploads, doubled for 64 MiB uploads)", 3);
-    private readonly PositiveOption<double> _jitSeconds = new("--jit-seconds", "Maximum seconds of warmup load while waiting for JIT compilation to finish", 120);
+    private readonly PositiveOption<double> _jitSeconds = new(
+        "--jit-seconds", "Maximum seconds of warmup load while waiting for JIT compilation to finish", 120);
     private readonly PositiveOption<int> _rounds = new("--rounds", "Number of interleaved rounds", 3);
 
     public PeersCommand()
         : base("peers", "Start BleepStore, MinIO and Garage with their data in TMPDIR, and compare their throughput. Exits 1 if a request fails.")
     {
         Arguments.Add(_mode.AcceptOnlyFromAmong("single", "cluster"));
-        foreach (var option in (Option[])[_server.AcceptExistingOnly(), _minio.AcceptExistingOnly(), _garage.AcceptExistingOnly(), _code, _only, _seconds, _jitSeconds, _rounds])
+        Option[] options =
+            [_server.AcceptExistingOnly(), _minio.AcceptExistingOnly(), _garage.AcceptExistingOnly(), _code, _only, _seconds, _jitSeconds, _rounds];
+        foreach (var option in options)
         {
             Options.Add(option);
         }
@@ -71,7 +74,13 @@ internal sealed class PeersCommand : Command
             "BleepStore",
             (await ExternalCommand.RunAsync(program, ["--version"], cancellationToken)).Split(' ')[^1] + (code is null ? "" : $" ({code})"),
             nodes == 1 ? [await deployment.StartSingleAsync(cancellationToken)] : await deployment.StartClusterAsync(nodes, cancellationToken, code));
-        var comparison = new PeerComparison([own, minio, garage], TimeSpan.FromSeconds(parsed.GetValue(_seconds)), TimeSpan.FromSeconds(parsed.GetValue(_jitSeconds)), parsed.GetValue(_rounds), output);
-        return await comparison.RunAsync(PeerRow.All.Where(row => only.Length == 0 || only.Contains(row.Name, StringComparer.Ordinal)), cancellationToken) ? 0 : 1;
+        var comparison = new PeerComparison(
+            [own, minio, garage],
+            TimeSpan.FromSeconds(parsed.GetValue(_seconds)),
+            TimeSpan.FromSeconds(parsed.GetValue(_jitSeconds)),
+            parsed.GetValue(_rounds),
+            output);
+        var rows = PeerRow.All.Where(row => only.Length == 0 || only.Contains(row.Name, StringComparer.Ordinal));
+        return await comparison.RunAsync(rows, cancellationToken) ? 0 : 1;
     }
 }

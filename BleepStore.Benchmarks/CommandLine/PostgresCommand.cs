@@ -28,7 +28,8 @@ internal sealed class PostgresCommand : Command
                 parsed.GetValue(connection)!, parsed.GetValue(writers), TimeSpan.FromSeconds(parsed.GetValue(warmup)), duration, cancellationToken);
             await parsed.InvocationConfiguration.Output.WriteLineAsync(string.Create(
                 CultureInfo.InvariantCulture,
-                $"{latency.Count / duration.TotalSeconds:n0} writes/s, p50 {latency.Percentile(0.5).TotalMicroseconds:n0} µs, p99 {latency.Percentile(0.99).TotalMicroseconds:n0} µs"));
+                $"{latency.Count / duration.TotalSeconds:n0} writes/s, p50 {latency.Percentile(0.5).TotalMicroseconds:n0} µs, "
+                + $"p99 {latency.Percentile(0.99).TotalMicroseconds:n0} µs"));
             return 0;
         });
     }

@@ -20,7 +20,11 @@ internal sealed class ScaleCommand : Command
     ];
 
     private readonly Option<FileInfo> _server = new("--server") { HelpName = "FILE", Description = "Server executable (default: the one from this build)" };
-    private readonly Option<FileInfo> _baseline = new("--baseline") { HelpName = "FILE", Description = "Another release's executable, for the baseline scenario" };
+    private readonly Option<FileInfo> _baseline = new("--baseline")
+    {
+        HelpName = "FILE",
+        Description = "Another release's executable, for the baseline scenario",
+    };
     private readonly Option<string[]> _only = new("--only")
     {
         HelpName = "NAMES",
@@ -33,14 +37,20 @@ internal sealed class ScaleCommand : Command
     private readonly PositiveOption<double> _seconds = new("--seconds", "Seconds per round", 4.0);
     private readonly PositiveOption<double> _longSeconds = new("--long-seconds", "Seconds that a server is paused, and that the backlog scenario runs", 45.0);
     private readonly PositiveOption<double> _warmup = new("--warmup", "Seconds of warmup before the first round", 5.0);
-    private readonly PositiveOption<double> _jitSeconds = new("--jit-seconds", "Maximum seconds of warmup load while waiting for JIT compilation to finish", 120);
+    private readonly PositiveOption<double> _jitSeconds = new(
+        "--jit-seconds", "Maximum seconds of warmup load while waiting for JIT compilation to finish", 120);
     private readonly PositiveOption<double> _delay = new("--delay", "Milliseconds added to each round trip to PostgreSQL", 10.0);
     private readonly PositiveOption<int> _rounds = new("--rounds", "Number of interleaved rounds", 3);
 
     public ScaleCommand()
         : base("scale", "Start PostgreSQL and several servers, and check the targets for scaling writes. Exits 1 if a request fails or an update is lost.")
     {
-        foreach (var option in (Option[])[_server.AcceptExistingOnly(), _baseline.AcceptExistingOnly(), _only, _size, _connections, _seconds, _longSeconds, _warmup, _jitSeconds, _delay, _rounds])
+        Option[] options =
+        [
+            _server.AcceptExistingOnly(), _baseline.AcceptExistingOnly(), _only, _size, _connections,
+            _seconds, _longSeconds, _warmup, _jitSeconds, _delay, _rounds,
+        ];
+        foreach (var option in options)
         {
             Options.Add(option);
         }
@@ -60,7 +70,12 @@ internal sealed class ScaleCommand : Command
             parsed.GetValue(_server)?.FullName ?? Path.Combine(AppContext.BaseDirectory, "bleepstore"),
             parsed.GetValue(_baseline)?.FullName,
             TimeSpan.FromMilliseconds(parsed.GetValue(_delay)),
-            new LoadSettings { Connections = parsed.GetValue(_connections), Warmup = TimeSpan.FromSeconds(parsed.GetValue(_warmup)), Duration = TimeSpan.FromSeconds(parsed.GetValue(_seconds)) },
+            new LoadSettings
+            {
+                Connections = parsed.GetValue(_connections),
+                Warmup = TimeSpan.FromSeconds(parsed.GetValue(_warmup)),
+                Duration = TimeSpan.FromSeconds(parsed.GetValue(_seconds)),
+            },
             parsed.GetValue(_rounds),
             TimeSpan.FromSeconds(parsed.GetValue(_longSeconds)),
             TimeSpan.FromSeconds(parsed.GetValue(_jitSeconds)));
@@ -72,7 +87,8 @@ internal sealed class ScaleCommand : Command
         {
             foreach (var sizeBytes in sizes)
             {
-                await output.WriteLineAsync(FormattableString.Invariant($"\n{name}, {sizeBytes / 1024.0:0.###} KiB objects, {settings.Load.Connections} connections per server"));
+                await output.WriteLineAsync(
+                    FormattableString.Invariant($"\n{name}, {sizeBytes / 1024.0:0.###} KiB objects, {settings.Load.Connections} connections per server"));
                 var run = new ScaleRun(settings, sizeBytes, output, cancellationToken);
                 try
                 {

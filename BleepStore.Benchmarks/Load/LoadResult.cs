@@ -65,7 +65,12 @@ internal sealed record LoadResult
             Seconds = Of(run => run.Seconds),
             OperationsPerSecond = Of(run => run.OperationsPerSecond),
             MegabytesPerSecond = Of(run => run.MegabytesPerSecond),
-            Latency = new(Of(run => run.Latency.P50), Of(run => run.Latency.P90), Of(run => run.Latency.P99), Of(run => run.Latency.P999), Of(run => run.Latency.Max)),
+            Latency = new(
+                Of(run => run.Latency.P50),
+                Of(run => run.Latency.P90),
+                Of(run => run.Latency.P99),
+                Of(run => run.Latency.P999),
+                Of(run => run.Latency.Max)),
             CpuMicrosecondsPerOperation = OfKnown(run => run.CpuMicrosecondsPerOperation),
             ResidentBeforeBytes = (long?)OfKnown(run => run.ResidentBeforeBytes),
             ResidentBytes = (long?)OfKnown(run => run.ResidentBytes),

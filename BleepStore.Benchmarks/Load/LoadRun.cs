@@ -20,11 +20,17 @@ internal static class LoadRun
     /// <param name="progress">Periodically receives the average operations per second.</param>
     /// <param name="cancellationToken">Cancels the run.</param>
     public static async Task<LoadResult> RunAsync(
-        IReadOnlyList<(S3Endpoint Endpoint, Workload Workload)> targets, int[] processIds, LoadSettings settings, Action<double> progress, CancellationToken cancellationToken)
+        IReadOnlyList<(S3Endpoint Endpoint, Workload Workload)> targets,
+        int[] processIds,
+        LoadSettings settings,
+        Action<double> progress,
+        CancellationToken cancellationToken)
     {
         // Skip the warmup for finite workloads, because it would consume requests meant for measurement.
         var warmup = targets.Any(target => target.Workload.IsFinite) || settings.Requests is not null ? TimeSpan.Zero : settings.Warmup;
-        var sources = targets.SelectMany(target => Limit(target.Workload.Open(settings.Connections), settings.Requests).Select(source => (target.Endpoint, Requests: source))).ToArray();
+        var sources = targets
+            .SelectMany(target => Limit(target.Workload.Open(settings.Connections), settings.Requests).Select(source => (target.Endpoint, Requests: source)))
+            .ToArray();
         var phase = new LoadPhase();
         var meter = new LoadMeter(processIds);
         if (warmup == TimeSpan.Zero)

@@ -25,7 +25,8 @@ public class CommitBenchmarks
     {
         _store = new SqliteMetadataStore(new SqliteMetadataOptions { Path = _directory, ReserveBytes = 0 });
         await _store.ExecuteAsync(
-            new CreateBucket { Time = Now, Bucket = new BucketRecord { Name = Bucket, OwnerId = "1", Region = "us-east-1", Acl = Acl } }, CancellationToken.None);
+            new CreateBucket { Time = Now, Bucket = new BucketRecord { Name = Bucket, OwnerId = "1", Region = "us-east-1", Acl = Acl } },
+            CancellationToken.None);
         _bucketId = (await _store.FindBucketAsync(Bucket, CancellationToken.None))!.BucketId;
     }
 
@@ -49,6 +50,12 @@ public class CommitBenchmarks
         Time = Now,
         Bucket = Bucket,
         BucketId = _bucketId,
-        Object = new ObjectRecord { Key = string.Create(CultureInfo.InvariantCulture, $"commit/{++_number:d12}"), Size = 0, ETag = "0123456789abcdef0123456789abcdef", Acl = Acl },
+        Object = new ObjectRecord
+        {
+            Key = string.Create(CultureInfo.InvariantCulture, $"commit/{++_number:d12}"),
+            Size = 0,
+            ETag = "0123456789abcdef0123456789abcdef",
+            Acl = Acl,
+        },
     };
 }

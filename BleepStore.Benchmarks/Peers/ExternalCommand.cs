@@ -11,7 +11,8 @@ internal static class ExternalCommand
     /// <exception cref="LoadException">The program is missing or has failed.</exception>
     public static async Task<string> RunAsync(string program, string[] arguments, CancellationToken cancellationToken)
     {
-        using var process = Start(new ProcessStartInfo(program, arguments) { UseShellExecute = false, RedirectStandardOutput = true, RedirectStandardError = true });
+        using var process = Start(
+            new ProcessStartInfo(program, arguments) { UseShellExecute = false, RedirectStandardOutput = true, RedirectStandardError = true });
         var streams = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(cancellationToken), process.StandardError.ReadToEndAsync(cancellationToken));
         await process.WaitForExitAsync(cancellationToken);
         return process.ExitCode == 0 ? streams[0].Trim() : throw new LoadException($"{program} {string.Join(' ', arguments)} failed: {streams[1].Trim()}");

@@ -15,7 +15,8 @@ internal sealed class PeerComparison(IReadOnlyList<ComparedStore> stores, TimeSp
     public async Task<bool> RunAsync(IEnumerable<PeerRow> rows, CancellationToken cancellationToken)
     {
         await output.WriteLineAsync(string.Join(", ", stores.Select(store => $"{store.Name} {store.Version}")));
-        await output.WriteLineAsync($"\n| Requests per second (CPU per request) | {string.Join(" | ", stores.Select(store => store.Name))} | Ratio to the faster peer | Target |");
+        await output.WriteLineAsync(
+            $"\n| Requests per second (CPU per request) | {string.Join(" | ", stores.Select(store => store.Name))} | Ratio to the faster peer | Target |");
         await output.WriteLineAsync($"|{string.Concat(Enumerable.Repeat("---|", stores.Count + 3))}");
         var errors = new List<string>();
         foreach (var row in rows)
@@ -25,9 +26,12 @@ internal sealed class PeerComparison(IReadOnlyList<ComparedStore> stores, TimeSp
             var isWarm = await JitWarmup.RunAsync(time => probes[0].SendAsync(TimeSpan.Zero, time, static _ => { }, cancellationToken), jitLimit);
             var measured = await InterleavedRounds.RunAsync(probes, rounds, text => _progress.Show($"{row.Title}: {text}"), cancellationToken);
             var results = stores.Select(store => LoadResult.MedianOf(measured[store.Name])).ToArray();
-            errors.AddRange(stores.Zip(results).Where(pair => pair.Second.Errors > 0).Select(pair => $"FAILED  {pair.First.Name}, {row.Title}: {pair.Second.FirstError}"));
+            errors.AddRange(stores.Zip(results)
+                .Where(pair => pair.Second.Errors > 0)
+                .Select(pair => $"FAILED  {pair.First.Name}, {row.Title}: {pair.Second.FirstError}"));
             _progress.Clear();
-            await output.WriteLineAsync(Format(isWarm ? row.Title : row.Title + " (JIT still running)", results, stores[0].Nodes.Count == 1 ? row.SingleTarget : row.ClusterTarget));
+            await output.WriteLineAsync(
+                Format(isWarm ? row.Title : row.Title + " (JIT still running)", results, stores[0].Nodes.Count == 1 ? row.SingleTarget : row.ClusterTarget));
         }
 
         await output.WriteAsync(string.Concat(errors.Select(error => error + "\n")));
@@ -39,7 +43,9 @@ internal sealed class PeerComparison(IReadOnlyList<ComparedStore> stores, TimeSp
         var cells = results.Select(result => FormattableString.Invariant($"{result.OperationsPerSecond:n1} ({result.CpuMicrosecondsPerOperation:n0} µs)"));
         var ratio = results[0].OperationsPerSecond / results.Skip(1).Max(result => result.OperationsPerSecond);
         var isValid = double.IsFinite(ratio) && results.All(result => result.Errors == 0);
-        var verdict = target is null ? "" : FormattableString.Invariant($"≥ {target}{(!isValid ? " (**invalid run**)" : ratio < target ? " (**missed**)" : "")}");
+        var verdict = target is null
+            ? ""
+            : FormattableString.Invariant($"≥ {target}{(!isValid ? " (**invalid run**)" : ratio < target ? " (**missed**)" : "")}");
         return FormattableString.Invariant($"| {title} | {string.Join(" | ", cells)} | {ratio:0.00} | {verdict} |");
     }
 

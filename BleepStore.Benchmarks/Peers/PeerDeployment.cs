@@ -45,7 +45,9 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
             ["MINIO_CI_CD"] = "on",
             ["HOME"] = _directory,
         };
-        var servers = ports.Select(port => Launch(program, ["server", "--quiet", "--address", Text($"{host}:{port}"), .. drives], variables, host, port)).ToArray();
+        var servers = ports
+            .Select(port => Launch(program, ["server", "--quiet", "--address", Text($"{host}:{port}"), .. drives], variables, host, port))
+            .ToArray();
         await WaitAsync(servers, "/minio/health/cluster", cancellationToken);
         return await CreateBucketAsync(new ComparedStore("MinIO", version, servers), cancellationToken);
     }
@@ -59,7 +61,8 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
         var servers = new ScaleServer[nodes];
         for (var node = 0; node < nodes; node++)
         {
-            await File.WriteAllTextAsync(FileOf(node), GarageConfiguration(Text($"{_directory}/garage{node}"), first + node, first + nodes + node), cancellationToken);
+            await File.WriteAllTextAsync(
+                FileOf(node), GarageConfiguration(Text($"{_directory}/garage{node}"), first + node, first + nodes + node), cancellationToken);
             servers[node] = Launch(program, ["-c", FileOf(node), "server"], variables, "127.0.0.1", first + node);
         }
 

@@ -24,7 +24,12 @@ internal sealed record PeerRow(string Name, string Title, double? SingleTarget, 
         Put("put-latency", "PUT 1 KiB, one connection", null, null, KiB, keys: 20_000) with { HasOneConnection = true },
         new("get-1k", "GET 1 KiB", 1.3, 1.0, static requests => new ReadWorkload(requests, isHead: false, KiB, keys: 300)),
         new("get-1m", "GET 1 MiB", 1.5, 1.5, static requests => new ReadWorkload(requests, isHead: false, MiB, keys: 32)),
-        new("list", "LIST 1,000 keys", 2, 1.5, static requests => new ListWorkload(requests, keys: 2000, ListPosition.Start, hasDelimiter: false, isFilled: false)),
+        new(
+            "list",
+            "LIST 1,000 keys",
+            2,
+            1.5,
+            static requests => new ListWorkload(requests, keys: 2000, ListPosition.Start, hasDelimiter: false, isFilled: false)),
     ];
 
     /// <summary>

@@ -24,7 +24,11 @@ internal static class PrivateNetwork
         string[] user = Environment.IsPrivilegedProcess ? [] : ["--map-root-user"];
         var program = Path.Combine(AppContext.BaseDirectory, "BleepStore.Benchmarks");
         using var process = ExternalCommand.Start(
-            new ProcessStartInfo("unshare", ["--net", .. user, program, .. Environment.GetCommandLineArgs()[1..]]) { UseShellExecute = false, Environment = { [Marker] = "1" } });
+            new ProcessStartInfo("unshare", ["--net", .. user, program, .. Environment.GetCommandLineArgs()[1..]])
+            {
+                UseShellExecute = false,
+                Environment = { [Marker] = "1" },
+            });
 
         // Ctrl-C also reaches the child, which needs time to stop its servers.
         await process.WaitForExitAsync(CancellationToken.None);

@@ -28,7 +28,8 @@ internal static class BarChart
     {
         var height = TitleHeight + groups.Sum(group => TitleHeight + (group.Bars.Count * RowHeight)) + RowHeight;
         var svg = new StringBuilder();
-        Add(svg, $"""<svg xmlns="http://www.w3.org/2000/svg" width="{LabelWidth + BarWidth + ValueWidth}" height="{height}" font-family="sans-serif" font-size="13">""");
+        var totalWidth = LabelWidth + BarWidth + ValueWidth;
+        Add(svg, $"""<svg xmlns="http://www.w3.org/2000/svg" width="{totalWidth}" height="{height}" font-family="sans-serif" font-size="13">""");
         Add(svg, $"""<rect width="100%" height="100%" fill="white"/><text x="10" y="24" font-size="16" font-weight="bold">{Text(title)}</text>""");
         var y = TitleHeight;
         foreach (var group in groups)

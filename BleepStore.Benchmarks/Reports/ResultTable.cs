@@ -6,7 +6,8 @@ namespace BleepStore.Benchmarks.Reports;
 /// <summary>Writes results as a text table.</summary>
 internal static class ResultTable
 {
-    private static readonly string[] Titles = ["", "ops/s", "MB/s", "p50 µs", "p90", "p99", "p99.9", "max", "CPU µs/op", "RSS MB", "peak", "generator µs/op", "unsent", "errors"];
+    private static readonly string[] Titles =
+        ["", "ops/s", "MB/s", "p50 µs", "p90", "p99", "p99.9", "max", "CPU µs/op", "RSS MB", "peak", "generator µs/op", "unsent", "errors"];
 
     public static void Write(TextWriter output, IReadOnlyList<(string Name, LoadResult Result)> results)
     {

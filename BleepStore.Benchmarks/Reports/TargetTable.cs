@@ -21,9 +21,11 @@ internal static class TargetTable
     {
         IReadOnlyList<ChartBar> Bars(bool isAtMost) =>
             [.. outcomes.Where(outcome => outcome.IsAtMost == isAtMost && double.IsFinite(outcome.Limit))
-                .Select(outcome => new ChartBar(outcome.Text, MarkFraction * outcome.Measure / outcome.Limit, Measure(outcome), outcome.Holds ? "#4c9a5f" : "#c0392b"))];
+                .Select(outcome => new ChartBar(
+                    outcome.Text, MarkFraction * outcome.Measure / outcome.Limit, Measure(outcome), outcome.Holds ? "#4c9a5f" : "#c0392b"))];
 
-        return BarChart.Draw(title, [("Upper limits (lower is better)", Bars(isAtMost: true)), ("Lower limits (higher is better)", Bars(isAtMost: false))], MarkFraction);
+        return BarChart.Draw(
+            title, [("Upper limits (lower is better)", Bars(isAtMost: true)), ("Lower limits (higher is better)", Bars(isAtMost: false))], MarkFraction);
     }
 
     private static string Verdict(TargetResult outcome) => double.IsInfinity(outcome.Limit) ? "      " : outcome.Holds ? "met   " : "MISSED";
@@ -42,7 +44,10 @@ internal static class TargetTable
     };
 
     private static string Limit(TargetResult outcome)
-        => double.IsInfinity(outcome.Limit) ? "no target" : $"target {(outcome.IsAtMost ? "≤" : "≥")} {outcome.Limit.ToString("#,0.##", CultureInfo.InvariantCulture)}{(outcome.Kind == ComparisonKind.Ratio ? "×" : "")}";
+        => double.IsInfinity(outcome.Limit)
+            ? "no target"
+            : $"target {(outcome.IsAtMost ? "≤" : "≥")} {outcome.Limit.ToString("#,0.##", CultureInfo.InvariantCulture)}"
+                + $"{(outcome.Kind == ComparisonKind.Ratio ? "×" : "")}";
 
     private static string Number(double value) => value.ToString(Math.Abs(value) < 100 ? "0.0" : "#,0", CultureInfo.InvariantCulture);
 }

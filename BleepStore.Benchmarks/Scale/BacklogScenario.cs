@@ -32,7 +32,10 @@ internal static class BacklogScenario
         var servers = await deployment.StartSharedAsync(Schema, 3, run.Cancellation, webhook: new Uri(webhook.Urls.First()));
         await using var database = NpgsqlDataSource.Create(deployment.Database);
 
-        var load = run.PutAsync(servers, run.Settings.Load with { Warmup = TimeSpan.Zero, Duration = run.Settings.LongDuration }, static number => (number % Keys).ToString(CultureInfo.InvariantCulture));
+        var load = run.PutAsync(
+            servers,
+            run.Settings.Load with { Warmup = TimeSpan.Zero, Duration = run.Settings.LongDuration },
+            static number => (number % Keys).ToString(CultureInfo.InvariantCulture));
         var (garbage, events) = (new List<long>(), new List<long>());
         using var timer = new PeriodicTimer(run.Settings.LongDuration / (3 * SamplesPerThird));
         while (garbage.Count < 3 * SamplesPerThird && await timer.WaitForNextTickAsync(run.Cancellation))

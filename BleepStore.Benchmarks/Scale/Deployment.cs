@@ -54,16 +54,34 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
     /// <param name="program">The executable, or null for the one under test.</param>
     /// <param name="webhook">The URL that receives all events. If it is set, overwritten data is also garbage collected without a grace
     /// period.</param>
-    public async Task<ScaleServer[]> StartSharedAsync(string schema, int count, CancellationToken cancellationToken, bool isDelayed = true, string? program = null, Uri? webhook = null)
+    public async Task<ScaleServer[]> StartSharedAsync(
+        string schema, int count, CancellationToken cancellationToken, bool isDelayed = true, string? program = null, Uri? webhook = null)
     {
         _postgres ??= await TemporaryPostgres.StartAsync(cancellationToken);
         _proxy ??= new DelayProxy(_postgres.Port, delay);
         _provider ??= await BaselineServer.StartAsync(new StubProvider(ReadsObjects).HandleAsync, cancellationToken);
-        var aws = new { bucket = Bucket, prefix = schema + "/", region = Region, endpoint_url = _provider.Urls.First(), access_key_id = AccessKey, secret_access_key = SecretKey };
-        var metadata = new { engine = "postgres", postgres = new { schema, connection_string = TemporaryPostgres.ConnectionString(isDelayed ? _proxy.Port : _postgres.Port) } };
+        var aws = new
+        {
+            bucket = Bucket,
+            prefix = schema + "/",
+            region = Region,
+            endpoint_url = _provider.Urls.First(),
+            access_key_id = AccessKey,
+            secret_access_key = SecretKey,
+        };
+        var metadata = new
+        {
+            engine = "postgres",
+            postgres = new { schema, connection_string = TemporaryPostgres.ConnectionString(isDelayed ? _proxy.Port : _postgres.Port) },
+        };
         object configuration = webhook is null
             ? new { metadata, storage = new { backend = "aws", aws } }
-            : new { metadata, storage = new { backend = "aws", aws, delete_grace_period = "0s" }, queue = new { enabled = true, backend = "webhook", webhook = new { url = webhook, allow_private = true } } };
+            : new
+            {
+                metadata,
+                storage = new { backend = "aws", aws, delete_grace_period = "0s" },
+                queue = new { enabled = true, backend = "webhook", webhook = new { url = webhook, allow_private = true } },
+            };
         var servers = new ScaleServer[count];
         for (var i = 0; i < count; i++)
         {
@@ -87,7 +105,9 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
     public async Task<ScaleServer[]> StartClusterAsync(int count, CancellationToken cancellationToken, string? code = null)
     {
         var first = FreePorts.Find(count * PortsPerNode);
-        var peers = Enumerable.Range(0, count).Select(i => new { id = FormattableString.Invariant($"n{i}"), addr = FormattableString.Invariant($"127.0.0.1:{first + (i * PortsPerNode)}") }).ToArray();
+        var peers = Enumerable.Range(0, count)
+            .Select(i => new { id = FormattableString.Invariant($"n{i}"), addr = FormattableString.Invariant($"127.0.0.1:{first + (i * PortsPerNode)}") })
+            .ToArray();
         var nodes = await Task.WhenAll(peers.Select(peer =>
         {
             var cluster = new { enabled = true, node_id = peer.id, bind_addr = "127.0.0.1", secret = new string('c', 64), peers };
@@ -101,7 +121,8 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
     public static async Task SetQuotaAsync(ScaleServer server, CancellationToken cancellationToken)
     {
         using var http = new HttpClient { DefaultRequestHeaders = { Authorization = new("Bearer", AdminToken) } };
-        using var response = await http.PutAsJsonAsync(new Uri(server.Process.AdminUrl!, $"/admin/buckets/{Bucket}/quota"), new { max_bytes = 1L << 40, max_objects = 100_000_000 }, cancellationToken);
+        using var response = await http.PutAsJsonAsync(
+            new Uri(server.Process.AdminUrl!, $"/admin/buckets/{Bucket}/quota"), new { max_bytes = 1L << 40, max_objects = 100_000_000 }, cancellationToken);
         if (!response.IsSuccessStatusCode)
         {
             throw new LoadException($"Failed to set a quota: {await response.Content.ReadAsStringAsync(cancellationToken)}");
@@ -141,8 +162,14 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
         await File.WriteAllTextAsync(file, document.ToJsonString(), cancellationToken);
 
         // A killed .NET process leaves its diagnostic sockets in TMPDIR, so point TMPDIR to a directory that is deleted afterward.
-        var variables = new Dictionary<string, string>(StringComparer.Ordinal) { ["TMPDIR"] = home, ["AWS_EC2_METADATA_DISABLED"] = "true", ["BLEEPSTORE_ROOT_KEY"] = new string('5', 64) };
-        var process = await ChildServer.StartAsync(program, ["serve", "--config", file, "--data", Path.Combine(home, "data")], variables, Path.Combine(home, "ready.json"), cancellationToken);
+        var variables = new Dictionary<string, string>(StringComparer.Ordinal)
+        {
+            ["TMPDIR"] = home,
+            ["AWS_EC2_METADATA_DISABLED"] = "true",
+            ["BLEEPSTORE_ROOT_KEY"] = new string('5', 64),
+        };
+        var process = await ChildServer.StartAsync(
+            program, ["serve", "--config", file, "--data", Path.Combine(home, "data")], variables, Path.Combine(home, "ready.json"), cancellationToken);
         lock (_processes)
         {
             _processes.Add(process);

@@ -21,7 +21,8 @@ internal static class HotKeyScenario
         await using var deployment = new Deployment(run.Settings.Program, run.Settings.Delay) { ReadsObjects = true };
         var servers = await deployment.StartSharedAsync("hot", 3, run.Cancellation);
         var duration = run.Settings.Load.Duration * run.Settings.Rounds;
-        var overwrites = await Task.WhenAll(servers.Select(server => run.PutAsync([server], run.Settings.Load with { Duration = duration }, static _ => "overwritten")));
+        var overwrites = await Task.WhenAll(
+            servers.Select(server => run.PutAsync([server], run.Settings.Load with { Duration = duration }, static _ => "overwritten")));
         foreach (var (index, result) in overwrites.Index())
         {
             run.Show($"overwrites on server {index + 1}", result);
@@ -32,7 +33,8 @@ internal static class HotKeyScenario
         using var connection = new HttpConnection(servers[0].Endpoint.Url) { CaptureResponses = true };
         Require(connection, connection.Send(servers[0].Requests.Put(Key, Encode(0, run.SizeBytes), UploadSigning.Presigned)));
         var increments = await Task.WhenAll(servers.Select(async server => (await Task.WhenAll(Enumerable.Range(0, run.Settings.Load.Connections).Select(
-            _ => Task.Factory.StartNew(() => Increment(run, server, duration), run.Cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default)))).Sum()));
+            _ => Task.Factory.StartNew(
+                () => Increment(run, server, duration), run.Cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default)))).Sum()));
         var (counter, _) = Read(connection, servers[0], run.SizeBytes);
         run.Note($"acknowledged increments per server: {string.Join(", ", increments)}; final counter: {counter}");
         run.Check("Increments on the slowest server", increments.Min(), "increments", limit: 1, isAtMost: false);
@@ -76,7 +78,8 @@ internal static class HotKeyScenario
         return (long.Parse(connection.LastBody, CultureInfo.InvariantCulture), header["etag:".Length..].Trim());
     }
 
-    private static Payload Encode(long value, long sizeBytes) => new(Encoding.ASCII.GetBytes(value.ToString(CultureInfo.InvariantCulture).PadRight((int)sizeBytes)));
+    private static Payload Encode(long value, long sizeBytes)
+        => new(Encoding.ASCII.GetBytes(value.ToString(CultureInfo.InvariantCulture).PadRight((int)sizeBytes)));
 
     // Any other error leaves the number of applied increments unknown, so stop the scenario.
     private static void Require(HttpConnection connection, ResponseSummary response)

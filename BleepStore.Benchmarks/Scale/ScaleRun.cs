@@ -29,7 +29,8 @@ internal sealed class ScaleRun(ScaleSettings settings, long sizeBytes, TextWrite
     public Task<LoadResult> PutAsync(IEnumerable<ScaleServer> servers, LoadSettings load, Func<long, string>? keyOf = null, CancellationToken? stop = null)
     {
         keyOf ??= static number => number.ToString("d10", CultureInfo.InvariantCulture);
-        var targets = servers.Select(server => (server.Endpoint, (Workload)new GeneratedPutWorkload(server.Requests, _payload, () => keyOf(Interlocked.Increment(ref _keys)))));
+        var targets = servers.Select(
+            server => (server.Endpoint, (Workload)new GeneratedPutWorkload(server.Requests, _payload, () => keyOf(Interlocked.Increment(ref _keys)))));
         return LoadRun.RunAsync([.. targets], [], load, static _ => { }, stop ?? cancellationToken);
     }
 
@@ -53,7 +54,8 @@ internal sealed class ScaleRun(ScaleSettings settings, long sizeBytes, TextWrite
     /// <summary>Prints a measurement and records its errors.</summary>
     public LoadResult Show(string name, LoadResult result)
     {
-        Note($"{name}: {result.OperationsPerSecond:n0} PUT/s, p50 {result.Latency.P50 / 1000:n1} ms, p99 {result.Latency.P99 / 1000:n1} ms, longest {result.Latency.Max / 1000:n0} ms");
+        var (p50, p99, longest) = (result.Latency.P50 / 1000, result.Latency.P99 / 1000, result.Latency.Max / 1000);
+        Note($"{name}: {result.OperationsPerSecond:n0} PUT/s, p50 {p50:n1} ms, p99 {p99:n1} ms, longest {longest:n0} ms");
         if (result.Errors > 0)
         {
             Fail($"{name}: {result.Errors} requests failed. The first error was: {result.FirstError}");
@@ -74,19 +76,25 @@ internal sealed class ScaleRun(ScaleSettings settings, long sizeBytes, TextWrite
     public void CheckRate(string text, LoadResult result, string referenceName, LoadResult reference, double atLeast = double.NegativeInfinity)
     {
         var ratio = result.OperationsPerSecond / reference.OperationsPerSecond;
-        Write(new(text, "PUT/s", result.OperationsPerSecond, referenceName, reference.OperationsPerSecond, ComparisonKind.Ratio, ratio, atLeast, IsAtMost: false, ratio >= atLeast));
+        Write(new(
+            text, "PUT/s", result.OperationsPerSecond, referenceName, reference.OperationsPerSecond,
+            ComparisonKind.Ratio, ratio, atLeast, IsAtMost: false, ratio >= atLeast));
     }
 
     /// <summary>Prints a p99 ratio beside its upper limit.</summary>
     public void CheckP99(string text, LoadResult result, string referenceName, LoadResult reference, double atMost)
     {
         var ratio = result.Latency.P99 / reference.Latency.P99;
-        Write(new(text, "ms p99", result.Latency.P99 / 1000, referenceName, reference.Latency.P99 / 1000, ComparisonKind.Ratio, ratio, atMost, IsAtMost: true, result.Operations > 0 && ratio <= atMost));
+        Write(new(
+            text, "ms p99", result.Latency.P99 / 1000, referenceName, reference.Latency.P99 / 1000,
+            ComparisonKind.Ratio, ratio, atMost, IsAtMost: true, result.Operations > 0 && ratio <= atMost));
     }
 
     /// <summary>Prints a figure beside its limit.</summary>
     public void Check(string text, double figure, string unit, double limit, bool isAtMost)
-        => Write(new(text, unit, figure, ReferenceName: null, Reference: null, ComparisonKind.Value, figure, limit, isAtMost, isAtMost ? figure <= limit : figure >= limit));
+        => Write(new(
+            text, unit, figure, ReferenceName: null, Reference: null,
+            ComparisonKind.Value, figure, limit, isAtMost, isAtMost ? figure <= limit : figure >= limit));
 
     private void Write(TargetResult result)
     {
@@ -104,6 +112,7 @@ internal sealed class ScaleRun(ScaleSettings settings, long sizeBytes, TextWrite
     {
         public string Name => name;
 
-        public Task<LoadResult> RunAsync(bool isFirst, Action<string> progress, CancellationToken cancellationToken) => run(isFirst ? load : load with { Warmup = load.Warmup / 10 });
+        public Task<LoadResult> RunAsync(bool isFirst, Action<string> progress, CancellationToken cancellationToken)
+            => run(isFirst ? load : load with { Warmup = load.Warmup / 10 });
     }
 }

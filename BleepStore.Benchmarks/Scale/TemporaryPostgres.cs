@@ -13,7 +13,8 @@ internal sealed class TemporaryPostgres : IAsyncDisposable
 
     public int Port { get; } = FreePorts.Find(count: 1);
 
-    public static string ConnectionString(int port) => string.Create(CultureInfo.InvariantCulture, $"Host=127.0.0.1;Port={port};Username=bleep;Database=postgres");
+    public static string ConnectionString(int port)
+        => string.Create(CultureInfo.InvariantCulture, $"Host=127.0.0.1;Port={port};Username=bleep;Database=postgres");
 
     public static async Task<TemporaryPostgres> StartAsync(CancellationToken cancellationToken)
     {
@@ -52,18 +53,31 @@ internal sealed class TemporaryPostgres : IAsyncDisposable
 
     private static string[] Command(string program, params string[] arguments)
     {
-        var debian = Directory.Exists(Versions) ? Directory.GetDirectories(Versions).Order(StringComparer.Ordinal).Select(version => Path.Combine(version, "bin")) : [];
-        var path = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Concat(debian.Reverse()).Select(folder => Path.Combine(folder, program)).FirstOrDefault(File.Exists)
+        var debian = Directory.Exists(Versions)
+            ? Directory.GetDirectories(Versions).Order(StringComparer.Ordinal).Select(version => Path.Combine(version, "bin"))
+            : [];
+        var path = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':')
+            .Concat(debian.Reverse())
+            .Select(folder => Path.Combine(folder, program))
+            .FirstOrDefault(File.Exists)
             ?? throw new LoadException($"{program} was not found on PATH or in {Versions}. Install PostgreSQL.");
 
         // PostgreSQL does not run as root.
-        return Environment.IsPrivilegedProcess ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups", path, .. arguments] : [path, .. arguments];
+        return Environment.IsPrivilegedProcess
+            ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups", path, .. arguments]
+            : [path, .. arguments];
     }
 
     // Not cancelable: an interrupted pg_ctl could leave a server running.
     private async Task RunAsync(string[] command)
     {
-        var start = new ProcessStartInfo(command[0], command[1..]) { WorkingDirectory = _directory, UseShellExecute = false, RedirectStandardOutput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo(command[0], command[1..])
+        {
+            WorkingDirectory = _directory,
+            UseShellExecute = false,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
         using var process = Process.Start(start)!;
         var output = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
         await process.WaitForExitAsync();

@@ -75,7 +75,8 @@ internal static class ThroughputScenarios
     {
         int[][] processIds = [.. nodes.Select(node => ProcessUsage.WithChildren(node.Process.ProcessId).ToArray())];
         TimeSpan[] before = [.. processIds.Select(ProcessUsage.Cpu)];
-        var result = run.Show(name, await run.PutAsync(targets, run.Settings.Load with { Warmup = TimeSpan.Zero, Duration = run.Settings.Rounds * run.Settings.Load.Duration }));
+        var result = run.Show(
+            name, await run.PutAsync(targets, run.Settings.Load with { Warmup = TimeSpan.Zero, Duration = run.Settings.Rounds * run.Settings.Load.Duration }));
         return processIds.Zip(before, static (ids, used) => ProcessUsage.Cpu(ids) - used).Max().TotalMicroseconds / Math.Max(1, result.Operations);
     }
 

@@ -49,7 +49,8 @@ internal static class AgedStoreTargets
             new StepProbe(Read, async (progress, cancellationToken) =>
             {
                 written = context.Store(Write, "put", writes, rate: maximum / 2, duration: duration).RunAsync(isFirst: true, _ => { }, cancellationToken);
-                var result = await context.Store(Read, "get", reads, rate: ReadsPerSecond, duration: duration).RunAsync(isFirst: true, progress, cancellationToken);
+                var result = await context.Store(Read, "get", reads, rate: ReadsPerSecond, duration: duration)
+                    .RunAsync(isFirst: true, progress, cancellationToken);
                 await written;
                 return result;
             }),

@@ -38,7 +38,8 @@ internal sealed class BenchmarkEnvironment : IAsyncDisposable
     public static async Task<BenchmarkEnvironment> StartAsync(
         string? program, string parent, LoadTarget? peer, Func<StoreSeeder, Task> fill, CancellationToken cancellationToken)
     {
-        var directory = Directory.CreateDirectory(Path.Combine(parent, string.Create(CultureInfo.InvariantCulture, $"bleepstore-bars-{Environment.ProcessId}"))).FullName;
+        var directory = Directory.CreateDirectory(
+            Path.Combine(parent, string.Create(CultureInfo.InvariantCulture, $"bleepstore-bars-{Environment.ProcessId}"))).FullName;
         var instance = new BenchmarkEnvironment(program ?? Path.Combine(AppContext.BaseDirectory, "bleepstore"), directory, peer);
         try
         {

@@ -17,8 +17,14 @@ internal static class MultipartTargets
     [
         new("complete", context => Task.FromResult<IReadOnlyList<IProbe>>(
             [
-                context.Store(Few, requests => new SeededCompleteWorkload(requests, Uploads(context.Scale.FewParts, FewPerRound * context.Scale.Rounds), FewPerRound), connections: 1),
-                context.Store(Many, requests => new SeededCompleteWorkload(requests, Uploads(context.Scale.ManyParts, ManyPerRound * context.Scale.Rounds), ManyPerRound), connections: 1),
+                context.Store(
+                    Few,
+                    requests => new SeededCompleteWorkload(requests, Uploads(context.Scale.FewParts, FewPerRound * context.Scale.Rounds), FewPerRound),
+                    connections: 1),
+                context.Store(
+                    Many,
+                    requests => new SeededCompleteWorkload(requests, Uploads(context.Scale.ManyParts, ManyPerRound * context.Scale.Rounds), ManyPerRound),
+                    connections: 1),
             ]),
             [
                 PerformanceTarget.AtMost("CompleteMultipartUpload of 64 parts", 50_000, Metric.Median(Few)),
@@ -34,7 +40,8 @@ internal static class MultipartTargets
             ]),
             [
                 PeerTargets.CephAtLeast("UploadPart 5 MiB vs. Ceph", 1, Metric.Throughput(Upload), Metric.Throughput("peer UploadPart 5 MiB")),
-                PeerTargets.MinioAtLeast("UploadPart 5 MiB vs. MinIO, which does not sync", 0.7, Metric.Throughput(Upload), Metric.Throughput("peer UploadPart 5 MiB")),
+                PeerTargets.MinioAtLeast(
+                    "UploadPart 5 MiB vs. MinIO, which does not sync", 0.7, Metric.Throughput(Upload), Metric.Throughput("peer UploadPart 5 MiB")),
             ]),
     ];
 
@@ -49,5 +56,6 @@ internal static class MultipartTargets
     }
 
     private static SeededUpload[] Uploads(int parts, int count)
-        => [.. Enumerable.Range(0, count).Select(number => new SeededUpload(SeededUpload.IdOf(parts, number), [.. Enumerable.Repeat(StoreSeeder.QuotedETag, parts)]))];
+        => [.. Enumerable.Range(0, count)
+            .Select(number => new SeededUpload(SeededUpload.IdOf(parts, number), [.. Enumerable.Repeat(StoreSeeder.QuotedETag, parts)]))];
 }

@@ -21,7 +21,8 @@ internal sealed record Metric(string Probe, string Unit, Func<LoadResult, double
     public static Metric MaxLatency(string probe) => new(probe, "µs at most", result => result.Latency.Max);
 
     /// <summary>Peak resident memory minus resident memory before the run.</summary>
-    public static Metric AddedMemory(string probe) => new(probe, "MB added", result => ((result.PeakResidentBytes ?? 0) - (result.ResidentBeforeBytes ?? 0)) / 1e6);
+    public static Metric AddedMemory(string probe)
+        => new(probe, "MB added", result => ((result.PeakResidentBytes ?? 0) - (result.ResidentBeforeBytes ?? 0)) / 1e6);
 
     public static Metric Memory(string probe) => new(probe, "MB resident", result => (result.ResidentBytes ?? 0) / 1e6);
 }
@@ -45,15 +46,20 @@ internal sealed record PerformanceTarget(string Text, Metric Measured, Metric? R
     /// <summary>The other S3 product that this target compares BleepStore with, or null if the target always applies.</summary>
     public PeerKind? Peer { get; init; }
 
-    public static PerformanceTarget AtMost(string text, double limit, Metric measured, Metric reference) => new(text, measured, reference, ComparisonKind.Ratio, limit, IsAtMost: true);
+    public static PerformanceTarget AtMost(string text, double limit, Metric measured, Metric reference)
+        => new(text, measured, reference, ComparisonKind.Ratio, limit, IsAtMost: true);
 
-    public static PerformanceTarget AtLeast(string text, double limit, Metric measured, Metric reference) => new(text, measured, reference, ComparisonKind.Ratio, limit, IsAtMost: false);
+    public static PerformanceTarget AtLeast(string text, double limit, Metric measured, Metric reference)
+        => new(text, measured, reference, ComparisonKind.Ratio, limit, IsAtMost: false);
 
-    public static PerformanceTarget AtMost(string text, double limit, Metric measured) => new(text, measured, null, ComparisonKind.Value, limit, IsAtMost: true);
+    public static PerformanceTarget AtMost(string text, double limit, Metric measured)
+        => new(text, measured, null, ComparisonKind.Value, limit, IsAtMost: true);
 
-    public static PerformanceTarget AtLeast(string text, double limit, Metric measured) => new(text, measured, null, ComparisonKind.Value, limit, IsAtMost: false);
+    public static PerformanceTarget AtLeast(string text, double limit, Metric measured)
+        => new(text, measured, null, ComparisonKind.Value, limit, IsAtMost: false);
 
-    public static PerformanceTarget AddsAtMost(string text, double limit, Metric measured, Metric reference) => new(text, measured, reference, ComparisonKind.Difference, limit, IsAtMost: true);
+    public static PerformanceTarget AddsAtMost(string text, double limit, Metric measured, Metric reference)
+        => new(text, measured, reference, ComparisonKind.Difference, limit, IsAtMost: true);
 
     /// <summary>Compares the median results with the limit. Returns null if a required probe was skipped because no peer was configured.</summary>
     public TargetResult? Evaluate(IReadOnlyDictionary<string, LoadResult> medians)
@@ -71,10 +77,20 @@ internal sealed record PerformanceTarget(string Text, Metric Measured, Metric? R
             ComparisonKind.Difference => measured - reference!.Value,
             _ => measured,
         };
-        return new TargetResult(Text, Measured.Unit, measured, Reference?.Probe, reference, Kind, measure, Limit, IsAtMost, IsAtMost ? measure <= Limit : measure >= Limit);
+        return new TargetResult(
+            Text, Measured.Unit, measured, Reference?.Probe, reference, Kind, measure, Limit, IsAtMost, IsAtMost ? measure <= Limit : measure >= Limit);
     }
 }
 
 /// <summary>A performance target and its measured result.</summary>
 internal sealed record TargetResult(
-    string Text, string Unit, double Figure, string? ReferenceName, double? Reference, ComparisonKind Kind, double Measure, double Limit, bool IsAtMost, bool Holds);
+    string Text,
+    string Unit,
+    double Figure,
+    string? ReferenceName,
+    double? Reference,
+    ComparisonKind Kind,
+    double Measure,
+    double Limit,
+    bool IsAtMost,
+    bool Holds);

@@ -21,7 +21,11 @@ internal sealed class ProbeFactory(BenchmarkEnvironment servers, BenchmarkScale 
     /// <summary>Creates a probe that runs a named workload against BleepStore.</summary>
     public LoadProbe Store(
         string name, string workload, WorkloadSettings settings, int? connections = null, double? rate = null, TimeSpan? duration = null)
-        => new(name, servers.Store, Workload(servers.Store, workload, settings), Settings(connections) with { Rate = rate, Duration = duration ?? scale.Duration });
+        => new(
+            name,
+            servers.Store,
+            Workload(servers.Store, workload, settings),
+            Settings(connections) with { Rate = rate, Duration = duration ?? scale.Duration });
 
     /// <summary>Creates a probe that runs a custom workload against BleepStore.</summary>
     public LoadProbe Store(string name, Func<RequestFactory, Workload> create, int? connections = null)

@@ -30,7 +30,8 @@ internal static class ProcessTargets
         [
             new MemoryProbe(Loaded, context.Servers, TimeSpan.Zero),
             new MemoryProbe(Idle, context.Servers, context.Scale.Requests is null ? IdleTime : TimeSpan.Zero),
-            context.Store(Upload, requests => new PutWorkload(requests, context.Scale.HugeBytes, keys: 1, UploadSigning.Presigned, writeOnce: true), connections: 1),
+            context.Store(
+                Upload, requests => new PutWorkload(requests, context.Scale.HugeBytes, keys: 1, UploadSigning.Presigned, writeOnce: true), connections: 1),
         ]),
         [
             PerformanceTarget.AtMost("Memory immediately after load", 150, Metric.Memory(Loaded)),

@@ -12,7 +12,9 @@ internal sealed class SeededCompleteWorkload(RequestFactory requests, IReadOnlyL
 
     public override IReadOnlyList<IRequestSource> Open(int connections)
     {
-        var next = uploads.Skip(_used).Take(perRun).Select(filled => requests.CompleteUpload(filled.Upload.Key, filled.Upload.UploadId, filled.ETags)).ToArray();
+        var next = uploads.Skip(_used).Take(perRun)
+            .Select(filled => requests.CompleteUpload(filled.Upload.Key, filled.Upload.UploadId, filled.ETags))
+            .ToArray();
         _used += perRun;
         return Once(next, connections);
     }

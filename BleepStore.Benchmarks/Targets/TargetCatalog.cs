@@ -4,7 +4,16 @@ namespace BleepStore.Benchmarks.Targets;
 internal static class TargetCatalog
 {
     public static IReadOnlyList<TargetGroup> Groups { get; } =
-        [ProcessTargets.First, .. ReadTargets.Groups, .. WriteTargets.Groups, .. DeleteTargets.Groups, .. ListTargets.Groups, .. MultipartTargets.Groups, AgedStoreTargets.Group, ProcessTargets.Last];
+    [
+        ProcessTargets.First,
+        .. ReadTargets.Groups,
+        .. WriteTargets.Groups,
+        .. DeleteTargets.Groups,
+        .. ListTargets.Groups,
+        .. MultipartTargets.Groups,
+        AgedStoreTargets.Group,
+        ProcessTargets.Last,
+    ];
 
     /// <summary>Selects groups by name. Defaults to all groups that are not long-running.</summary>
     public static IReadOnlyList<TargetGroup> Select(IReadOnlyCollection<string> names)

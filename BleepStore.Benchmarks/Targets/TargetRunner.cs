@@ -28,7 +28,11 @@ internal static class TargetRunner
                 probes, group.IsSingleRound ? 1 : context.Scale.Rounds, text => progress.Show($"{group.Name}: {text}"), context.CancellationToken);
             progress.Clear();
             var medians = probes.ToDictionary(probe => probe.Name, probe => LoadResult.MedianOf(results[probe.Name]));
-            var evaluated = group.Targets.Where(target => target.Peer is null || target.Peer == peer).Select(target => target.Evaluate(medians)).OfType<TargetResult>().ToArray();
+            var evaluated = group.Targets
+                .Where(target => target.Peer is null || target.Peer == peer)
+                .Select(target => target.Evaluate(medians))
+                .OfType<TargetResult>()
+                .ToArray();
             onResults(evaluated);
             outcomes.AddRange(evaluated);
             all.AddRange(medians.Select(entry => ($"{group.Name}: {entry.Key}", entry.Value)));

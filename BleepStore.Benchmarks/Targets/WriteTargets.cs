@@ -34,7 +34,10 @@ internal static class WriteTargets
                 context.Store(Single, "put", Small(context.Scale), connections: 1),
                 new AppendProbe("one durable append", context.Servers.DataDirectory, context.Scale),
             ]),
-            [PerformanceTarget.AtMost("PUT 1 KiB on one connection vs. a durable append of 4 KiB", 1.3, Metric.Median(Single), Metric.Median("one durable append"))]),
+            [
+                PerformanceTarget.AtMost(
+                    "PUT 1 KiB on one connection vs. a durable append of 4 KiB", 1.3, Metric.Median(Single), Metric.Median("one durable append")),
+            ]),
         new("put-64k", async context =>
             [
                 context.Store(Put64K, "put", Middle(context.Scale)),
@@ -91,8 +94,10 @@ internal static class WriteTargets
             context => Task.FromResult<IReadOnlyList<IProbe>>(
             [
                 context.Store(presigned, "put", settings(context.Scale)),
-                .. forms.Select(form => context.Store($"{size}, {form.Name}", "put", settings(context.Scale) with { Signing = new UploadSigning(form.Form, Checksum: null) })),
+                .. forms.Select(form => context.Store(
+                    $"{size}, {form.Name}", "put", settings(context.Scale) with { Signing = new UploadSigning(form.Form, Checksum: null) })),
             ]),
-            [.. forms.Select(form => PerformanceTarget.AtMost($"{size}, {form.Name} vs. presigned", 1.3, Metric.Cpu($"{size}, {form.Name}"), Metric.Cpu(presigned)))]);
+            [.. forms.Select(form => PerformanceTarget.AtMost(
+                $"{size}, {form.Name} vs. presigned", 1.3, Metric.Cpu($"{size}, {form.Name}"), Metric.Cpu(presigned)))]);
     }
 }

@@ -262,5 +262,7 @@ internal sealed class HttpConnection : IDisposable
 
     // Parses a status line such as "HTTP/1.1 200 OK".
     private static int ParseStatus(ReadOnlySpan<byte> head)
-        => head.Length > 12 && Utf8Parser.TryParse(head[9..12], out int status, out _) ? status : throw new IOException("The response has an invalid HTTP status line.");
+        => head.Length > 12 && Utf8Parser.TryParse(head[9..12], out int status, out _)
+            ? status
+            : throw new IOException("The response has an invalid HTTP status line.");
 }

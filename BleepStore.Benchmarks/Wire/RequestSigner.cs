@@ -60,7 +60,8 @@ internal sealed class RequestSigner
         var canonical = string.Concat(all.Select(header => $"{header.Item1}:{header.Item2}\n"));
         var signature = Sign($"{method}\n{path}\n{query}\n{canonical}\n{signed}\n{payloadHash}");
         var lines = string.Concat(all.Select(header => $"{header.Item1}: {header.Item2}\r\n"));
-        return ($"{lines}authorization: AWS4-HMAC-SHA256 Credential={_endpoint.AccessKey}/{_scope},SignedHeaders={signed},Signature={signature}\r\n", signature);
+        var authorization = $"AWS4-HMAC-SHA256 Credential={_endpoint.AccessKey}/{_scope},SignedHeaders={signed},Signature={signature}";
+        return ($"{lines}authorization: {authorization}\r\n", signature);
     }
 
     /// <summary>Computes a chunk signature from the previous signature and the chunk's hash.</summary>

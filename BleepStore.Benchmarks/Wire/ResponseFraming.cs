@@ -27,7 +27,9 @@ internal readonly record struct ResponseFraming(long ContentLength, bool IsChunk
             switch (colon)
             {
                 case 14 when Ascii.EqualsIgnoreCase(name, "content-length"u8):
-                    length = Utf8Parser.TryParse(Value(head, colon, end), out length, out _) ? length : throw new IOException("The response has an invalid Content-Length.");
+                    length = Utf8Parser.TryParse(Value(head, colon, end), out length, out _)
+                        ? length
+                        : throw new IOException("The response has an invalid Content-Length.");
                     break;
                 case 17 when Ascii.EqualsIgnoreCase(name, "transfer-encoding"u8):
                     isChunked = true;

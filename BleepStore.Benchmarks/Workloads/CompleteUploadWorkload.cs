@@ -16,7 +16,8 @@ internal sealed class CompleteUploadWorkload(RequestFactory requests, int upload
         foreach (var upload in MultipartUploads.Open(requests, preparation, uploads))
         {
             var eTags = new string[parts];
-            Parallel.For(0, parts, preparation.Parallelism, index => eTags[index] = MultipartUploads.SendPart(requests, preparation, upload, index + 1, _payload));
+            Parallel.For(
+                0, parts, preparation.Parallelism, index => eTags[index] = MultipartUploads.SendPart(requests, preparation, upload, index + 1, _payload));
             _sent.Add((upload, eTags));
         }
     }

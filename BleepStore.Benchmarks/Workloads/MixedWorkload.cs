@@ -25,7 +25,8 @@ internal sealed class MixedWorkload(RequestFactory requests, long sizeBytes, int
 
     private static byte[] CreateOrder()
     {
-        byte[] order = [.. Enumerable.Repeat((byte)0, 45), .. Enumerable.Repeat((byte)1, 30), .. Enumerable.Repeat((byte)2, 15), .. Enumerable.Repeat((byte)3, 10)];
+        byte[] order =
+            [.. Enumerable.Repeat((byte)0, 45), .. Enumerable.Repeat((byte)1, 30), .. Enumerable.Repeat((byte)2, 15), .. Enumerable.Repeat((byte)3, 10)];
         new Random(1).Shuffle(order);
         return order;
     }

@@ -14,7 +14,8 @@ internal static partial class MultipartUploads
     public static OpenUpload[] Open(RequestFactory requests, Preparation preparation, int count)
         => [.. Enumerable.Range(0, count)
             .Select(number => string.Create(CultureInfo.InvariantCulture, $"multipart/{number:d4}"))
-            .Select(key => new OpenUpload(key, preparation.Send(requests.CreateUpload(key), connection => UploadId().Match(connection.LastBody).Groups["id"].Value)))];
+            .Select(key => new OpenUpload(
+                key, preparation.Send(requests.CreateUpload(key), connection => UploadId().Match(connection.LastBody).Groups["id"].Value)))];
 
     /// <summary>Uploads a part and returns its quoted ETag.</summary>
     public static string SendPart(RequestFactory requests, Preparation preparation, OpenUpload upload, int partNumber, Payload payload)

@@ -30,5 +30,6 @@ internal sealed class PutWorkload(RequestFactory requests, long sizeBytes, int k
     }
 
     /// <summary>Returns a key for the current run.</summary>
-    public string KeyOf(int number) => string.Create(CultureInfo.InvariantCulture, $"put/{sizeBytes}/{signing.Form}-{signing.Checksum?.HeaderName}/{_run}/{number:d6}");
+    public string KeyOf(int number)
+        => string.Create(CultureInfo.InvariantCulture, $"put/{sizeBytes}/{signing.Form}-{signing.Checksum?.HeaderName}/{_run}/{number:d6}");
 }

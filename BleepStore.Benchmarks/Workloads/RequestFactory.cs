@@ -81,7 +81,8 @@ internal sealed class RequestFactory(S3Endpoint endpoint, TimeProvider time)
 
     public PreparedRequest AbortUpload(string key, string uploadId) => Presigned("DELETE", endpoint.PathOf(key), [("uploadId", uploadId)], null);
 
-    private PreparedRequest Upload(string path, IReadOnlyList<(string Name, string Value)> parameters, Payload payload, UploadSigning signing) => signing.Form switch
+    private PreparedRequest Upload(
+        string path, IReadOnlyList<(string Name, string Value)> parameters, Payload payload, UploadSigning signing) => signing.Form switch
     {
         UploadForm.Presigned => Presigned("PUT", path, parameters, payload),
         UploadForm.Unsigned => Signed(path, parameters, payload, RequestSigner.UnsignedPayload, ChecksumHeader(payload, signing.Checksum)),

@@ -19,7 +19,8 @@ internal sealed class DnsPeerFinder(DnsDiscovery dns)
     {
         for (var lastLogged = ""; ; await Task.Delay(dns.RefreshInterval, time, cancellationToken))
         {
-            var responses = await Task.WhenAll((await ResolveAsync(cancellationToken)).Select(address => ProbeAsync(address, certificates, time, cancellationToken)));
+            var responses = await Task.WhenAll(
+                (await ResolveAsync(cancellationToken)).Select(address => ProbeAsync(address, certificates, time, cancellationToken)));
             var others = responses.OfType<NodeState>().Where(node => node.Peer.Id != settings.Self.Id).DistinctBy(node => node.Peer.Id).ToImmutableArray();
             if (others.Any(node => !node.IsNew) || others.Length == dns.Machines - 1)
             {

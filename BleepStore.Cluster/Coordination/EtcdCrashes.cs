@@ -8,7 +8,8 @@ internal sealed class EtcdCrashes(TimeProvider time)
     private const int MaxCrashes = 3;
     private static readonly TimeSpan CrashWindow = TimeSpan.FromMinutes(1);
     private static readonly string[] CorruptionTexts = ["panic", "fatal error: fault", "crc mismatch", "wal: ", "snap: ", "proto: "];
-    private static readonly string[] ResourceTexts = ["no space left", "too many open files", "permission denied", "read-only file system", "cannot allocate memory"];
+    private static readonly string[] ResourceTexts =
+        ["no space left", "too many open files", "permission denied", "read-only file system", "cannot allocate memory"];
 
     private bool _hasLostCommits;
     private bool _hasCorruption;

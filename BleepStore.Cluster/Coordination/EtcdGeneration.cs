@@ -11,7 +11,9 @@ namespace BleepStore.Cluster.Coordination;
 internal sealed record Generation(ulong DirectoryId, ulong Counter, ulong MemberId, ulong ClusterId)
 {
     public static Generation? Parse(string text)
-        => text.Split('-').Select(static part => ulong.TryParse(part, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number) ? number : 0).ToArray()
+        => text.Split('-')
+            .Select(static part => ulong.TryParse(part, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number) ? number : 0)
+            .ToArray()
             is [> 0 and var directory, > 0 and var counter, var member, var cluster] ? new Generation(directory, counter, member, cluster) : null;
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{DirectoryId:x}-{Counter:x}-{MemberId:x}-{ClusterId:x}");

@@ -7,7 +7,9 @@ namespace BleepStore.Cluster.Coordination;
 
 /// <summary>Joins a new or existing cluster when this node has no usable etcd data. Not thread-safe.</summary>
 /// <param name="hasBlobs">True if the node's storage directories already belong to a store.</param>
-internal sealed class EtcdJoiner(ClusterSettings settings, ClusterCertificates certificates, EtcdGeneration generation, bool hasBlobs, TimeProvider time, ILogger logger) : IDisposable
+internal sealed class EtcdJoiner(
+    ClusterSettings settings, ClusterCertificates certificates, EtcdGeneration generation, bool hasBlobs, TimeProvider time, ILogger logger)
+    : IDisposable
 {
     private readonly string _replacementMarker = Path.Join(settings.Directory, "replacing");
 
@@ -86,7 +88,9 @@ internal sealed class EtcdJoiner(ClusterSettings settings, ClusterCertificates c
         {
             await RequireAllNewAsync(cancellationToken);
             return hasBlobs || IsReplacing
-                ? throw new IOException($"This node was part of a cluster before, but {settings.Directory} is empty on every node. On one node, restore that directory from a backup.")
+                ? throw new IOException(
+                    $"This node was part of a cluster before, but {settings.Directory} is empty on every node. "
+                    + "On one node, restore that directory from a backup.")
                 : (configured, true);
         }
 
@@ -127,7 +131,9 @@ internal sealed class EtcdJoiner(ClusterSettings settings, ClusterCertificates c
         return (NamesOf(members), false);
 
         ImmutableArray<string> NamesOf(ImmutableArray<ClusterMember> nodes)
-            => [.. nodes.Select(member => $"{EtcdMembership.NameOf(member.Peer.EtcdPeer == address ? settings.Self : member.Peer)}={EtcdMembership.FormatUrl(member.Peer.EtcdPeer)}")];
+            => [.. nodes.Select(
+                member => $"{EtcdMembership.NameOf(member.Peer.EtcdPeer == address ? settings.Self : member.Peer)}="
+                    + $"{EtcdMembership.FormatUrl(member.Peer.EtcdPeer)}")];
     }
 
     private static string SelfRemovalMarkerOf(ClusterSettings settings) => Path.Join(settings.Directory, "removed-self");

@@ -22,12 +22,14 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCert
     private const char ZoneSeparator = '@';
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    private readonly EtcdFailoverClient _etcd = new(new EtcdOptions([.. seeds.Select(peer => peer.EtcdClient)], Tls: certificates.ClientOptions) { GetClusterId = getClusterId }, TimeProvider.System);
+    private readonly EtcdFailoverClient _etcd = new(
+        new EtcdOptions([.. seeds.Select(peer => peer.EtcdClient)], Tls: certificates.ClientOptions) { GetClusterId = getClusterId }, TimeProvider.System);
 
     /// <inheritdoc/>
     public async Task<ImmutableArray<ClusterMember>?> FindAsync(CancellationToken cancellationToken)
     {
-        var lists = await _etcd.SendToAllAsync((invoker, options) => new MembersClient(invoker).MemberListAsync(new MemberListRequest(), options), cancellationToken);
+        var lists = await _etcd.SendToAllAsync(
+            (invoker, options) => new MembersClient(invoker).MemberListAsync(new MemberListRequest(), options), cancellationToken);
         return lists.OfType<MemberListResponse>().MaxBy(list => list.Header.RaftTerm) is { } known ? Read(known.Members) : null;
     }
 
@@ -36,18 +38,22 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCert
     /// ID. Returns null if no member sees a leader.
     /// </summary>
     public async ValueTask<ResponseHeader?> FindMemberWithLeaderAsync(CancellationToken cancellationToken)
-        => (await _etcd.SendToAllAsync((invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken))
+        => (await _etcd.SendToAllAsync(
+                (invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken))
             .FirstOrDefault(status => status is { Leader: > 0 })?.Header;
 
     /// <summary>Returns true if any queried member can serve a linearizable read.</summary>
     public async Task<bool> HasQuorumAsync(CancellationToken cancellationToken)
-        => (await _etcd.SendToAllAsync((invoker, options) => new KV.KVClient(invoker).RangeAsync(new RangeRequest { Key = ByteString.CopyFrom(0) }, options), cancellationToken))
+        => (await _etcd.SendToAllAsync(
+                (invoker, options) => new KV.KVClient(invoker).RangeAsync(new RangeRequest { Key = ByteString.CopyFrom(0) }, options), cancellationToken))
             .Any(response => response is not null);
 
     /// <inheritdoc/>
     public async Task AddAsync(ClusterPeer peer, CancellationToken cancellationToken)
         => await RetryAsync(
-            (invoker, options) => new MembersClient(invoker).MemberAddAsync(new MemberAddRequest { PeerUrls = { FormatUrl(peer.EtcdPeer) }, IsLearner = true }, options), cancellationToken);
+            (invoker, options) => new MembersClient(invoker).MemberAddAsync(
+                new MemberAddRequest { PeerUrls = { FormatUrl(peer.EtcdPeer) }, IsLearner = true }, options),
+            cancellationToken);
 
     /// <inheritdoc/>
     public async Task TryPromoteAsync(ClusterMember member, CancellationToken cancellationToken)
@@ -55,7 +61,9 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCert
         try
         {
             await _etcd.SendAsync(
-                (invoker, options) => new MembersClient(invoker).MemberPromoteAsync(new MemberPromoteRequest { Id = member.MemberId }, options), isCommit: false, cancellationToken);
+                (invoker, options) => new MembersClient(invoker).MemberPromoteAsync(new MemberPromoteRequest { Id = member.MemberId }, options),
+                isCommit: false,
+                cancellationToken);
         }
         catch (RowStoreException)
         {
@@ -64,13 +72,18 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCert
 
     /// <inheritdoc/>
     public async Task RemoveAsync(ClusterMember member, CancellationToken cancellationToken)
-        => await RetryAsync((invoker, options) => new MembersClient(invoker).MemberRemoveAsync(new MemberRemoveRequest { Id = member.MemberId }, options), cancellationToken);
+        => await RetryAsync(
+            (invoker, options) => new MembersClient(invoker).MemberRemoveAsync(new MemberRemoveRequest { Id = member.MemberId }, options), cancellationToken);
 
     /// <inheritdoc/>
-    public async Task<ClusterStatus> GetStatusAsync(ClusterPeer self, ImmutableArray<ClusterMember> members, ImmutableArray<ReplicaStatus?> rows, CancellationToken cancellationToken)
+    public async Task<ClusterStatus> GetStatusAsync(
+        ClusterPeer self, ImmutableArray<ClusterMember> members, ImmutableArray<ReplicaStatus?> rows, CancellationToken cancellationToken)
     {
-        using var etcd = new EtcdFailoverClient(new EtcdOptions([.. members.Select(member => member.Peer.EtcdClient)], Tls: certificates.ClientOptions) { GetClusterId = getClusterId }, TimeProvider.System);
-        var responses = await etcd.SendToAllAsync((invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken);
+        using var etcd = new EtcdFailoverClient(
+            new EtcdOptions([.. members.Select(member => member.Peer.EtcdClient)], Tls: certificates.ClientOptions) { GetClusterId = getClusterId },
+            TimeProvider.System);
+        var responses = await etcd.SendToAllAsync(
+            (invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken);
         var nodes = members.Zip(responses, rows).Select(static node => Describe(node.First, node.Second, node.Third ?? default)).ToImmutableArray();
         var latest = responses.OfType<StatusResponse>().MaxBy(status => status.RaftTerm);
         return new ClusterStatus(self.Id, nodes.FirstOrDefault(node => node.State == "leader")?.Id, latest?.RaftTerm ?? 0, latest?.RaftIndex ?? 0, nodes);
@@ -91,7 +104,11 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCert
     private static ClusterNodeStatus Describe(ClusterMember member, StatusResponse? status, ReplicaStatus rows) => new(
         member.Peer.Id,
         member.Peer.Addr,
-        member.Peer.Id.Length == 0 ? "expected" : status is null ? "unreachable" : member.IsLearner ? "learner" : status.Leader == status.Header.MemberId ? "leader" : "follower",
+        member.Peer.Id.Length == 0 ? "expected"
+            : status is null ? "unreachable"
+            : member.IsLearner ? "learner"
+            : status.Leader == status.Header.MemberId ? "leader"
+            : "follower",
         status?.RaftAppliedIndex ?? 0,
         rows.Bytes)
     {
@@ -99,7 +116,9 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCert
     };
 
     private static ImmutableArray<ClusterMember> Read(IEnumerable<Member> members)
-        => [.. members.Select(member => new ClusterMember(member.Id, PeerOf(member), member.ClientUrls.Count > 0, member.IsLearner)).OrderBy(member => member.Peer.Id, StringComparer.Ordinal)];
+        => [.. members
+            .Select(member => new ClusterMember(member.Id, PeerOf(member), member.ClientUrls.Count > 0, member.IsLearner))
+            .OrderBy(member => member.Peer.Id, StringComparer.Ordinal)];
 
     private static ClusterPeer PeerOf(Member member)
     {

@@ -39,7 +39,14 @@ internal sealed class EtcdProcess : IDisposable
     /// <summary>Starts etcd. If the node's etcd data is missing or outdated, etcd joins the cluster as a new member.</summary>
     /// <param name="hasBlobs">True if the node's storage directories already belong to a store.</param>
     /// <param name="fatal">Called once if the node is removed from the cluster.</param>
-    public EtcdProcess(ClusterSettings settings, ClusterCertificates certificates, StaleNodeDetector detector, bool hasBlobs, TimeProvider time, ILogger logger, Action<string> fatal)
+    public EtcdProcess(
+        ClusterSettings settings,
+        ClusterCertificates certificates,
+        StaleNodeDetector detector,
+        bool hasBlobs,
+        TimeProvider time,
+        ILogger logger,
+        Action<string> fatal)
     {
         (_settings, _certificates, _detector, _generation, _logger, _fatal) = (settings, certificates, detector, detector.OwnGeneration, logger, fatal);
         _data = Path.Join(settings.Directory, "etcd");
@@ -54,7 +61,8 @@ internal sealed class EtcdProcess : IDisposable
     }
 
     /// <summary>Returns true if the node has never belonged to a bootstrapped cluster.</summary>
-    public static bool IsNew(ClusterSettings settings) => File.Exists(BootstrapMarkerPath(settings)) || !Directory.Exists(Path.Join(settings.Directory, "etcd", "member", "wal"));
+    public static bool IsNew(ClusterSettings settings)
+        => File.Exists(BootstrapMarkerPath(settings)) || !Directory.Exists(Path.Join(settings.Directory, "etcd", "member", "wal"));
 
     /// <inheritdoc/>
     public void Dispose()
@@ -179,7 +187,9 @@ internal sealed class EtcdProcess : IDisposable
 
         if (_joiner.IsReplacing || !Directory.Exists(Path.Join(_data, "member", "wal")))
         {
-            (members, isNew) = isRecovering ? ([$"{EtcdMembership.NameOf(_settings.Self)}={Text(_settings.Self.EtcdPeer)}"], true) : Blocking.Wait(_joiner.JoinAsync(members, _shutdown.Token));
+            (members, isNew) = isRecovering
+                ? ([$"{EtcdMembership.NameOf(_settings.Self)}={Text(_settings.Self.EtcdPeer)}"], true)
+                : Blocking.Wait(_joiner.JoinAsync(members, _shutdown.Token));
 
             // The old etcd data must be kept until the node has rejoined. Deleting it at this point loses nothing, because the quorum that
             // removed the old member has every commit.

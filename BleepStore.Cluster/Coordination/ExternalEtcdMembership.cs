@@ -99,7 +99,8 @@ internal sealed class ExternalEtcdMembership : IMembership
     {
         try
         {
-            await ChangeAsync(members => [.. members.Select(other => other.MemberId == member.MemberId ? other with { IsLearner = false } : other)], cancellationToken);
+            await ChangeAsync(
+                members => [.. members.Select(other => other.MemberId == member.MemberId ? other with { IsLearner = false } : other)], cancellationToken);
         }
         catch (RowStoreException)
         {
@@ -112,9 +113,11 @@ internal sealed class ExternalEtcdMembership : IMembership
 
     /// <inheritdoc/>
     /// <remarks>No node is reported as leader, because the Raft leader is in the external etcd cluster.</remarks>
-    public async Task<ClusterStatus> GetStatusAsync(ClusterPeer self, ImmutableArray<ClusterMember> members, ImmutableArray<ReplicaStatus?> rows, CancellationToken cancellationToken)
+    public async Task<ClusterStatus> GetStatusAsync(
+        ClusterPeer self, ImmutableArray<ClusterMember> members, ImmutableArray<ReplicaStatus?> rows, CancellationToken cancellationToken)
     {
-        var responses = await _etcd.SendToAllAsync((invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken);
+        var responses = await _etcd.SendToAllAsync(
+            (invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken);
         var latest = responses.OfType<StatusResponse>().MaxBy(status => status.RaftTerm);
         return new ClusterStatus(self.Id, LeaderId: null, latest?.RaftTerm ?? 0, (ulong)(latest?.Header.Revision ?? 0), [.. members.Zip(rows, Describe)]);
     }
@@ -137,7 +140,10 @@ internal sealed class ExternalEtcdMembership : IMembership
     private static string MemberIdPath(ClusterSettings settings) => Path.Join(settings.Directory, "member");
 
     private static ulong ReadMemberId(ClusterSettings settings)
-        => File.Exists(MemberIdPath(settings)) && ulong.TryParse(File.ReadAllText(MemberIdPath(settings)), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number) ? number : 0;
+        => File.Exists(MemberIdPath(settings))
+            && ulong.TryParse(File.ReadAllText(MemberIdPath(settings)), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : 0;
 
     private static void WriteMemberId(ClusterSettings settings, ulong number)
     {
@@ -161,7 +167,9 @@ internal sealed class ExternalEtcdMembership : IMembership
             // An earlier conversion was interrupted. No other node can have joined, so it is safe to start over.
             await (members is [var only] && only.MemberId == own
                 ? ClearAsync(cancellationToken)
-                : throw new IOException($"This node has a standalone store, but etcd already has a cluster under {_prefix}. Choose another cluster.etcd.prefix, or move the local store away."));
+                : throw new IOException(
+                    $"This node has a standalone store, but etcd already has a cluster under {_prefix}. "
+                    + "Choose another cluster.etcd.prefix, or move the local store away."));
             (members, version) = ([], 0);
         }
 
@@ -193,7 +201,9 @@ internal sealed class ExternalEtcdMembership : IMembership
             MembershipLog.Rejoining(logger, former.MemberId);
         }
 
-        var entry = isEmptied ? new ClusterMember(NewMemberId(), _settings.Self, HasStarted: true, IsLearner: members.Length > 1) : former with { Peer = _settings.Self, HasStarted = true };
+        var entry = isEmptied
+            ? new ClusterMember(NewMemberId(), _settings.Self, HasStarted: true, IsLearner: members.Length > 1)
+            : former with { Peer = _settings.Self, HasStarted = true };
         return entry == former || await TryRegisterAsync(members.Remove(former), version, entry, cancellationToken);
     }
 
@@ -211,7 +221,9 @@ internal sealed class ExternalEtcdMembership : IMembership
     {
         if (hasRows || (hasBlobs && !_settings.Others.IsEmpty))
         {
-            throw new IOException($"etcd has no cluster under {_prefix}, but this node was a member of one. Restore etcd from a backup, or recover the cluster with 'bleepstore cluster recover'.");
+            throw new IOException(
+                $"etcd has no cluster under {_prefix}, but this node was a member of one. "
+                + "Restore etcd from a backup, or recover the cluster with 'bleepstore cluster recover'.");
         }
 
         // When BleepStore compacts its commit log, etcd discards the history of all keys, including those of other applications. The etcd
@@ -221,7 +233,9 @@ internal sealed class ExternalEtcdMembership : IMembership
         {
             if ((await _etcd.RangeAsync(new RangeRequest { Key = from, RangeEnd = to, Limit = 1 }, cancellationToken)).Kvs is [var other, ..])
             {
-                throw new IOException($"A cluster requires a dedicated etcd, but the one at cluster.etcd.endpoints contains the unrelated key {Encoding.UTF8.GetString(other.Key.Span)}.");
+                throw new IOException(
+                    "A cluster requires a dedicated etcd, but the one at cluster.etcd.endpoints "
+                    + $"contains the unrelated key {Encoding.UTF8.GetString(other.Key.Span)}.");
             }
         }
     }
@@ -245,7 +259,20 @@ internal sealed class ExternalEtcdMembership : IMembership
     private async Task ClearAsync(CancellationToken cancellationToken)
         => await _etcd.SendAsync(
             (invoker, options) => new KV.KVClient(invoker).TxnAsync(
-                new TxnRequest { Success = { new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = ByteString.CopyFromUtf8(_prefix), RangeEnd = ByteString.CopyFromUtf8(_prefix + "\uffff") } } } },
+                new TxnRequest
+                {
+                    Success =
+                    {
+                        new RequestOp
+                        {
+                            RequestDeleteRange = new DeleteRangeRequest
+                            {
+                                Key = ByteString.CopyFromUtf8(_prefix),
+                                RangeEnd = ByteString.CopyFromUtf8(_prefix + "\uffff"),
+                            },
+                        },
+                    },
+                },
                 options),
             isCommit: false,
             cancellationToken);
@@ -271,17 +298,22 @@ internal sealed class ExternalEtcdMembership : IMembership
         var request = new TxnRequest
         {
             Compare = { new Compare { Target = Compare.Types.CompareTarget.Mod, Key = _key, ModRevision = version } },
-            Success = { new RequestOp { RequestPut = new PutRequest { Key = _key, Value = ByteString.CopyFromUtf8(string.Join('\n', members.Select(Write))) } } },
+            Success =
+            {
+                new RequestOp { RequestPut = new PutRequest { Key = _key, Value = ByteString.CopyFromUtf8(string.Join('\n', members.Select(Write))) } },
+            },
         };
         return (await _etcd.SendAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(request, options), isCommit: false, cancellationToken)).Succeeded;
     }
 
     // Example line: 5f3a00c1 served voter a 10.0.0.1:9100
     private static string Write(ClusterMember member)
-        => $"{member.MemberId.ToString("x", CultureInfo.InvariantCulture)} {(member.HasStarted ? "served" : "expected")} {(member.IsLearner ? "learner" : "voter")} {PeerProtocol.Write(member.Peer)}";
+        => $"{member.MemberId.ToString("x", CultureInfo.InvariantCulture)} {(member.HasStarted ? "served" : "expected")} "
+            + $"{(member.IsLearner ? "learner" : "voter")} {PeerProtocol.Write(member.Peer)}";
 
     private static ClusterMember Read(string line)
         => line.Split(' ', 4) is [var number, var served, var voter, var peer] && PeerProtocol.ReadPeer(peer) is { } known
-            ? new ClusterMember(ulong.Parse(number, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture), known, served == "served", voter == "learner")
+            ? new ClusterMember(
+                ulong.Parse(number, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture), known, served == "served", voter == "learner")
             : throw new RowStoreException(RowStoreFault.Rejected, $"The member list in etcd has an invalid line: {line}");
 }

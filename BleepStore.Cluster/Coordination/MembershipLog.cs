@@ -8,7 +8,10 @@ internal static partial class MembershipLog
     [LoggerMessage(2370, LogLevel.Warning, "Cannot join the cluster yet. {Reason}")]
     public static partial void CannotJoin(ILogger logger, string reason);
 
-    [LoggerMessage(2371, LogLevel.Warning, "Rejoining the cluster as a new member, because this node's etcd data is missing or outdated; replacing etcd member {MemberId:x}")]
+    [LoggerMessage(
+        2371,
+        LogLevel.Warning,
+        "Rejoining the cluster as a new member, because this node's etcd data is missing or outdated; replacing etcd member {MemberId:x}")]
     public static partial void Rejoining(ILogger logger, ulong memberId);
 
     [LoggerMessage(2372, LogLevel.Error, "Failed to start etcd. Cluster mode requires etcd 3.4 or later; install the etcd-server package")]
@@ -17,6 +20,10 @@ internal static partial class MembershipLog
     [LoggerMessage(2373, LogLevel.Warning, "etcd: {Line}")]
     public static partial void EtcdOutput(ILogger logger, string line);
 
-    [LoggerMessage(2374, LogLevel.Error, "This node's etcd data is corrupt or was rolled back, for example by restoring a VM snapshot. The node will not vote until it has rejoined as a new member")]
+    [LoggerMessage(
+        2374,
+        LogLevel.Error,
+        "This node's etcd data is corrupt or was rolled back, for example by restoring a VM snapshot. "
+        + "The node will not vote until it has rejoined as a new member")]
     public static partial void StaleMember(ILogger logger);
 }

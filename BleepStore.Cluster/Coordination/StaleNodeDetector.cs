@@ -13,7 +13,9 @@ namespace BleepStore.Cluster.Coordination;
 /// seen from the sender. If that generation is higher than the sender's current one, the sender's disk was rolled back. Greetings also tell
 /// a wiped node that it belongs to a cluster.
 /// </summary>
-internal sealed class StaleNodeDetector(ClusterSettings settings, ClusterCertificates certificates, TimeProvider time, ILogger logger, Action<string> fatal) : IAsyncDisposable
+internal sealed class StaleNodeDetector(
+    ClusterSettings settings, ClusterCertificates certificates, TimeProvider time, ILogger logger, Action<string> fatal)
+    : IAsyncDisposable
 {
     private const string None = "none";
     private const string Rejoining = "rejoining";
@@ -172,7 +174,8 @@ internal sealed class StaleNodeDetector(ClusterSettings settings, ClusterCertifi
             {
                 var members = PeerRegistry.GetMembers(settings);
                 var generation = EtcdJoiner.HasRemovedSelf(settings) ? Rejoining : OwnGeneration.Current?.ToString() ?? None;
-                var greeting = string.Create(CultureInfo.InvariantCulture, $"{FindStoreId() ?? None} {members.Length + 1} {generation} {PeerProtocol.Write(settings.Self)}");
+                var greeting = string.Create(
+                    CultureInfo.InvariantCulture, $"{FindStoreId() ?? None} {members.Length + 1} {generation} {PeerProtocol.Write(settings.Self)}");
                 var expected = Task.WhenAll(ExpectedNodes.Select(node => GreetAsync(node, greeting, isMember: false)));
                 var answered = await Task.WhenAll(members.Select(member => GreetAsync(member, greeting, isMember: true)));
                 await expected;

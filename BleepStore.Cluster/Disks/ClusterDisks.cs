@@ -8,7 +8,9 @@ namespace BleepStore.Cluster.Disks;
 
 /// <summary>The disks of all cluster members. This class owns the local disks and serves them to peers.</summary>
 /// <param name="server">The peer API server. Disposing this instance stops the server before it closes the local disks.</param>
-internal sealed class ClusterDisks(ClusterPeer self, IDiskSet local, PeerServer server, ClusterCertificates certificates, TimeProvider time, ILogger logger) : IDiskSet
+internal sealed class ClusterDisks(
+    ClusterPeer self, IDiskSet local, PeerServer server, ClusterCertificates certificates, TimeProvider time, ILogger logger)
+    : IDiskSet
 {
     // StartTimeout limits how long a starting node waits for its peers. AnnouncementTimeout limits how long a node takes to respond when a
     // peer announces that it has started.
@@ -48,7 +50,9 @@ internal sealed class ClusterDisks(ClusterPeer self, IDiskSet local, PeerServer 
     {
         server.MapDisks(new DiskEndpoints(this).HandleAsync);
         var started = time.GetTimestamp();
-        await Task.WhenAll(_links.Select(static link => link.AnnounceAsync())).WaitAsync(StartTimeout, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_links.Select(static link => link.AnnounceAsync()))
+            .WaitAsync(StartTimeout, time, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         while (_links.Any(static link => link.IsStarting) && time.GetElapsedTime(started) < StartTimeout)
         {
             await Task.Delay(StartPollInterval, time, cancellationToken);
@@ -111,14 +115,20 @@ internal sealed class ClusterDisks(ClusterPeer self, IDiskSet local, PeerServer 
         lock (_lock)
         {
             var (before, source) = (_snapshot, local.Disks);
-            ImmutableArray<SharedDisk> own = [.. source.Cast<ILocalDisk>().Select(disk => before.Local.FirstOrDefault(shared => shared.Inner == disk) ?? new SharedDisk(disk, self, Repairs))];
+            ImmutableArray<SharedDisk> own = [.. source.Cast<ILocalDisk>()
+                .Select(disk => before.Local.FirstOrDefault(shared => shared.Inner == disk) ?? new SharedDisk(disk, self, Repairs))];
 
             // A disk that was moved to another node can be reported by both nodes. The report in which the disk is online takes precedence.
             var all = own.Concat<IDisk>(_links.SelectMany(static link => link.Disks));
-            ImmutableArray<IDisk> disks = [.. all.GroupBy(static disk => disk.Id).Select(static same => same.FirstOrDefault(static disk => disk.Status.IsOnline) ?? same.First())];
-            ImmutableArray<string> nodes = [.. _links.Select(static link => link.Peer.Id).Append(self.Id).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];
+            ImmutableArray<IDisk> disks =
+                [.. all.GroupBy(static disk => disk.Id).Select(static same => same.FirstOrDefault(static disk => disk.Status.IsOnline) ?? same.First())];
+            ImmutableArray<string> nodes =
+                [.. _links.Select(static link => link.Peer.Id).Append(self.Id).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];
             return _snapshot = new Snapshot(
-                source, own, disks.SequenceEqual(before.Disks) ? before.Disks : disks, nodes.SequenceEqual(before.Nodes, StringComparer.Ordinal) ? before.Nodes : nodes);
+                source,
+                own,
+                disks.SequenceEqual(before.Disks) ? before.Disks : disks,
+                nodes.SequenceEqual(before.Nodes, StringComparer.Ordinal) ? before.Nodes : nodes);
         }
     }
 

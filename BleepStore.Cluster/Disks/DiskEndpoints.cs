@@ -26,7 +26,8 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
                 _ => throw new BadHttpRequestException("The path is unknown.", StatusCodes.Status404NotFound),
             });
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or ObjectDisposedException && !context.Response.HasStarted)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or ObjectDisposedException
+            && !context.Response.HasStarted)
         {
             context.Response.Clear();
             context.Response.StatusCode = e switch
@@ -52,7 +53,8 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
         {
             // Reading the body throws if the body ends before its declared length or before its last chunk. A partly received shard is
             // therefore never stored.
-            SetResult(context, await disk.WriteAsync(id, request.Body, request.ContentLength, isRepair: request.QueryString.Value == "?repair", cancellationToken));
+            SetResult(
+                context, await disk.WriteAsync(id, request.Body, request.ContentLength, isRepair: request.QueryString.Value == "?repair", cancellationToken));
             return;
         }
 

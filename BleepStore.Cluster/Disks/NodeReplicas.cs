@@ -18,7 +18,8 @@ internal sealed class NodeReplicas(ClusterDisks disks, PoolObjectStorage pool)
     /// counted only once.
     /// </summary>
     public long FreeBytes => _disks.Disks.OfType<ILocalDisk>().Select(static disk => disk.Status).Where(static status => status.IsOnline)
-        .DistinctBy(static status => status.Device.Length > 0 ? status.Device : status.Path, StringComparer.Ordinal).Sum(static status => Math.Max(0, status.AvailableBytes));
+        .DistinctBy(static status => status.Device.Length > 0 ? status.Device : status.Path, StringComparer.Ordinal)
+        .Sum(static status => Math.Max(0, status.AvailableBytes));
 
     /// <summary>Returns the state of this node's shards. The scrub properties are left unset. Performs no I/O.</summary>
     public ClusterReplicaHealth Describe()

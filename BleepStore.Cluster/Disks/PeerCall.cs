@@ -20,7 +20,8 @@ internal sealed class PeerCall(PeerLink link, PeerConnection connection) : IDisp
 
     /// <summary>Sends the request and returns the response, which this instance owns.</summary>
     /// <exception cref="StorageUnavailableException">The peer did not respond.</exception>
-    public async ValueTask<HttpResponseMessage> SendAsync(HttpMethod method, string path, HttpContent? content, TimeSpan timeout, CancellationToken cancellationToken)
+    public async ValueTask<HttpResponseMessage> SendAsync(
+        HttpMethod method, string path, HttpContent? content, TimeSpan timeout, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(method, link.Address + path) { Content = content };
         using var registration = CancelWith(cancellationToken);
@@ -80,7 +81,8 @@ internal sealed class PeerCall(PeerLink link, PeerConnection connection) : IDisp
         _limit.Dispose();
     }
 
-    private static bool IsTransportError(Exception error) => error is HttpRequestException or IOException or OperationCanceledException or ObjectDisposedException;
+    private static bool IsTransportError(Exception error)
+        => error is HttpRequestException or IOException or OperationCanceledException or ObjectDisposedException;
 
     private CancellationTokenRegistration CancelWith(CancellationToken cancellationToken)
         => cancellationToken.UnsafeRegister(static limit => ((CancellationTokenSource)limit!).Cancel(), _limit);

@@ -40,7 +40,9 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
         ArgumentOutOfRangeException.ThrowIfNegative(length);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(length, shard.Length - offset);
-        return await RequestRangeAsync(shard, offset, length, cancellationToken) is { } call ? new RangeStream(this, shard, call, offset, offset + length) : null;
+        return await RequestRangeAsync(shard, offset, length, cancellationToken) is { } call
+            ? new RangeStream(this, shard, call, offset, offset + length)
+            : null;
     }
 
     public async ValueTask<ShardState> VerifyAsync(Shard shard, CancellationToken cancellationToken)
@@ -48,7 +50,9 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
         using var call = await BeginAsync(cancellationToken);
         var timeout = PeerCall.StallTimeout + TimeSpan.FromSeconds(shard.Length / VerifiedBytesPerSecond);
         var result = GetResult(await call.SendAsync(HttpMethod.Post, DiskProtocol.PathOf(id, shard), content: null, timeout, cancellationToken), shard.Id);
-        return Enum.TryParse<ShardState>(result, out var state) ? state : throw new StorageUnavailableException($"Node {link.Peer.Id} sent an invalid verification result.");
+        return Enum.TryParse<ShardState>(result, out var state)
+            ? state
+            : throw new StorageUnavailableException($"Node {link.Peer.Id} sent an invalid verification result.");
     }
 
     public async ValueTask DeleteAsync(Shard shard, CancellationToken cancellationToken)
@@ -104,13 +108,15 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
             _ when response.IsSuccessStatusCode => result,
             DiskProtocol.Corrupt => throw new BlobCorruptException(shard, $"{result} (disk {id} of node {link.Peer.Id})"),
             DiskProtocol.Full => throw new StorageFullException($"Disk {id} of node {link.Peer.Id} is full: {result}"),
-            _ => throw new StorageUnavailableException($"Disk {id} of node {link.Peer.Id} is unavailable: {(result.Length > 0 ? result : response.ReasonPhrase)}"),
+            _ => throw new StorageUnavailableException(
+                $"Disk {id} of node {link.Peer.Id} is unavailable: {(result.Length > 0 ? result : response.ReasonPhrase)}"),
         };
     }
 
     private sealed class BodyStream(PeerCall call) : ReadOnlyStream
     {
-        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => call.ReadAsync(buffer, cancellationToken);
+        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+            => call.ReadAsync(buffer, cancellationToken);
     }
 
     /// <summary>

@@ -85,7 +85,9 @@ internal sealed partial class ShardInventory(string node, PoolObjectStorage pool
     private static IEnumerable<(DiskId Disk, Shard Shard)> ListConfirmedShards(StoredBlob blob)
     {
         var placement = blob.Backend == Placement.BackendName ? Placement.Parse(blob.Id, blob.Locator) : new Placement(1, []);
-        return placement.Slots.Index().Where(static slot => slot.Item.IsConfirmed).Select(slot => (slot.Item.Disk, placement.ShardAt(slot.Index, blob.Id, blob.Length)));
+        return placement.Slots.Index()
+            .Where(static slot => slot.Item.IsConfirmed)
+            .Select(slot => (slot.Item.Disk, placement.ShardAt(slot.Index, blob.Id, blob.Length)));
     }
 
     private async Task<bool> LacksShardAsync(ILocalDisk disk, IEnumerable<StoredBlob> sample, CancellationToken cancellationToken)
@@ -158,7 +160,8 @@ internal sealed partial class ShardInventory(string node, PoolObjectStorage pool
 
     // Disks are checked so that the cluster status does not wrongly report a peer as safe to stop. A single node has no peers, so it skips
     // the check.
-    private List<ILocalDisk> FindPending() => _disks.Nodes.Length < 2 ? [] : [.. _disks.Disks.OfType<ILocalDisk>().Where(static disk => !disk.IsChecked && disk.Status.IsOnline)];
+    private List<ILocalDisk> FindPending()
+        => _disks.Nodes.Length < 2 ? [] : [.. _disks.Disks.OfType<ILocalDisk>().Where(static disk => !disk.IsChecked && disk.Status.IsOnline)];
 
     private static partial class Log
     {

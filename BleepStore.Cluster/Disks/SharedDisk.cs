@@ -10,7 +10,8 @@ internal sealed class SharedDisk(ILocalDisk disk, ClusterPeer self, RepairCounte
 
     public DiskId Id => disk.Id;
 
-    public DiskStatus Status => disk.Status is var status && (status.Node, status.Zone) == (self.Id, self.Zone) ? status : status with { Node = self.Id, Zone = self.Zone };
+    public DiskStatus Status
+        => disk.Status is var status && (status.Node, status.Zone) == (self.Id, self.Zone) ? status : status with { Node = self.Id, Zone = self.Zone };
 
     public bool IsChecked => disk.IsChecked;
 
@@ -19,7 +20,8 @@ internal sealed class SharedDisk(ILocalDisk disk, ClusterPeer self, RepairCounte
     public ValueTask<string> WriteAsync(BlobId shard, Stream content, long? length, bool isRepair, CancellationToken cancellationToken)
         => isRepair ? RepairAsync(shard, content, length, cancellationToken) : disk.WriteAsync(shard, content, length, isRepair: false, cancellationToken);
 
-    public ValueTask<Stream?> OpenAsync(Shard shard, long offset, long length, CancellationToken cancellationToken) => disk.OpenAsync(shard, offset, length, cancellationToken);
+    public ValueTask<Stream?> OpenAsync(Shard shard, long offset, long length, CancellationToken cancellationToken)
+        => disk.OpenAsync(shard, offset, length, cancellationToken);
 
     public async ValueTask<ShardState> VerifyAsync(Shard shard, CancellationToken cancellationToken)
     {

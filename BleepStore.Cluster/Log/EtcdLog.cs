@@ -105,7 +105,9 @@ internal sealed class EtcdLog : ICommitLog
         {
             if (response.Canceled)
             {
-                throw response.CompactRevision > 0 ? new LogCompactedException() : new RowStoreException(RowStoreFault.Unavailable, $"etcd: {response.CancelReason}");
+                throw response.CompactRevision > 0
+                    ? new LogCompactedException()
+                    : new RowStoreException(RowStoreFault.Unavailable, $"etcd: {response.CancelReason}");
             }
 
             if (response.Events.Count > 0)
@@ -121,7 +123,9 @@ internal sealed class EtcdLog : ICommitLog
         try
         {
             var latest = await _members.RangeAsync(new RangeRequest { Key = _commit }, cancellationToken);
-            return latest.Kvs is [var commit, ..] && await FindAsync(commit.CreateRevision, cancellationToken) is { } first && CommitRecord.Decode(first.Record).IsPlaceholder
+            return latest.Kvs is [var commit, ..]
+                && await FindAsync(commit.CreateRevision, cancellationToken) is { } first
+                && CommitRecord.Decode(first.Record).IsPlaceholder
                 ? _migration.Open(ReplicaPosition.Of(first))
                 : null;
         }
@@ -138,7 +142,9 @@ internal sealed class EtcdLog : ICommitLog
         try
         {
             await _members.SendAsync(
-                (invoker, options) => new KV.KVClient(invoker).CompactAsync(new CompactionRequest { Revision = position }, options), isCommit: false, cancellationToken);
+                (invoker, options) => new KV.KVClient(invoker).CompactAsync(new CompactionRequest { Revision = position }, options),
+                isCommit: false,
+                cancellationToken);
         }
         catch (RowStoreException e) when (e.Fault == RowStoreFault.Rejected)
         {
@@ -148,7 +154,10 @@ internal sealed class EtcdLog : ICommitLog
 
     /// <inheritdoc/>
     public async ValueTask<long> GetSizeAsync(CancellationToken cancellationToken)
-        => (await _members.SendAsync((invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), isCommit: false, cancellationToken)).DbSizeInUse;
+        => (await _members.SendAsync(
+            (invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options),
+            isCommit: false,
+            cancellationToken)).DbSizeInUse;
 
     /// <inheritdoc/>
     public void Dispose() => _members.Dispose();
@@ -159,5 +168,6 @@ internal sealed class EtcdLog : ICommitLog
 
     private static LogEntry Read(KeyValue commit) => new(commit.ModRevision, commit.Version, commit.Value.Memory);
 
-    private static RequestOp Put(ByteString key, ReadOnlyMemory<byte> value) => new() { RequestPut = new PutRequest { Key = key, Value = UnsafeByteOperations.UnsafeWrap(value) } };
+    private static RequestOp Put(ByteString key, ReadOnlyMemory<byte> value)
+        => new() { RequestPut = new PutRequest { Key = key, Value = UnsafeByteOperations.UnsafeWrap(value) } };
 }

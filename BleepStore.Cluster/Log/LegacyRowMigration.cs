@@ -28,8 +28,16 @@ internal sealed class LegacyRowMigration(EtcdFailoverClient members, string pref
     public async ValueTask<bool> TryBeginLogAsync(ByteString logHead, Func<NewEntry, IEnumerable<RequestOp>> makeCommit, CancellationToken cancellationToken)
     {
         // Read both keys atomically, because another node may be starting the log.
-        var query = new TxnRequest { Success = { new RequestOp { RequestRange = new RangeRequest { Key = logHead } }, new RequestOp { RequestRange = new RangeRequest { Key = _keys.Head } } } };
-        var responses = (await members.SendAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(query, options), isCommit: false, cancellationToken)).Responses;
+        var query = new TxnRequest
+        {
+            Success =
+            {
+                new RequestOp { RequestRange = new RangeRequest { Key = logHead } },
+                new RequestOp { RequestRange = new RangeRequest { Key = _keys.Head } },
+            },
+        };
+        var responses = (await members.SendAsync(
+            (invoker, options) => new KV.KVClient(invoker).TxnAsync(query, options), isCommit: false, cancellationToken)).Responses;
         if (responses[0].ResponseRange.Kvs.Count > 0 || responses[1].ResponseRange.Kvs is not [var former, ..])
         {
             return responses[0].ResponseRange.Kvs.Count > 0;
@@ -39,13 +47,19 @@ internal sealed class LegacyRowMigration(EtcdFailoverClient members, string pref
         {
             // Only the legacy format can be migrated. Servers that use a newer format do not check the head row when they commit, so
             // replacing that row would not stop them from writing.
-            throw new RowStoreException(RowStoreFault.Rejected, $"The etcd prefix {prefix} holds metadata that does not belong to a cluster log. Set a different cluster.etcd.prefix.");
+            throw new RowStoreException(
+                RowStoreFault.Rejected,
+                $"The etcd prefix {prefix} holds metadata that does not belong to a cluster log. Set a different cluster.etcd.prefix.");
         }
 
         var request = new TxnRequest
         {
             Compare = { new Compare { Target = Compare.Types.CompareTarget.Mod, Key = _keys.Head, ModRevision = former.ModRevision } },
-            Success = { RetireHead(), makeCommit(new NewEntry(CommitRecord.StartEpoch(former.Value.Memory) with { IsPlaceholder = true }, new RecordWriter())) },
+            Success =
+            {
+                RetireHead(),
+                makeCommit(new NewEntry(CommitRecord.StartEpoch(former.Value.Memory) with { IsPlaceholder = true }, new RecordWriter())),
+            },
         };
 
         // The comparison fails if another node migrates first or an old server writes again. The caller then retries.
@@ -82,11 +96,21 @@ internal sealed class LegacyRowMigration(EtcdFailoverClient members, string pref
             {
                 var range = new DeleteRangeRequest { Key = _keys.FirstRow, RangeEnd = EtcdKeys.After(page.Kvs[^1].Key) };
                 await members.SendAsync(
-                    (invoker, options) => new KV.KVClient(invoker).TxnAsync(new TxnRequest { Success = { new RequestOp { RequestDeleteRange = range } } }, options), isCommit: false, cancellationToken);
+                    (invoker, options) => new KV.KVClient(invoker).TxnAsync(
+                        new TxnRequest { Success = { new RequestOp { RequestDeleteRange = range } } }, options),
+                    isCommit: false,
+                    cancellationToken);
             }
         }
     }
 
     private RequestOp RetireHead()
-        => new() { RequestPut = new PutRequest { Key = _keys.Head, Value = ByteString.CopyFrom(new SharedHead { Format = SharedHead.MovedToLogFormat, StoreId = "" }.Encode()) } };
+        => new()
+        {
+            RequestPut = new PutRequest
+            {
+                Key = _keys.Head,
+                Value = ByteString.CopyFrom(new SharedHead { Format = SharedHead.MovedToLogFormat, StoreId = "" }.Encode()),
+            },
+        };
 }

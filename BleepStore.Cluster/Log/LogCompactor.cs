@@ -29,7 +29,8 @@ internal sealed class LogCompactor : IAsyncDisposable
 
     /// <summary>Starts compacting in the background.</summary>
     /// <param name="maxCommits">The maximum number of commits to retain for an unavailable node.</param>
-    public static LogCompactor Start(ICommitLog log, MetadataReplica replica, IPeerReplicas others, int maxCommits, TimeProvider time) => new(log, replica, others, maxCommits, time);
+    public static LogCompactor Start(ICommitLog log, MetadataReplica replica, IPeerReplicas others, int maxCommits, TimeProvider time)
+        => new(log, replica, others, maxCommits, time);
 
     /// <summary>Returns the position up to which the log can be compacted.</summary>
     /// <param name="own">The last position that is durable on this node.</param>

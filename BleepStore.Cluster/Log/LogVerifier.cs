@@ -32,7 +32,8 @@ internal sealed class LogVerifier(ICommitLog log, ReplicaDirectory directory, IL
         return true;
     }
 
-    private async ValueTask<bool> IsInLogAsync(ReplicaPosition applied, CancellationToken cancellationToken) => applied.Matches(await log.FindAsync(applied.Position, cancellationToken));
+    private async ValueTask<bool> IsInLogAsync(ReplicaPosition applied, CancellationToken cancellationToken)
+        => applied.Matches(await log.FindAsync(applied.Position, cancellationToken));
 
     /// <summary>Returns the position of the log's last entry if the replica can follow the log, otherwise null.</summary>
     private async ValueTask<ReplicaPosition?> FindContinuationAsync(ReplicaPosition applied, CancellationToken cancellationToken)

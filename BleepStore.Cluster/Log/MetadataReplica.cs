@@ -95,7 +95,9 @@ internal sealed class MetadataReplica : IAsyncDisposable
     {
         try
         {
-            return _file is { Applied.Number: > 0 } file ? Blocking.Wait(StoreState.ReadAsync(file, known: null, mustBeDurable: false, CancellationToken.None)).StoreId : null;
+            return _file is { Applied.Number: > 0 } file
+                ? Blocking.Wait(StoreState.ReadAsync(file, known
+                : null, mustBeDurable: false, CancellationToken.None)).StoreId : null;
         }
         catch (RowStoreException)
         {
@@ -203,7 +205,9 @@ internal sealed class MetadataReplica : IAsyncDisposable
             {
                 View.Use(file: null, position: 0);
                 throw new InvalidDataException(
-                    $"The metadata in {_file.Path} does not match the cluster log; etcd was recreated or restored from a backup. If other nodes have the correct metadata, move this file out of its directory. Otherwise, see 'bleepstore cluster recover'.");
+                    $"The metadata in {_file.Path} does not match the cluster log; etcd was recreated or restored from a backup. "
+                    + "If other nodes have the correct metadata, move this file out of its directory. "
+                    + "Otherwise, see 'bleepstore cluster recover'.");
             }
 
             View.Use(_file, _file.Applied.Position);
@@ -214,7 +218,9 @@ internal sealed class MetadataReplica : IAsyncDisposable
     private async ValueTask ReplaceAsync(CancellationToken cancellationToken)
     {
         var position = IsCorrupt ? 0 : Applied.Position;
-        var reason = IsCorrupt ? "This node's metadata is corrupt" : position > 0 ? "This node's metadata is too far behind to catch up from the cluster log" : "This node has no metadata yet";
+        var reason = IsCorrupt ? "This node's metadata is corrupt"
+            : position > 0 ? "This node's metadata is too far behind to catch up from the cluster log"
+            : "This node has no metadata yet";
         var snapshotPath = await _snapshots.DownloadAsync(position, reason, IsCorrupt ? LogLevel.Error : LogLevel.Information, cancellationToken);
         await CloseAsync();
         _directory.Install(snapshotPath);

@@ -53,7 +53,8 @@ internal sealed class PeerReplicas : IPeerReplicas, IReferenceClock, IDisposable
         {
             var remainingPeers = _peers.Where(peer => peer.Client.Peer != leaving).ToArray();
             var synced = await Task.WhenAll(remainingPeers.Select(peer => FindAsync(peer, cancellationToken)));
-            ImmutableArray<string> behind = [.. remainingPeers.Zip(synced).Where(pair => (pair.Second?.Synced ?? 0) < position).Select(pair => pair.First.Client.Peer.Id)];
+            ImmutableArray<string> behind =
+                [.. remainingPeers.Zip(synced).Where(pair => (pair.Second?.Synced ?? 0) < position).Select(pair => pair.First.Client.Peer.Id)];
             if (behind.IsEmpty || _time.GetElapsedTime(since) > CatchUpTimeout)
             {
                 return behind;
@@ -108,7 +109,9 @@ internal sealed class PeerReplicas : IPeerReplicas, IReferenceClock, IDisposable
     {
         try
         {
-            return await peer.Client.OpenRowsAsync(position, cancellationToken) is { } rows ? await SnapshotTransfer.ReceiveAsync(rows, cancellationToken) : null;
+            return await peer.Client.OpenRowsAsync(position, cancellationToken) is { } rows
+                ? await SnapshotTransfer.ReceiveAsync(rows, cancellationToken)
+                : null;
         }
         catch (Exception e) when (e is HttpRequestException or IOException or ObjectDisposedException)
         {

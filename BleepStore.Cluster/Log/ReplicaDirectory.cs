@@ -85,7 +85,8 @@ internal sealed class ReplicaDirectory(string path)
     /// <summary>Lists the file numbers, highest first.</summary>
     private IEnumerable<int> FindNumbers()
         => Directory.EnumerateFiles(path, Prefix + "*" + Extension)
-            .Select(file => int.TryParse(Path.GetFileNameWithoutExtension(file).AsSpan(Prefix.Length), CultureInfo.InvariantCulture, out var number) ? number : 0)
+            .Select(
+                file => int.TryParse(Path.GetFileNameWithoutExtension(file).AsSpan(Prefix.Length), CultureInfo.InvariantCulture, out var number) ? number : 0)
             .Where(number => number > 0)
             .OrderDescending();
 }

@@ -18,8 +18,11 @@ internal sealed class ReplicaFile : IRowReader
     // Format 2 adds page checksums.
     private const int Format = 2;
     private const string CorruptSuffix = ".corrupt";
-    private const string Schema = "CREATE TABLE place (id INTEGER PRIMARY KEY, position INTEGER NOT NULL, number INTEGER NOT NULL, head BLOB NOT NULL);" + RowQueries.Schema;
-    private const string Settings = "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0; PRAGMA cache_size = -16384; PRAGMA journal_size_limit = 67108864;";
+    private const string Schema =
+        "CREATE TABLE place (id INTEGER PRIMARY KEY, position INTEGER NOT NULL, number INTEGER NOT NULL, head BLOB NOT NULL);" + RowQueries.Schema;
+    private const string Settings =
+        "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0; "
+        + "PRAGMA cache_size = -16384; PRAGMA journal_size_limit = 67108864;";
 
     // Sync in small increments to avoid stalling other disk I/O.
     private const int BytesPerSync = 4 << 20;
@@ -162,7 +165,8 @@ internal sealed class ReplicaFile : IRowReader
         using (var database = SqliteDatabase.Open(path, BusyTimeout))
         {
             ChecksumVfs.Enable(database);
-            database.Execute(string.Create(CultureInfo.InvariantCulture, $"PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; {Schema} PRAGMA user_version = {Format};"));
+            database.Execute(
+                string.Create(CultureInfo.InvariantCulture, $"PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; {Schema} PRAGMA user_version = {Format};"));
             var queries = new ReplicaQueries(database);
             using var handle = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
             var bytes = 0L;
@@ -266,10 +270,12 @@ internal sealed class ReplicaFile : IRowReader
     public void CopyTo(string path) => DetectCorruption(() => ChecksumMigration.Copy(Path, path));
 
     /// <summary>Opens a point-in-time view that stays valid until it is disposed.</summary>
-    public async ValueTask<ReplicaSnapshot> OpenSnapshotAsync(CancellationToken cancellationToken) => await ReplicaSnapshot.OpenAsync(Path, MarkCorrupt, cancellationToken);
+    public async ValueTask<ReplicaSnapshot> OpenSnapshotAsync(CancellationToken cancellationToken)
+        => await ReplicaSnapshot.OpenAsync(Path, MarkCorrupt, cancellationToken);
 
     /// <inheritdoc/>
-    public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => ValueTask.FromResult(Applied is { Position: > 0 } applied ? new HeadRow(applied.Position, applied.Head) : null);
+    public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken)
+        => ValueTask.FromResult(Applied is { Position: > 0 } applied ? new HeadRow(applied.Position, applied.Head) : null);
 
     /// <inheritdoc/>
     public ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
@@ -277,7 +283,8 @@ internal sealed class ReplicaFile : IRowReader
 
     /// <inheritdoc/>
     public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
-        => ReplicaQueries.ReadAsync(_readers, (from, to, limit), static (rows, range) => rows.Rows.Scan(range.from, range.to, range.limit), _markCorrupt, cancellationToken);
+        => ReplicaQueries.ReadAsync(
+            _readers, (from, to, limit), static (rows, range) => rows.Rows.Scan(range.from, range.to, range.limit), _markCorrupt, cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync()

@@ -52,5 +52,8 @@ internal sealed record ReplicaPosition(long Position, long Number, ReadOnlyMemor
     /// <summary>Returns true if a log entry is the one that this position identifies.</summary>
     /// <exception cref="CorruptRecordException">The entry is corrupt.</exception>
     public bool Matches(LogEntry? entry)
-        => entry?.Number == Number && Of(entry.Value) is var other && (other.Epoch, other.Checksum) == (Epoch, Checksum) && other.Head.Span.SequenceEqual(Head.Span);
+        => entry?.Number == Number
+            && Of(entry.Value) is var other
+            && (other.Epoch, other.Checksum) == (Epoch, Checksum)
+            && other.Head.Span.SequenceEqual(Head.Span);
 }

@@ -18,7 +18,9 @@ internal sealed class ReplicaQueries(SqliteDatabase database) : ISqliteQueries
 
     /// <summary>Reads the replica's log position.</summary>
     public ReplicaPosition ReadApplied()
-        => _selectApplied.First(static row => RowRecord.HasEpoch(row.Bytes(2)) ? RowRecord.DecodePosition(row.Bytes(2)) : new ReplicaPosition(row.Int64(0), row.Int64(1), row.Bytes(2).ToArray()))
+        => _selectApplied.First(static row => RowRecord.HasEpoch(row.Bytes(2))
+            ? RowRecord.DecodePosition(row.Bytes(2))
+            : new ReplicaPosition(row.Int64(0), row.Int64(1), row.Bytes(2).ToArray()))
             ?? ReplicaPosition.None;
 
     /// <summary>
@@ -26,11 +28,17 @@ internal sealed class ReplicaQueries(SqliteDatabase database) : ISqliteQueries
     /// position. Otherwise, the position comes from an older release, and the column holds only <see cref="ReplicaPosition.Head"/>.
     /// </summary>
     public void SaveApplied(ReplicaPosition applied)
-        => _saveApplied.Bind(applied.Position).Bind(applied.Number).Bind(applied.Epoch == 0 ? applied.Head.Span : RowRecord.Encode(new RecordWriter(), applied)).Run();
+        => _saveApplied.Bind(applied.Position).Bind(applied.Number)
+            .Bind(applied.Epoch == 0 ? applied.Head.Span : RowRecord.Encode(new RecordWriter(), applied))
+            .Run();
 
     /// <summary>Runs a query and reports failures as <see cref="RowStoreException"/>.</summary>
     public static async ValueTask<TResult> ReadAsync<TArgument, TResult>(
-        SqliteReaders<ReplicaQueries> readers, TArgument argument, Func<ReplicaQueries, TArgument, TResult> read, Action onCorruption, CancellationToken cancellationToken)
+        SqliteReaders<ReplicaQueries> readers,
+        TArgument argument,
+        Func<ReplicaQueries, TArgument, TResult> read,
+        Action onCorruption,
+        CancellationToken cancellationToken)
     {
         try
         {
@@ -54,7 +62,8 @@ internal sealed class ReplicaSnapshot : IRowReader
     private readonly SqliteReaders<ReplicaQueries> _rows;
     private readonly Action _onCorruption;
 
-    private ReplicaSnapshot(SqliteReaders<ReplicaQueries> rows, Action onCorruption, ReplicaPosition applied) => (_rows, _onCorruption, Applied) = (rows, onCorruption, applied);
+    private ReplicaSnapshot(SqliteReaders<ReplicaQueries> rows, Action onCorruption, ReplicaPosition applied)
+        => (_rows, _onCorruption, Applied) = (rows, onCorruption, applied);
 
     /// <inheritdoc/>
     public bool IsLocal => true;
@@ -69,7 +78,10 @@ internal sealed class ReplicaSnapshot : IRowReader
         try
         {
             // The first query starts the read transaction, so all later queries see the same state.
-            return new ReplicaSnapshot(rows, onCorruption, await ReplicaQueries.ReadAsync(rows, argument: 0, static (rows, _) => rows.ReadApplied(), onCorruption, cancellationToken));
+            return new ReplicaSnapshot(
+                rows,
+                onCorruption,
+                await ReplicaQueries.ReadAsync(rows, argument: 0, static (rows, _) => rows.ReadApplied(), onCorruption, cancellationToken));
         }
         catch
         {
@@ -79,7 +91,8 @@ internal sealed class ReplicaSnapshot : IRowReader
     }
 
     /// <inheritdoc/>
-    public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => ValueTask.FromResult<HeadRow?>(new HeadRow(Applied.Position, Applied.Head));
+    public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken)
+        => ValueTask.FromResult<HeadRow?>(new HeadRow(Applied.Position, Applied.Head));
 
     /// <inheritdoc/>
     public ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
@@ -87,7 +100,8 @@ internal sealed class ReplicaSnapshot : IRowReader
 
     /// <inheritdoc/>
     public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
-        => ReplicaQueries.ReadAsync(_rows, (from, to, limit), static (rows, range) => rows.Rows.Scan(range.from, range.to, range.limit), _onCorruption, cancellationToken);
+        => ReplicaQueries.ReadAsync(
+            _rows, (from, to, limit), static (rows, range) => rows.Rows.Scan(range.from, range.to, range.limit), _onCorruption, cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync()

@@ -186,5 +186,6 @@ internal sealed class ReplicaView(TimeProvider time, Action onStalled)
         }
     }
 
-    private RowStoreException LagError() => new(RowStoreFault.Unavailable, Error is { Length: > 0 } error ? error : "This node does not have the latest metadata yet.");
+    private RowStoreException LagError()
+        => new(RowStoreFault.Unavailable, Error is { Length: > 0 } error ? error : "This node does not have the latest metadata yet.");
 }

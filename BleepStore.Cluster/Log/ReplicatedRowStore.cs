@@ -16,7 +16,8 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
     private const int BytesPerBatch = 128 << 10;
     private const int BytesPerCommit = 8 << 20;
 
-    private const string LogChangedMessage = "The cluster log does not match this node's metadata; etcd was recreated or restored from a backup. See 'bleepstore cluster recover'.";
+    private const string LogChangedMessage =
+        "The cluster log does not match this node's metadata; etcd was recreated or restored from a backup. See 'bleepstore cluster recover'.";
 
     // The number of times to wait for a commit's outcome. A timeout triggers a reconnect to the log, so the next attempt is likely to
     // succeed.
@@ -44,7 +45,11 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
     public string Name => "etcd";
 
     /// <inheritdoc/>
-    public RowLimits Limits { get; } = new(RowsPerCommit: 10_000, BytesPerCommit, BytesPerCommit, InlineBytes: 64 << 10) { RowsPerPart = 2000, BytesPerBatch = BytesPerBatch };
+    public RowLimits Limits { get; } = new(RowsPerCommit: 10_000, BytesPerCommit, BytesPerCommit, InlineBytes: 64 << 10)
+    {
+        RowsPerPart = 2000,
+        BytesPerBatch = BytesPerBatch,
+    };
 
     /// <inheritdoc/>
     public bool HasSnapshots => true;
@@ -91,7 +96,9 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
     {
         if (Replica.IsCorrupt)
         {
-            throw new RowStoreException(RowStoreFault.Unavailable, "This node's metadata is corrupt. The node will serve requests again after it has copied the metadata from another node.");
+            throw new RowStoreException(
+                RowStoreFault.Unavailable,
+                "This node's metadata is corrupt. The node will serve requests again after it has copied the metadata from another node.");
         }
 
         var head = await FindHeadAsync(cancellationToken);
@@ -113,7 +120,9 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
 
     /// <inheritdoc/>
     public async ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
-        => await FindHeadAsync(cancellationToken) is { } head ? await (await Replica.View.WaitForFileAsync(head.Version, cancellationToken)).ScanAsync(from, to, limit, cancellationToken) : new RowPage([], HasMore: false);
+        => await FindHeadAsync(cancellationToken) is { } head
+            ? await (await Replica.View.WaitForFileAsync(head.Version, cancellationToken)).ScanAsync(from, to, limit, cancellationToken)
+            : new RowPage([], HasMore: false);
 
     /// <inheritdoc/>
     public async ValueTask PrepareAsync(CancellationToken cancellationToken)
@@ -247,7 +256,9 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
         private long Position => store.Replica.View.HighestPosition;
 
         public async ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken)
-            => await store.Replica.View.WaitForAsync(Position, cancellationToken) is { Position: > 0 } reached ? new HeadRow(reached.Position, reached.Head) : null;
+            => await store.Replica.View.WaitForAsync(Position, cancellationToken) is { Position: > 0 } reached
+                ? new HeadRow(reached.Position, reached.Head)
+                : null;
 
         public ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
             => store.Replica.View.ReadAsync(keys, Position, cancellationToken);

@@ -7,7 +7,9 @@ namespace BleepStore.Cluster.Log;
 /// <param name="applied">The log position of the snapshot.</param>
 /// <param name="read">Returns the next record, valid until the next call, or null at the end.</param>
 /// <param name="source">Disposed with the transfer.</param>
-internal sealed class SnapshotTransfer(ReplicaPosition applied, Func<CancellationToken, ValueTask<ReadOnlyMemory<byte>?>> read, IAsyncDisposable? source = null) : IAsyncDisposable
+internal sealed class SnapshotTransfer(
+    ReplicaPosition applied, Func<CancellationToken, ValueTask<ReadOnlyMemory<byte>?>> read, IAsyncDisposable? source = null)
+    : IAsyncDisposable
 {
     private const int RowsPerRecord = 500;
 

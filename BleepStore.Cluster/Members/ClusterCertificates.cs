@@ -37,7 +37,8 @@ public sealed class ClusterCertificates : IDisposable
     {
         using var authorityKey = ECDsa.Create(new ECParameters { Curve = ECCurve.NamedCurves.nistP256, D = DeriveScalar(secret) });
         var authorityRequest = new CertificateRequest("CN=BleepStore cluster", authorityKey, HashAlgorithmName.SHA256);
-        authorityRequest.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: false, pathLengthConstraint: 0, critical: true));
+        authorityRequest.CertificateExtensions.Add(
+            new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: false, pathLengthConstraint: 0, critical: true));
         authorityRequest.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
         var authority = authorityRequest.CreateSelfSigned(now - Skew - Skew, now + Lifetime + Skew);
 
@@ -53,7 +54,9 @@ public sealed class ClusterCertificates : IDisposable
         }
 
         // etcd also checks a peer's source address, so the certificate lists every IP address of this node.
-        var own = NetworkInterface.GetAllNetworkInterfaces().SelectMany(network => network.GetIPProperties().UnicastAddresses).Select(address => address.Address);
+        var own = NetworkInterface.GetAllNetworkInterfaces()
+            .SelectMany(network => network.GetIPProperties().UnicastAddresses)
+            .Select(address => address.Address);
         foreach (var address in own.Append(IPAddress.Loopback).Append(advertised ?? IPAddress.Loopback).Distinct())
         {
             names.AddIpAddress(address);
@@ -84,7 +87,10 @@ public sealed class ClusterCertificates : IDisposable
     public (string Authority, string Certificate, string Key) Write(string directory)
     {
         Directory.CreateDirectory(directory);
-        return (Write("authority.pem", _authority.ExportCertificatePem()), Write("node.pem", Own.ExportCertificatePem()), Write("node-key.pem", Own.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem()));
+        return (
+            Write("authority.pem", _authority.ExportCertificatePem()),
+            Write("node.pem", Own.ExportCertificatePem()),
+            Write("node-key.pem", Own.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem()));
 
         string Write(string name, string text)
         {
@@ -107,7 +113,8 @@ public sealed class ClusterCertificates : IDisposable
     {
         for (byte attempt = 0; ; attempt++)
         {
-            var scalar = HKDF.DeriveKey(HashAlgorithmName.SHA256, Encoding.UTF8.GetBytes(secret), ScalarBytes, salt: [attempt], info: "bleepstore cluster authority"u8.ToArray());
+            var scalar = HKDF.DeriveKey(
+                HashAlgorithmName.SHA256, Encoding.UTF8.GetBytes(secret), ScalarBytes, salt: [attempt], info: "bleepstore cluster authority"u8.ToArray());
             if (!scalar.AsSpan(0, 4).SequenceEqual((ReadOnlySpan<byte>)[0xFF, 0xFF, 0xFF, 0xFF]))
             {
                 return scalar;

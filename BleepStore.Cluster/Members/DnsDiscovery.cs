@@ -10,5 +10,6 @@ namespace BleepStore.Cluster.Members;
 public sealed record DnsDiscovery(string Name, int Port, int Machines, TimeSpan RefreshInterval)
 {
     /// <summary>Resolves a name. Tests replace this.</summary>
-    internal Func<string, CancellationToken, Task<IPAddress[]>> Resolve { get; init; } = static (name, cancellationToken) => Dns.GetHostAddressesAsync(name, cancellationToken);
+    internal Func<string, CancellationToken, Task<IPAddress[]>> Resolve { get; init; } =
+        static (name, cancellationToken) => Dns.GetHostAddressesAsync(name, cancellationToken);
 }

@@ -48,7 +48,9 @@ internal static class DiskProtocol
 
     /// <summary>Parses one line of a disk's shard list.</summary>
     public static Shard Read(string line)
-        => line.Split(' ', 3) is [var name, var total, var locator] && BlobId.TryParse(name, out var id) && long.TryParse(total, NumberStyles.None, CultureInfo.InvariantCulture, out var length)
+        => line.Split(' ', 3) is [var name, var total, var locator]
+            && BlobId.TryParse(name, out var id)
+            && long.TryParse(total, NumberStyles.None, CultureInfo.InvariantCulture, out var length)
             ? new Shard(id, locator, length)
             : throw new StorageUnavailableException("A peer sent an invalid shard listing.");
 }

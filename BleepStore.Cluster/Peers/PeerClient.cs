@@ -43,7 +43,8 @@ internal sealed class PeerClient : IDisposable
             using var response = await SendAsync(request, cancellationToken);
             response.EnsureSuccessStatusCode();
             await using var content = await ReadAsync(response, cancellationToken);
-            return await JsonSerializer.DeserializeAsync(content, DiskReportJson.Default.NodeDisks, cancellationToken) is { } report && report.Disks.Any(disk => disk.Status.IsOnline);
+            return await JsonSerializer.DeserializeAsync(content, DiskReportJson.Default.NodeDisks, cancellationToken) is { } report
+                && report.Disks.Any(disk => disk.Status.IsOnline);
         }
         catch (Exception e) when (e is HttpRequestException or IOException or JsonException)
         {

@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace BleepStore.Cluster.Peers;
 
-/// <summary>The paths, headers and text formats of the HTTP API that nodes use to exchange their state and metadata snapshots. <see cref="DiskProtocol"/> covers shards.</summary>
+/// <summary>
+/// The paths, headers and text formats of the HTTP API that nodes use to exchange their state and metadata snapshots.
+/// <see cref="DiskProtocol"/> covers shards.
+/// </summary>
 internal static class PeerProtocol
 {
     /// <summary>
@@ -41,7 +44,9 @@ internal static class PeerProtocol
 
     /// <summary>Parses a formatted node. Returns null if the text is invalid.</summary>
     public static ClusterPeer? ReadPeer(string text)
-        => text.Split(' ') is [var id, var address, .. var zone] && address.LastIndexOf(':') is var colon and > 0 && ushort.TryParse(address.AsSpan(colon + 1), CultureInfo.InvariantCulture, out var port)
+        => text.Split(' ') is [var id, var address, .. var zone]
+            && address.LastIndexOf(':') is var colon and > 0
+            && ushort.TryParse(address.AsSpan(colon + 1), CultureInfo.InvariantCulture, out var port)
             ? new ClusterPeer(id, address[..colon], port) { Zone = zone.FirstOrDefault() }
             : null;
 }

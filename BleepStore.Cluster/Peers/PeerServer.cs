@@ -63,7 +63,8 @@ internal sealed class PeerServer : IAsyncDisposable
 
     /// <summary>Starts listening.</summary>
     /// <param name="isNew">Returns true if the node has never belonged to a cluster.</param>
-    public static async Task<PeerServer> StartAsync(ClusterSettings settings, ClusterCertificates certificates, Func<bool> isNew, CancellationToken cancellationToken)
+    public static async Task<PeerServer> StartAsync(
+        ClusterSettings settings, ClusterCertificates certificates, Func<bool> isNew, CancellationToken cancellationToken)
     {
         var server = new PeerServer(settings, certificates, isNew);
         await server._server.StartAsync(cancellationToken);

@@ -42,7 +42,8 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
         => (await client.GetBucketVersioningAsync(bucket, cancellationToken)).VersioningConfig?.Status == VersionStatus.Enabled;
 
     public Task<string> PutAsync(NewObject target, Part content, CancellationToken cancellationToken)
-        => _conditions.WriteAsync(prefix + target.Name, target.MustBeNew, ifNoneMatch => PutAsync(target, content, ifNoneMatch, cancellationToken), cancellationToken);
+        => _conditions.WriteAsync(
+            prefix + target.Name, target.MustBeNew, ifNoneMatch => PutAsync(target, content, ifNoneMatch, cancellationToken), cancellationToken);
 
     public async Task<IProviderUpload> BeginUploadAsync(NewObject target, CancellationToken cancellationToken)
     {
@@ -63,7 +64,9 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
                 ByteRange = new ByteRange(offset, offset + length - 1),
             },
             cancellationToken);
-        var total = response.ContentRange is { } range && long.TryParse(range.AsSpan(range.LastIndexOf('/') + 1), out var whole) ? whole : response.ContentLength;
+        var total = response.ContentRange is { } range && long.TryParse(range.AsSpan(range.LastIndexOf('/') + 1), out var whole)
+            ? whole
+            : response.ContentLength;
         return new ProviderContent(response.ResponseStream, total, response);
     }
 
@@ -105,7 +108,8 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
     {
         var (key, version) = Split(next);
         var page = await client.ListVersionsAsync(
-            new ListVersionsRequest { BucketName = bucket, Prefix = prefix, KeyMarker = key, VersionIdMarker = version, MaxKeys = VersionsPerPage }, cancellationToken);
+            new ListVersionsRequest { BucketName = bucket, Prefix = prefix, KeyMarker = key, VersionIdMarker = version, MaxKeys = VersionsPerPage },
+            cancellationToken);
         var found = new ConcurrentBag<(ObjectName, ProviderObject)>();
         // An object's name is either its blob id or the client's S3 key. In the second case, read the blob id from the object's metadata.
         await Parallel.ForEachAsync(

@@ -170,9 +170,11 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
 
     public ProviderFault Classify(Exception exception) => exception switch
     {
-        RequestFailedException { Status: > 0 } e => new ProviderFault(KindOf(e), $"{e.ErrorCode ?? e.Status.ToString(CultureInfo.InvariantCulture)}: {FirstLine(e.Message)}"),
+        RequestFailedException { Status: > 0 } e
+            => new ProviderFault(KindOf(e), $"{e.ErrorCode ?? e.Status.ToString(CultureInfo.InvariantCulture)}: {FirstLine(e.Message)}"),
         // The SDK throws XmlException for an error response without an XML body, such as one from a proxy.
-        System.Xml.XmlException or RequestFailedException or AggregateException or HttpRequestException or IOException or OperationCanceledException or TimeoutException
+        System.Xml.XmlException or RequestFailedException or AggregateException or HttpRequestException
+            or IOException or OperationCanceledException or TimeoutException
             => new ProviderFault(FaultKind.Transient, FirstLine((exception.InnerException ?? exception).Message)),
         _ => new ProviderFault(FaultKind.Rejected, FirstLine(exception.Message)),
     };

@@ -146,7 +146,8 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy cal
         string version;
         try
         {
-            version = await calls.RunAsync(WithoutDuplicates(token => provider.CopyAsync(staged, target, token)), cancellationToken, limit: calls.Timeouts.Copy);
+            version = await calls.RunAsync(
+                WithoutDuplicates(token => provider.CopyAsync(staged, target, token)), cancellationToken, limit: calls.Timeouts.Copy);
         }
         catch (StorageUnavailableException e) when (e.IsPermanent)
         {
@@ -174,7 +175,9 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy cal
     private Func<CancellationToken, Task<string>> WithoutDuplicates(Func<CancellationToken, Task<string>> create)
     {
         var attempts = 0;
-        return async token => attempts++ > 0 && !target.MustBeNew && await FindUploadedVersionAsync(target, token) is { } version ? version : await create(token);
+        return async token => attempts++ > 0 && !target.MustBeNew && await FindUploadedVersionAsync(target, token) is { } version
+            ? version
+            : await create(token);
     }
 
     /// <summary>

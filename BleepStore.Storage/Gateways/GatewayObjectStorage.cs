@@ -76,7 +76,9 @@ public sealed class GatewayObjectStorage : IObjectStorage
             if (naming == ObjectNaming.Key && !await storage._calls.RunAsync(provider.IsVersioningEnabledAsync, cancellationToken))
             {
                 throw new InvalidDataException(
-                    $"Naming objects by key requires versioning on {provider.Location}. Without versioning, a PUT would overwrite the existing object even if BleepStore then rejects the PUT. Enable versioning, or name objects by id.");
+                    $"Naming objects by key requires versioning on {provider.Location}. "
+                    + "Without versioning, a PUT would overwrite the existing object even if BleepStore then rejects the PUT. "
+                    + "Enable versioning, or name objects by id.");
             }
 
             storage._identity = await storage.ReadIdentityAsync(cancellationToken);
@@ -112,7 +114,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
             try
             {
                 using var content = Part.Of(identity.ToBytes());
-                await _calls.RunAsync(token => _provider.PutAsync(new NewObject(IdentityName, MustBeNew: existing is null), content, token), cancellationToken, content);
+                await _calls.RunAsync(
+                    token => _provider.PutAsync(new NewObject(IdentityName, MustBeNew: existing is null), content, token), cancellationToken, content);
                 // If the provider lacks conditional writes, two stores can both create the file. Read the file back to see which store wrote last.
                 existing = existing is null ? await ReadIdentityAsync(cancellationToken) ?? identity : identity;
             }
@@ -194,7 +197,8 @@ public sealed class GatewayObjectStorage : IObjectStorage
             {
                 if (BlobId.TryParse(name.Name, out var id))
                 {
-                    yield return new StoredBlob(id, Name, new ObjectLocator(name, new FramedFormat(id)).ToText(id), FrameLayout.LengthOf(found.Length), found.Length);
+                    yield return new StoredBlob(
+                        id, Name, new ObjectLocator(name, new FramedFormat(id)).ToText(id), FrameLayout.LengthOf(found.Length), found.Length);
                 }
                 else if (found.Blob is { } blob)
                 {

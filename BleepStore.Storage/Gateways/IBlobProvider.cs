@@ -54,7 +54,8 @@ internal interface IBlobProvider : IAsyncDisposable
 
     /// <summary>Lists one page of object versions. Requires versioning support.</summary>
     /// <param name="next">The continuation token, or null for the first page.</param>
-    Task<ProviderVersions> ListVersionsAsync(string? next, CancellationToken cancellationToken) => throw new NotSupportedException($"{Location} does not support versioning.");
+    Task<ProviderVersions> ListVersionsAsync(string? next, CancellationToken cancellationToken)
+        => throw new NotSupportedException($"{Location} does not support versioning.");
 
     /// <summary>
     /// Lists one page of multipart uploads and aborts the abandoned ones. Returns the continuation token, or null after the last page.

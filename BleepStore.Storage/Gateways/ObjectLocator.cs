@@ -43,7 +43,9 @@ internal sealed record ObjectLocator(ObjectName Object, BlobFormat Format)
             _ => throw new InvalidOperationException("Unsupported blob format."),
         };
         var isNamedById = Object.Name == id.ToString();
-        return Object.Version.Length == 0 && isNamedById && Format is FramedFormat ? form : $"{Prefix}{Object.Version}|{form}|{(isNamedById ? "" : Object.Name)}";
+        return Object.Version.Length == 0 && isNamedById && Format is FramedFormat
+            ? form
+            : $"{Prefix}{Object.Version}|{form}|{(isNamedById ? "" : Object.Name)}";
     }
 
     private static BlobFormat ParseFormat(StoredBlob blob, string text)
@@ -59,7 +61,9 @@ internal sealed record ObjectLocator(ObjectName Object, BlobFormat Format)
         }
 
         var checksums = new byte[text.Length];
-        return text[0] == Plain && Convert.TryFromBase64String(text[1..], checksums, out var length) ? new PlainFormat(checksums.AsMemory(0, length)) : throw Unknown(blob);
+        return text[0] == Plain && Convert.TryFromBase64String(text[1..], checksums, out var length)
+            ? new PlainFormat(checksums.AsMemory(0, length))
+            : throw Unknown(blob);
     }
 
     private static BlobCorruptException Unknown(StoredBlob blob) => new(blob.Id, $"this release does not support its locator {blob.Locator}");

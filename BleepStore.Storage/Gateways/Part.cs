@@ -16,7 +16,8 @@ internal sealed class Part : ReadOnlyStream
     public Action? Progress { get; set; }
 
     public IEnumerable<ReadOnlyMemory<byte>> Frames
-        => _frames.Select((frame, index) => (ReadOnlyMemory<byte>)frame.AsMemory(0, (int)Math.Min(FrameLayout.FrameSize, _length - ((long)index * FrameLayout.FrameSize))));
+        => _frames.Select((frame, index)
+            => (ReadOnlyMemory<byte>)frame.AsMemory(0, (int)Math.Min(FrameLayout.FrameSize, _length - ((long)index * FrameLayout.FrameSize))));
 
     public override bool CanSeek => true;
 

@@ -32,7 +32,13 @@ internal sealed class ProviderReadStream : ReadOnlyStream
 
     /// <summary>Opens a nonempty range and verifies its first frame. Returns null if the blob does not exist.</summary>
     public static async ValueTask<Stream?> OpenAsync(
-        IBlobProvider provider, ProviderRetryPolicy calls, StoredBlob blob, ObjectLocator locator, long offset, long length, CancellationToken cancellationToken)
+        IBlobProvider provider,
+        ProviderRetryPolicy calls,
+        StoredBlob blob,
+        ObjectLocator locator,
+        long offset,
+        long length,
+        CancellationToken cancellationToken)
     {
         var stream = new ProviderReadStream(provider, calls, blob, locator, offset, length);
         try

@@ -90,7 +90,8 @@ internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeou
     }
 
     /// <summary>Runs a request that returns no value.</summary>
-    public Task RunAsync(Func<CancellationToken, Task> request, CancellationToken cancellationToken, Part? body = null, TimeSpan? limit = null, int? attempts = null)
+    public Task RunAsync(
+        Func<CancellationToken, Task> request, CancellationToken cancellationToken, Part? body = null, TimeSpan? limit = null, int? attempts = null)
         => RunAsync(
             async token =>
             {

@@ -136,16 +136,19 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
         list.Fields = "items(name,size,generation,metadata),nextPageToken";
         var page = await list.ExecuteAsync(cancellationToken);
         return new ProviderVersions(
-            [.. (page.Items ?? []).Select(item => (new ObjectName(item.Name[prefix.Length..], VersionOf(item.Generation)), Describe(item)))], page.NextPageToken);
+            [.. (page.Items ?? []).Select(item => (new ObjectName(item.Name[prefix.Length..], VersionOf(item.Generation)), Describe(item)))],
+            page.NextPageToken);
     }
 
     /// <summary>Does nothing. Incomplete GCS uploads cannot be listed, are not billed, and expire after a week.</summary>
-    public Task<string?> AbortUploadsAsync(Func<string, DateTimeOffset?, bool> isAbandoned, string? next, CancellationToken cancellationToken) => Task.FromResult<string?>(null);
+    public Task<string?> AbortUploadsAsync(Func<string, DateTimeOffset?, bool> isAbandoned, string? next, CancellationToken cancellationToken)
+        => Task.FromResult<string?>(null);
 
     public ProviderFault Classify(Exception exception) => exception switch
     {
         ProviderRequestException e => e.Fault,
-        GoogleApiException { HttpStatusCode: >= HttpStatusCode.Continue } e => new ProviderFault(KindOf(e.HttpStatusCode, e.Error?.Message), e.Error?.Message ?? e.Message),
+        GoogleApiException { HttpStatusCode: >= HttpStatusCode.Continue } e
+            => new ProviderFault(KindOf(e.HttpStatusCode, e.Error?.Message), e.Error?.Message ?? e.Message),
         HttpRequestException or IOException or OperationCanceledException or TimeoutException or GoogleApiException
             => new ProviderFault(FaultKind.Transient, (exception.InnerException ?? exception).Message),
         _ => new ProviderFault(FaultKind.Rejected, exception.Message),
@@ -180,7 +183,8 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
         using (response)
         {
             var text = await response.Content.ReadAsStringAsync(cancellationToken);
-            throw new ProviderRequestException(KindOf(response.StatusCode, text), $"{(int)response.StatusCode}: {text[..Math.Min(text.Length, 300)].ReplaceLineEndings(" ")}");
+            throw new ProviderRequestException(
+                KindOf(response.StatusCode, text), $"{(int)response.StatusCode}: {text[..Math.Min(text.Length, 300)].ReplaceLineEndings(" ")}");
         }
     }
 
@@ -203,7 +207,10 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
     }
 
     private static ProviderObject Describe(Google.Apis.Storage.v1.Data.Object found)
-        => new((long)(found.Size ?? 0), VersionOf(found.Generation), NewObject.ReadTag(found.Metadata?.TryGetValue(NewObject.BlobTag, out var tag) == true ? tag : null));
+        => new(
+            (long)(found.Size ?? 0),
+            VersionOf(found.Generation),
+            NewObject.ReadTag(found.Metadata?.TryGetValue(NewObject.BlobTag, out var tag) == true ? tag : null));
 
     private static string VersionOf(long? generation) => generation?.ToString(CultureInfo.InvariantCulture) ?? "";
 
@@ -211,5 +218,6 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
 
     private string UploadUri(string type, NewObject target) => string.Create(
         CultureInfo.InvariantCulture,
-        $"{new Uri(service.BaseUri).GetLeftPart(UriPartial.Authority)}/upload/storage/v1/b/{bucket}/o?uploadType={type}&name={Uri.EscapeDataString(prefix + target.Name)}{(target.MustBeNew ? IfNotExists : "")}");
+        $"{new Uri(service.BaseUri).GetLeftPart(UriPartial.Authority)}/upload/storage/v1/b/{bucket}/o"
+        + $"?uploadType={type}&name={Uri.EscapeDataString(prefix + target.Name)}{(target.MustBeNew ? IfNotExists : "")}");
 }

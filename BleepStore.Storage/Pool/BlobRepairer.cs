@@ -19,7 +19,8 @@ internal sealed class BlobRepairer(PoolContext pool)
     /// Returns the options that let a background task process several blobs at once, so that their disk syncs and metadata commits are
     /// batched.
     /// </summary>
-    public static ParallelOptions Concurrency(CancellationToken cancellationToken) => new() { MaxDegreeOfParallelism = MaxConcurrentBlobs, CancellationToken = cancellationToken };
+    public static ParallelOptions Concurrency(CancellationToken cancellationToken)
+        => new() { MaxDegreeOfParallelism = MaxConcurrentBlobs, CancellationToken = cancellationToken };
 
     /// <summary>
     /// Returns true if a repair can make progress now, or false if it must wait for a disk to come back online or gain free space. Performs
@@ -79,7 +80,8 @@ internal sealed class BlobRepairer(PoolContext pool)
         }
 
         var (after, _) = await RebuildAsync(layout, blob, before, plan, areKeepersIntact: false, cancellationToken);
-        return await CommitAsync(blob, before, layout.Stamp(after, blob.Length), unused: null, cancellationToken) && after.Slots.All(slot => slot.Disk != eviction.Source);
+        return await CommitAsync(blob, before, layout.Stamp(after, blob.Length), unused: null, cancellationToken)
+            && after.Slots.All(slot => slot.Disk != eviction.Source);
     }
 
     /// <summary>
@@ -90,9 +92,13 @@ internal sealed class BlobRepairer(PoolContext pool)
         PoolLayout layout, StoredBlob blob, Placement placement, Func<Slot, bool> isSelected, CancellationToken cancellationToken)
     {
         var states = await Task.WhenAll(placement.Slots.Select(async (slot, index)
-            => !slot.IsMissing && isSelected(slot) ? await TryVerifyAsync(layout.Find(slot.Disk), placement.ShardAt(index, blob.Id, blob.Length), cancellationToken) : null));
+            => !slot.IsMissing && isSelected(slot)
+                ? await TryVerifyAsync(layout.Find(slot.Disk), placement.ShardAt(index, blob.Id, blob.Length), cancellationToken)
+                : null));
         var slots = placement.Slots.Select((slot, index) => states[index] is { } state ? slot with { IsSuspect = state != ShardState.Intact } : slot);
-        return (placement with { Slots = [.. slots] }, [.. placement.Slots.Where((slot, index) => !slot.IsMissing && isSelected(slot) && states[index] is null).Select(slot => slot.Disk)]);
+        return (
+            placement with { Slots = [.. slots] },
+            [.. placement.Slots.Where((slot, index) => !slot.IsMissing && isSelected(slot) && states[index] is null).Select(slot => slot.Disk)]);
     }
 
     /// <summary>Reads a shard. Returns null if its disk is offline.</summary>
@@ -120,11 +126,13 @@ internal sealed class BlobRepairer(PoolContext pool)
         try
         {
             await using var content = plan.HasWrites
-                ? await ShardReader.OpenAsync(blob.Id, blob.Length, source, layout.Find, 0, blob.Length, index => damaged[index] = true, pool.Time, cancellationToken)
+                ? await ShardReader.OpenAsync(
+                    blob.Id, blob.Length, source, layout.Find, 0, blob.Length, index => damaged[index] = true, pool.Time, cancellationToken)
                 : null;
             if (content is not null)
             {
-                written = (await ShardWriter.WriteAsync(blob.Id, plan.Code, plan.Targets, content, blob.Length, isRepair: true, static _ => false, pool.Time, cancellationToken)).Slots;
+                written = (await ShardWriter.WriteAsync(
+                    blob.Id, plan.Code, plan.Targets, content, blob.Length, isRepair: true, static _ => false, pool.Time, cancellationToken)).Slots;
                 Interlocked.Add(ref _shardsWritten, written.Count(slot => !slot.IsMissing));
             }
         }
@@ -141,7 +149,9 @@ internal sealed class BlobRepairer(PoolContext pool)
         }
 
         var converted = new Placement(plan.Code.Data, written);
-        return !written.IsEmpty && written.All(slot => slot.IsConfirmed) ? (converted, null) : (source with { Slots = [.. source.Slots.Select(Mark)] }, converted);
+        return !written.IsEmpty && written.All(slot => slot.IsConfirmed)
+            ? (converted, null)
+            : (source with { Slots = [.. source.Slots.Select(Mark)] }, converted);
 
         Slot Mark(Slot slot) => suspects.Contains(slot) ? slot with { IsSuspect = true } : slot;
     }
@@ -152,11 +162,14 @@ internal sealed class BlobRepairer(PoolContext pool)
         var hasChanged = after.Epoch != 0 || before.Epoch != 0 || blob.Backend != Placement.BackendName
             || after.DataShards != before.DataShards || !after.Slots.ToHashSet().SetEquals(before.Slots);
         var locator = (after with { Revision = before.Revision + 1 }).ToString();
-        var isCommitted = hasChanged && await pool.ReleaseClock.CommitAsync(now => pool.Catalog.RelocateAsync(blob, locator, ToReleases(oldShards.Except(newShards), now), cancellationToken));
+        var isCommitted = hasChanged
+            && await pool.ReleaseClock.CommitAsync(
+                now => pool.Catalog.RelocateAsync(blob, locator, ToReleases(oldShards.Except(newShards), now), cancellationToken));
 
         // Queue the deletion of the shards that this repair wrote but did not record in the blob's locator. Another repair may have
         // recorded the same shards, so ShardReleaser checks the current locator before it deletes them.
-        var surplus = ToReleases((unused?.ListShards(blob.Id, blob.Length) ?? []).Concat(isCommitted ? [] : newShards.Except(oldShards)), pool.Time.GetUtcNow());
+        var surplus = ToReleases(
+            (unused?.ListShards(blob.Id, blob.Length) ?? []).Concat(isCommitted ? [] : newShards.Except(oldShards)), pool.Time.GetUtcNow());
         if (!surplus.IsEmpty)
         {
             await pool.Catalog.AddReleasesAsync(surplus, cancellationToken);

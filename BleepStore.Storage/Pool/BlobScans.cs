@@ -40,7 +40,8 @@ internal static class BlobScans
     /// Yields the blobs at a rate of at most <see cref="PoolOptions.RepairBytesPerSecond"/>. One second's worth of data may pass in an
     /// initial burst.
     /// </summary>
-    public static async IAsyncEnumerable<StoredBlob> ThrottleAsync(this PoolContext pool, IAsyncEnumerable<StoredBlob> blobs, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public static async IAsyncEnumerable<StoredBlob> ThrottleAsync(
+        this PoolContext pool, IAsyncEnumerable<StoredBlob> blobs, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var (started, bytes, rate) = (pool.Time.GetTimestamp(), 0.0, pool.Options.RepairBytesPerSecond);
         await foreach (var blob in blobs.WithCancellation(cancellationToken))

@@ -46,7 +46,12 @@ internal sealed partial class DamageReports(PoolContext pool)
                 return index >= 0;
             }
 
-            var marked = placement with { Slots = placement.Slots.SetItem(index, placement.Slots[index] with { IsSuspect = true }), Epoch = 0, Revision = placement.Revision + 1 };
+            var marked = placement with
+            {
+                Slots = placement.Slots.SetItem(index, placement.Slots[index] with { IsSuspect = true }),
+                Epoch = 0,
+                Revision = placement.Revision + 1,
+            };
             if (await pool.Catalog.RelocateAsync(blob, marked.ToString(), [], cancellationToken))
             {
                 LogDamage(pool.Logger, blob.Id, disk);

@@ -63,10 +63,16 @@ internal sealed record DirectoryContent(string RealPath)
     private static string? FindForeignFiles(IFileSystem fileSystem, string path)
     {
         const int MaxExamined = 300;
-        var names = fileSystem.List(path).Where(entry => !IsIgnorable(entry)).Select(entry => entry.Name).Take(MaxExamined).Order(StringComparer.Ordinal).ToList();
+        var names = fileSystem.List(path)
+            .Where(entry => !IsIgnorable(entry))
+            .Select(entry => entry.Name)
+            .Take(MaxExamined)
+            .Order(StringComparer.Ordinal)
+            .ToList();
         return names.Count == 0 ? null
             : names.Contains("metadata.db", StringComparer.Ordinal)
-                ? $"The directory is a data directory (it contains metadata.db), not a disk. Pass it with --data, and list {Path.Join(path, "objects")} as the disk."
+                ? "The directory is a data directory (it contains metadata.db), not a disk. "
+                    + $"Pass it with --data, and list {Path.Join(path, "objects")} as the disk."
             : $"The directory contains other files, such as '{names[0].ReplaceLineEndings(" ")}'. A new disk must be empty; use an empty subdirectory instead.";
 
         // A new file system has lost+found. The other names below can be left over from an interrupted first start of the server.

@@ -35,5 +35,6 @@ internal static class DiskDevice
 
     /// <summary>Returns true if <paramref name="path"/> is <paramref name="directory"/> or is inside it.</summary>
     public static bool Contains(string directory, string path)
-        => path == directory || path.StartsWith(Path.EndsInDirectorySeparator(directory) ? directory : directory + Path.DirectorySeparatorChar, StringComparison.Ordinal);
+        => path == directory
+            || path.StartsWith(Path.EndsInDirectorySeparator(directory) ? directory : directory + Path.DirectorySeparatorChar, StringComparison.Ordinal);
 }

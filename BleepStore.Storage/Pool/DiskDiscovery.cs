@@ -36,7 +36,8 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var configured = settings.Directories.Select(Normalize).ToList();
-        var known = remembered.RemoveAll(disk => !configured.Contains(disk.Path) && (settings.Drained.Contains(disk.Id) || (settings.IsFirstStart && configured.Count > 0)));
+        var known = remembered.RemoveAll(
+            disk => !configured.Contains(disk.Path) && (settings.Drained.Contains(disk.Id) || (settings.IsFirstStart && configured.Count > 0)));
 
         // The filter above drops drained disks (disks that no blob needs). It can drop them all, because the other nodes can mark a node's
         // disks as drained while that node is rejoining the cluster. A node needs a disk to start, so keep the whole list in that case.
@@ -67,7 +68,9 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
         {
             var remedy = settings.Node.Length == 0 ? "restore a backup, or run 'bleepstore storage claim --offline --force'" : $"delete {settings.ListPath}";
             throw Rejection(
-                $"None of the disks is usable. If they are all permanently lost, {remedy} to continue with empty ones.", mounts.Directories, directory => directory.Problem);
+                $"None of the disks is usable. If they are all permanently lost, {remedy} to continue with empty ones.",
+                mounts.Directories,
+                directory => directory.Problem);
         }
     }
 

@@ -25,7 +25,8 @@ internal sealed record KnownDisks(int Format, string StoreId, ImmutableArray<Kno
     public static KnownDisks? Read(IFileSystem fileSystem, string path) => DiskFiles.Read(fileSystem, path, DiskJson.Default.KnownDisks) switch
     {
         null => null,
-        var list when list.Disks.IsDefault || list.Disks.Any(disk => disk?.Path is not { Length: > 0 }) => throw new InvalidDataException($"{path} is corrupt: a disk has no path."),
+        var list when list.Disks.IsDefault || list.Disks.Any(disk => disk?.Path is not { Length: > 0 })
+            => throw new InvalidDataException($"{path} is corrupt: a disk has no path."),
         var list => list.WithPaths(disk => Path.TrimEndingDirectorySeparator(Path.GetFullPath(disk, Path.GetDirectoryName(path)!))),
     };
 
@@ -35,7 +36,11 @@ internal sealed record KnownDisks(int Format, string StoreId, ImmutableArray<Kno
         // the new location, not to the original disk.
         var directory = Path.GetDirectoryName(path)!;
         fileSystem.CreateDirectory(directory);
-        DiskFiles.Write(fileSystem, path, WithPaths(disk => DiskDevice.Contains(directory, disk) ? Path.GetRelativePath(directory, disk) : disk), DiskJson.Default.KnownDisks);
+        DiskFiles.Write(
+            fileSystem,
+            path,
+            WithPaths(disk => DiskDevice.Contains(directory, disk) ? Path.GetRelativePath(directory, disk) : disk),
+            DiskJson.Default.KnownDisks);
     }
 
     private KnownDisks WithPaths(Func<string, string> convert) => this with { Disks = [.. Disks.Select(disk => disk with { Path = convert(disk.Path) })] };

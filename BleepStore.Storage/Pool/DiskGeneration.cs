@@ -32,7 +32,9 @@ internal sealed class DiskGeneration
         (_root, _path) = (root, Path.Join(root.Path, FileName));
         using var file = root.FileSystem.OpenFile(_path, writable: false);
         Span<byte> text = stackalloc byte[FileLength - 1];
-        _value = file?.Read(text, 0) == text.Length && long.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value) ? Math.Max(0, value) : 0;
+        _value = file?.Read(text, 0) == text.Length && long.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value)
+            ? Math.Max(0, value)
+            : 0;
     }
 
     /// <summary>The counter value that was last synced to the disk.</summary>

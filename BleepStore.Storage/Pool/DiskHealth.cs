@@ -77,7 +77,8 @@ internal sealed class DiskHealth
         {
             Fail($"{exception.Message}.", hasIoErrors: true);
         }
-        else if (exception is UnauthorizedAccessException or (IOException { HResult: not AlreadyExists } and not StorageFullException) && !IsProcessError(exception)
+        else if (exception is UnauthorizedAccessException or (IOException { HResult: not AlreadyExists } and not StorageFullException)
+            && !IsProcessError(exception)
             && Interlocked.Increment(ref _writeErrors) >= MaxConsecutiveWriteErrors)
         {
             Fail($"Several writes failed. {exception.Message}", hasIoErrors: true);

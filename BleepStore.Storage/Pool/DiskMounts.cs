@@ -39,7 +39,8 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
     public void Remove(LocalDisk disk) => Change(() => Disks = Disks.Remove(disk));
 
     /// <summary>Returns the offline disk that was last seen in a directory.</summary>
-    public LocalDisk? FindOffline(DiskDirectory directory) => Disks.Cast<LocalDisk>().FirstOrDefault(disk => disk.Session is null && disk.Known.Path == directory.Path);
+    public LocalDisk? FindOffline(DiskDirectory directory)
+        => Disks.Cast<LocalDisk>().FirstOrDefault(disk => disk.Session is null && disk.Known.Path == directory.Path);
 
     /// <summary>Checks an open disk, or opens the disk that has appeared in the directory.</summary>
     public void Probe(DiskDirectory directory)
@@ -68,7 +69,8 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
         // The backoff delay applies only if the directory still holds the disk that failed. If the directory is now empty or holds another
         // disk, handle that change at once.
         var isDue = directory.Backoff.CountOfflineProbe();
-        if ((directory.Examine().Identity is not { } identity || isDue || identity.Id != FindOffline(directory)?.Id) && TryOpen(directory) is null && directory.IsOnline)
+        var shouldOpen = directory.Examine().Identity is not { } identity || isDue || identity.Id != FindOffline(directory)?.Id;
+        if (shouldOpen && TryOpen(directory) is null && directory.IsOnline)
         {
             TrySave();
         }
@@ -108,7 +110,11 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
         {
             Change(() => directory.Disk = null);
-            Explain(directory, e is UnauthorizedAccessException ? $"The directory is read-only, or the user that runs the server lacks write permission. {e.Message}" : e.Message);
+            Explain(
+                directory,
+                e is UnauthorizedAccessException
+                    ? $"The directory is read-only, or the user that runs the server lacks write permission. {e.Message}"
+                    : e.Message);
             return e;
         }
     }
@@ -155,7 +161,8 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
     {
         lock (_saveLock)
         {
-            ImmutableArray<KnownDisk> current = [.. Disks.Cast<LocalDisk>().Select(disk => disk.Known).Where(known => known.Path != added?.Path).Append(added).OfType<KnownDisk>()];
+            ImmutableArray<KnownDisk> current =
+                [.. Disks.Cast<LocalDisk>().Select(disk => disk.Known).Where(known => known.Path != added?.Path).Append(added).OfType<KnownDisk>()];
             if (settings is { Access: DiskAccess.Serve, ListPath: { } path } && !current.SequenceEqual(_saved))
             {
                 new KnownDisks(DiskFiles.Format, settings.StoreId, current).Write(settings.FileSystemOf(path), path);

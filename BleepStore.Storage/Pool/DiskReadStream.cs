@@ -36,7 +36,8 @@ internal sealed class DiskReadStream : ReadOnlyStream
     /// Opens the range and reads its first frames (64 KiB blocks with their own checksums). Returns null if the disk is mounted and does
     /// not hold the shard.
     /// </summary>
-    public static async ValueTask<DiskReadStream?> OpenAsync(DiskSession session, StoredBlob shard, long offset, long length, CancellationToken cancellationToken)
+    public static async ValueTask<DiskReadStream?> OpenAsync(
+        DiskSession session, StoredBlob shard, long offset, long length, CancellationToken cancellationToken)
     {
 #pragma warning disable CA2000 // The caller disposes the stream, or this method does if it cannot be opened.
         var stream = new DiskReadStream(session, shard, offset, length);
@@ -136,7 +137,9 @@ internal sealed class DiskReadStream : ReadOnlyStream
     private void ReadFrames()
     {
         (_filled, _consumed) = (0, 0);
-        while (_position < _end && (int)Math.Min(_end - _position, BlobLayout.FrameSize - (_position % BlobLayout.FrameSize)) is var count && count <= _buffer.Length - _filled)
+        while (_position < _end
+            && (int)Math.Min(_end - _position, BlobLayout.FrameSize - (_position % BlobLayout.FrameSize)) is var count
+            && count <= _buffer.Length - _filled)
         {
             _file!.ReadExactly(_buffer.AsSpan(_filled, count));
             (_filled, _position) = (_filled + count, _position + count);

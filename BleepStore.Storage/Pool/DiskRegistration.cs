@@ -33,7 +33,8 @@ internal static class DiskRegistration
     }
 
     /// <summary>Returns the entry for a disk that will not return. The disk's shards are rebuilt on other disks, and the entry is then removed.</summary>
-    public static DiskEntry Retire(DiskEntry entry) => entry with { State = entry.State == DiskState.Drained ? DiskState.Drained : DiskState.Draining, IsGone = true };
+    public static DiskEntry Retire(DiskEntry entry)
+        => entry with { State = entry.State == DiskState.Drained ? DiskState.Drained : DiskState.Draining, IsGone = true };
 
     private static PoolMap RetireReplaced(PoolMap map, DiskStatus added, IDiskSet disks)
         => map.Disks

@@ -72,7 +72,8 @@ internal sealed class DiskSession
     }
 
     /// <summary>Returns a new temporary path. A file that is left at this path is deleted when the disk is next opened.</summary>
-    public string NextTemporaryPath() => Path.Join(Root.Temporary, string.Create(CultureInfo.InvariantCulture, $"{Interlocked.Increment(ref _temporaryFiles):x16}.shard"));
+    public string NextTemporaryPath()
+        => Path.Join(Root.Temporary, string.Create(CultureInfo.InvariantCulture, $"{Interlocked.Increment(ref _temporaryFiles):x16}.shard"));
 
     /// <summary>Queues an action that calls the file system. Pass the result to <see cref="WaitAsync"/>.</summary>
     /// <exception cref="StorageUnavailableException">The disk has failed, or its queue is full.</exception>
@@ -84,7 +85,9 @@ internal sealed class DiskSession
         }
 
         Interlocked.Decrement(ref _queued);
-        throw Health.Problem is { } problem ? Unavailable(problem) : new StorageUnavailableException($"Disk {Root.Path} has too many queued operations.", isThrottled: true);
+        throw Health.Problem is { } problem
+            ? Unavailable(problem)
+            : new StorageUnavailableException($"Disk {Root.Path} has too many queued operations.", isThrottled: true);
     }
 
     public ValueTask RunAsync(Action calls, CancellationToken cancellationToken) => WaitAsync(StartAsync(calls), cancellationToken);
@@ -97,11 +100,14 @@ internal sealed class DiskSession
         {
             await work.WaitAsync(Health.Failed).WaitAsync(cancellationToken);
         }
-        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException && !cancellationToken.IsCancellationRequested && Health.Problem is { } problem)
+        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException
+            && !cancellationToken.IsCancellationRequested
+            && Health.Problem is { } problem)
         {
             throw Unavailable(problem);
         }
-        catch (Exception e) when (e is UnauthorizedAccessException or (IOException and not (StorageFullException or BlobCorruptException or EndOfStreamException)))
+        catch (Exception e) when (e is UnauthorizedAccessException
+            or (IOException and not (StorageFullException or BlobCorruptException or EndOfStreamException)))
         {
             throw Unavailable(Health.Problem ?? e.Message, e);
         }
@@ -237,5 +243,6 @@ internal sealed class DiskSession
         }
     }
 
-    private StorageUnavailableException Unavailable(string problem, Exception? cause = null) => new($"Disk {Root.Path} is unavailable. {problem}", innerException: cause);
+    private StorageUnavailableException Unavailable(string problem, Exception? cause = null)
+        => new($"Disk {Root.Path} is unavailable. {problem}", innerException: cause);
 }

@@ -90,8 +90,12 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
             var state = needed.Contains(entry.Id) ? DiskState.Draining : DiskState.Drained;
             if (state != entry.State)
             {
-                await pool.UpdateAsync(map => map.Epoch == layout.Map.Epoch && map.Find(entry.Id) == entry ? map.With(entry with { State = state }) : map, cancellationToken);
-                LogDrainState(pool.Logger, entry, state == DiskState.Drained ? "is drained" : "is draining again, because a write that finished late stored a shard on it");
+                await pool.UpdateAsync(
+                    map => map.Epoch == layout.Map.Epoch && map.Find(entry.Id) == entry ? map.With(entry with { State = state }) : map, cancellationToken);
+                LogDrainState(
+                    pool.Logger,
+                    entry,
+                    state == DiskState.Drained ? "is drained" : "is draining again, because a write that finished late stored a shard on it");
             }
             else if (state == DiskState.Drained && (entry.IsGone || IsDetached(layout, entry)))
             {
@@ -102,7 +106,9 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
 
     // Returns true if the disk's node is running but no longer has the disk in its configuration.
     private bool IsDetached(PoolLayout layout, DiskEntry entry)
-        => layout.Find(entry.Id) is null && OfflineFor(entry.Id) >= pool.Options.FailAfter && layout.Disks.Any(disk => disk.Status.IsOnline && disk.Status.Node == entry.Node);
+        => layout.Find(entry.Id) is null
+            && OfflineFor(entry.Id) >= pool.Options.FailAfter
+            && layout.Disks.Any(disk => disk.Status.IsOnline && disk.Status.Node == entry.Node);
 
     private async ValueTask ForgetAsync(DiskEntry entry, CancellationToken cancellationToken)
     {
@@ -124,7 +130,10 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
     [LoggerMessage(4894, LogLevel.Information, "Disk {Disk} is online")]
     private static partial void LogOnline(ILogger logger, DiskEntry disk);
 
-    [LoggerMessage(4895, LogLevel.Warning, "Disk {Disk} has been offline for longer than storage.disk_timeout; rebuilding its shards on other disks. Reconnect or replace the disk")]
+    [LoggerMessage(
+        4895,
+        LogLevel.Warning,
+        "Disk {Disk} has been offline for longer than storage.disk_timeout; rebuilding its shards on other disks. Reconnect or replace the disk")]
     private static partial void LogFailed(ILogger logger, DiskEntry disk);
 
     [LoggerMessage(4896, LogLevel.Information, "Drain status changed: disk {Disk} {Change}")]

@@ -201,7 +201,8 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
         return held;
     }
 
-    private static StoredBlob ToBlob(Shard shard) => new(shard.Id, LocalObjectStorage.BackendName, shard.Locator, shard.Length, BlobLayout.StoredLength(shard.Length));
+    private static StoredBlob ToBlob(Shard shard)
+        => new(shard.Id, LocalObjectStorage.BackendName, shard.Locator, shard.Length, BlobLayout.StoredLength(shard.Length));
 
     private static IEnumerable<StoredBlob> ListPack(Pack pack)
     {
@@ -221,7 +222,8 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
         }
     }
 
-    private static async ValueTask<string?> TryAppendAsync(DiskSession session, BlobId shard, Stream content, long length, bool isRepair, CancellationToken cancellationToken)
+    private static async ValueTask<string?> TryAppendAsync(
+        DiskSession session, BlobId shard, Stream content, long length, bool isRepair, CancellationToken cancellationToken)
     {
         var (packs, size) = (session.Storage.Packs, PackLayout.EntryLength(length));
         await session.AdmitAsync(size, cancellationToken);
@@ -266,7 +268,8 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
     /// </param>
     private sealed record State(KnownDisk Place, DiskId Replaces, DiskSession? Session, string? Problem);
 
-    private sealed class ShardLock(ConcurrentDictionary<BlobId, ShardLock> locks, BlobId shard) : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), IDisposable
+    private sealed class ShardLock(ConcurrentDictionary<BlobId, ShardLock> locks, BlobId shard)
+        : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), IDisposable
     {
         public void Dispose()
         {

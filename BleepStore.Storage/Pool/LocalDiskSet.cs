@@ -23,7 +23,11 @@ internal sealed class LocalDiskSet : IDiskSet
     public ImmutableArray<DiskStatus> Unusable =>
     [
         .. _mounts.Directories.Where(directory => !directory.IsOnline)
-            .Select(directory => new DiskStatus(_settings.Node, directory.Path) { Zone = _settings.Zone, Problem = directory.Session?.Health.Problem ?? directory.Problem }),
+            .Select(directory => new DiskStatus(_settings.Node, directory.Path)
+            {
+                Zone = _settings.Zone,
+                Problem = directory.Session?.Health.Problem ?? directory.Problem,
+            }),
     ];
 
     /// <summary>The directories that are in use although the configuration does not list them.</summary>
@@ -112,7 +116,8 @@ internal sealed class LocalDiskSet : IDiskSet
         {
             if (directory.Session?.Health is { } health && health.CountProbe() >= _settings.StallProbes)
             {
-                health.Fail(string.Create(CultureInfo.InvariantCulture, $"The disk has not responded for {(_settings.StallProbes * _settings.ProbeInterval).TotalSeconds} seconds."));
+                health.Fail(string.Create(
+                    CultureInfo.InvariantCulture, $"The disk has not responded for {(_settings.StallProbes * _settings.ProbeInterval).TotalSeconds} seconds."));
             }
 
             if (directory.Probe.IsCompleted)
@@ -128,7 +133,9 @@ internal sealed class LocalDiskSet : IDiskSet
     /// Probes the online disks immediately, and takes the unmounted and failed ones offline. The wait for a hung disk has a timeout.
     /// </summary>
     public Task RefreshAsync(CancellationToken cancellationToken)
-        => Task.WhenAll(_mounts.Directories.Where(directory => directory.IsOnline).Select(directory => directory.TryRunAsync(static open => open.Session?.Probe(), cancellationToken)));
+        => Task.WhenAll(_mounts.Directories
+            .Where(directory => directory.IsOnline)
+            .Select(directory => directory.TryRunAsync(static open => open.Session?.Probe(), cancellationToken)));
 
     public async ValueTask DisposeAsync()
     {
@@ -212,7 +219,9 @@ internal sealed class LocalDiskSet : IDiskSet
         var (content, old) = (directory.Examine(), _mounts.FindOffline(directory));
         var problem = directory.IsOnline ? $"The directory holds disk {directory.Disk!.Id}, which is online."
             : _mounts.Directories.Where(other => other != directory)
-                .Select(other => DirectoryContent.FindOverlap((directory.Path, content.RealPath), (other.Path, other.Content.RealPath))).OfType<string>().FirstOrDefault()
+                .Select(other => DirectoryContent.FindOverlap((directory.Path, content.RealPath), (other.Path, other.Content.RealPath)))
+                .OfType<string>()
+                .FirstOrDefault()
             ?? content.Problem
             ?? (old is null ? null
                 : content.Identity is not null ? $"The directory still holds disk {content.Identity.Id}, which is offline. Mount an empty drive there first."

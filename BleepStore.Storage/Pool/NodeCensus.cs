@@ -14,7 +14,8 @@ internal readonly record struct NodeShards(long Missing, long Suspect, bool IsDi
 /// <param name="layout">The layout at the start of the count.</param>
 internal sealed class NodeCensus(PoolLayout layout)
 {
-    private readonly Dictionary<string, NodeShards> _nodes = layout.Nodes.ToDictionary(node => node, _ => new NodeShards(0, 0, IsDispensable: true), StringComparer.Ordinal);
+    private readonly Dictionary<string, NodeShards> _nodes =
+        layout.Nodes.ToDictionary(node => node, _ => new NodeShards(0, 0, IsDispensable: true), StringComparer.Ordinal);
 
     public void Add(StoredBlob blob, bool isUnderReplicated)
     {

@@ -47,7 +47,8 @@ internal sealed class PoolAdministration(PoolContext pool)
         => await pool.UpdateAsync(
             map => Require(map, disk) switch
             {
-                var entry when pool.Layout.IsOnline(disk) => throw new PoolChangeException($"Disk {entry} is online. Use 'bleepstore disk drain' to take it out of use."),
+                var entry when pool.Layout.IsOnline(disk)
+                    => throw new PoolChangeException($"Disk {entry} is online. Use 'bleepstore disk drain' to take it out of use."),
                 { State: DiskState.Active } entry => map.With(entry with { State = DiskState.Failed }).NextEpoch(),
                 _ => map,
             },
@@ -65,7 +66,8 @@ internal sealed class PoolAdministration(PoolContext pool)
             {
                 var members = map.Disks.Where(entry => entry.Node == node && entry.IsMember).ToList();
                 return members.Count == 0 ? map
-                    : members.Count == map.Disks.Count(entry => entry.IsMember) ? throw new PoolChangeException($"No other node has a disk that can take the data of node {node}.")
+                    : members.Count == map.Disks.Count(entry => entry.IsMember)
+                        ? throw new PoolChangeException($"No other node has a disk that can take the data of node {node}.")
                     : members.Aggregate(map, (updated, entry) => updated.With(entry with { State = DiskState.Draining })).NextEpoch();
             },
             cancellationToken);
@@ -90,7 +92,8 @@ internal sealed class PoolAdministration(PoolContext pool)
         }
 
         return after.Code.Parity < before.Code.Parity || (before.Code == before.Configured && after.Code != before.Code)
-            ? throw new PoolChangeException($"Without disk {entry}, there are too few disks for the code {before.Code}. Add a disk first, or set storage.code to {after.Code}.")
+            ? throw new PoolChangeException(
+                $"Without disk {entry}, there are too few disks for the code {before.Code}. Add a disk first, or set storage.code to {after.Code}.")
             : drained;
     }
 
@@ -98,7 +101,8 @@ internal sealed class PoolAdministration(PoolContext pool)
     private static void RequireOnlineDisks(PoolLayout layout, DiskId disk)
     {
         var replicas = layout.Code.Replicas;
-        if (layout.IsOnline(disk) && layout.ChooseTargets(replicas, [], shardLength: long.MinValue, seed: 0, [disk]).Count(target => target is not null) < replicas.Width
+        if (layout.IsOnline(disk)
+            && layout.ChooseTargets(replicas, [], shardLength: long.MinValue, seed: 0, [disk]).Count(target => target is not null) < replicas.Width
             && layout.Map.Disks.FirstOrDefault(entry => entry.IsMember && !layout.IsOnline(entry.Id)) is { } offline)
         {
             throw new PoolChangeException($"Without disk {layout.Map.Find(disk)}, there are too few disks online. Bring back or replace disk {offline} first.");
@@ -122,7 +126,8 @@ internal sealed class PoolAdministration(PoolContext pool)
         if (await pool.ListBlobsAsync(cancellationToken).Select(CountAddedBytes).SumAsync(cancellationToken) > available)
         {
             var conversion = after.Code == before.Code ? "" : $" and for converting the objects from {before.Code} to {after.Code}";
-            throw new PoolChangeException($"The other disks have too little free space for the data on disk {before.Map.Find(id)}{conversion}. Add a disk first.");
+            throw new PoolChangeException(
+                $"The other disks have too little free space for the data on disk {before.Map.Find(id)}{conversion}. Add a disk first.");
         }
 
         long CountAddedBytes(StoredBlob blob)

@@ -132,7 +132,8 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
 
         if (layout.Configured is { } configured && configured != layout.Code)
         {
-            yield return $"There are too few disks or nodes for the configured code {configured}, so new objects use {layout.Code}. Add disks or change storage.code.";
+            yield return $"There are too few disks or nodes for the configured code {configured}, so new objects use {layout.Code}. "
+                + "Add disks or change storage.code.";
         }
 
         static string Blobs(long count) => count == 1 ? "1 blob has" : string.Create(CultureInfo.InvariantCulture, $"{count:N0} blobs have");

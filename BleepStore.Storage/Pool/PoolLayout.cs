@@ -108,7 +108,9 @@ internal sealed class PoolLayout
         var keepers = new DiskId[slots.Length];
         for (var i = 0; i < slots.Length && chosen.Count < code.Width; i++)
         {
-            if (slots[i].IsConfirmed && _members.GetValueOrDefault(slots[i].Disk) is { Entry.State: DiskState.Active } member && IsWithinDomainLimits(code, chosen, member))
+            if (slots[i].IsConfirmed
+                && _members.GetValueOrDefault(slots[i].Disk) is { Entry.State: DiskState.Active } member
+                && IsWithinDomainLimits(code, chosen, member))
             {
                 chosen.Add(member);
                 keepers[i] = slots[i].Disk;

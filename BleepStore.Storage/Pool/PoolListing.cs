@@ -16,10 +16,17 @@ internal static class PoolListing
     {
         var (layout, listed) = (pool.Layout, new BlobIdSet());
         var unused = new Dictionary<(BlobId Blob, int DataShards), List<(DiskId Disk, Shard Shard)>>();
-        var offline = layout.Map.Disks.Where(entry => entry.IsMember && !layout.IsOnline(entry.Id)).Select(entry => entry.ToString()).Concat(layout.SilentNodes).ToList();
+        var offline = layout.Map.Disks
+            .Where(entry => entry.IsMember && !layout.IsOnline(entry.Id))
+            .Select(entry => entry.ToString())
+            .Concat(layout.SilentNodes)
+            .ToList();
         foreach (var disk in layout.Disks.Where(disk => disk.Status.IsOnline))
         {
-            await using var batches = disk.ListAsync(cancellationToken).Where(shard => !listed.Contains(shard.Blob)).Chunk(BatchSize).GetAsyncEnumerator(cancellationToken);
+            await using var batches = disk.ListAsync(cancellationToken)
+                .Where(shard => !listed.Contains(shard.Blob))
+                .Chunk(BatchSize)
+                .GetAsyncEnumerator(cancellationToken);
             while (await NextAsync(batches, disk))
             {
                 var entries = await Task.WhenAll(batches.Current.Select(shard => pool.Catalog.FindAsync(shard.Blob, cancellationToken).AsTask()));
@@ -74,12 +81,14 @@ internal static class PoolListing
         var (layout, found) = (pool.Layout, new HashSet<uint>());
         foreach (var disk in layout.Disks.Where(disk => disk.Status.IsOnline && found.Count < boots.Count))
         {
-            await foreach (var batch in disk.ListAsync(cancellationToken).Where(shard => boots.Contains(shard.Blob.Boot) && !found.Contains(shard.Blob.Boot)).Chunk(BatchSize))
+            var candidates = disk.ListAsync(cancellationToken).Where(shard => boots.Contains(shard.Blob.Boot) && !found.Contains(shard.Blob.Boot));
+            await foreach (var batch in candidates.Chunk(BatchSize))
             {
                 // The locator of a deleted blob that awaits garbage collection is not available here, so all its shards are treated as
                 // surplus.
                 var entries = await Task.WhenAll(batch.Select(shard => pool.Catalog.FindAsync(shard.Blob, cancellationToken).AsTask()));
-                found.UnionWith(batch.Where((shard, index) => entries[index].Blob is { } blob ? layout.PlacementOf(blob).IndexOf(disk.Id, shard) < 0 : entries[index].IsOwned)
+                found.UnionWith(batch
+                    .Where((shard, index) => entries[index].Blob is { } blob ? layout.PlacementOf(blob).IndexOf(disk.Id, shard) < 0 : entries[index].IsOwned)
                     .Select(shard => shard.Blob.Boot));
             }
         }
@@ -98,7 +107,8 @@ internal static class PoolListing
             yield break;
         }
 
-        var bySlot = shards.Index().ToLookup(place => dataShards == 1 ? place.Index : place.Item.Shard.Index, place => new Slot(place.Item.Disk, place.Item.Shard.Locator));
+        var bySlot = shards.Index()
+            .ToLookup(place => dataShards == 1 ? place.Index : place.Item.Shard.Index, place => new Slot(place.Item.Disk, place.Item.Shard.Locator));
         var width = Math.Max(dataShards, bySlot.Max(slot => slot.Key) + 1);
         for (var copy = 0; copy < bySlot.Max(slot => slot.Count()); copy++)
         {

@@ -86,7 +86,8 @@ internal sealed class PoolObjectStorage : IObjectStorage
 
             var configured = map.NextEpoch() with { Code = code.ToString() };
             return disks.Nodes is [""] && new PoolLayout(configured, disks.Disks, disks.Nodes).Code != code
-                ? throw new PoolChangeException($"storage.code {code} needs {code.Width} disks, but only {map.Disks.Count(entry => entry.IsMember)} are in use.")
+                ? throw new PoolChangeException(
+                    $"storage.code {code} needs {code.Width} disks, but only {map.Disks.Count(entry => entry.IsMember)} are in use.")
                 : configured;
         }
     }
@@ -125,7 +126,8 @@ internal sealed class PoolObjectStorage : IObjectStorage
 
     public async ValueTask<StoredBlob> CopyAsync(StoredBlob source, long offset, long length, BlobAddress address, CancellationToken cancellationToken)
     {
-        await using var content = await OpenAsync(source, offset, length, cancellationToken) ?? throw new FileNotFoundException($"Blob {source.Id} does not exist.");
+        await using var content = await OpenAsync(source, offset, length, cancellationToken)
+            ?? throw new FileNotFoundException($"Blob {source.Id} does not exist.");
         return await WriteAsync(address, content, length, cancellationToken);
     }
 
@@ -176,11 +178,13 @@ internal sealed class PoolObjectStorage : IObjectStorage
         var online = layout.Disks.Count(disk => disk.Status.IsOnline);
         return online >= layout.Code.Data
             ? ValueTask.CompletedTask
-            : ValueTask.FromException(new StorageUnavailableException($"Only {online} disks are online, but the code {layout.Code} needs {layout.Code.Data} to read objects."));
+            : ValueTask.FromException(
+                new StorageUnavailableException($"Only {online} disks are online, but the code {layout.Code} needs {layout.Code.Data} to read objects."));
     }
 
     /// <summary>Returns true if the blob's placement lists a disk of this node. Does not check that the shard exists.</summary>
-    public bool HasLocalShard(StoredBlob blob) => Context.Layout is var layout && layout.PlacementOf(blob).Slots.Any(slot => layout.Find(slot.Disk) is ILocalDisk);
+    public bool HasLocalShard(StoredBlob blob)
+        => Context.Layout is var layout && layout.PlacementOf(blob).Slots.Any(slot => layout.Find(slot.Disk) is ILocalDisk);
 
     /// <summary>Verifies a blob's shards on this node's online disks, including parity, and queues a repair if any are corrupt or missing.</summary>
     /// <returns>The number of bytes read and the number of damaged shards.</returns>

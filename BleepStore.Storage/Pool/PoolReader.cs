@@ -52,7 +52,15 @@ internal sealed class PoolReader(PoolContext pool, DamageReports damage)
         var layout = pool.Layout;
         var placement = layout.PlacementOf(blob);
         var content = await ShardReader.OpenAsync(
-            blob.Id, blob.Length, placement, layout.Find, offset, length, index => damage.Add(placement.Slots[index].Disk, placement.ShardAt(index, blob.Id, blob.Length)), pool.Time, cancellationToken);
+            blob.Id,
+            blob.Length,
+            placement,
+            layout.Find,
+            offset,
+            length,
+            index => damage.Add(placement.Slots[index].Disk, placement.ShardAt(index, blob.Id, blob.Length)),
+            pool.Time,
+            cancellationToken);
         return content is null && blob.Backend != Placement.BackendName && !layout.SilentNodes.IsEmpty
             ? throw new StorageUnavailableException($"Blob {blob.Id} may be on a node that is offline: {string.Join(", ", layout.SilentNodes)}.")
             : content;

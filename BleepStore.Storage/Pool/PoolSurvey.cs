@@ -35,7 +35,9 @@ internal sealed class PoolSurvey(PoolContext pool)
         while (cursor is not null && pool.Time.GetElapsedTime(started) < CheckpointInterval);
 
         await pool.UpdateAsync(
-            map => map.Epoch != layout.Map.Epoch ? map : map with { SurveyCursor = cursor?.ToString(), SurveyedEpoch = cursor is null ? map.Epoch : map.SurveyedEpoch },
+            map => map.Epoch != layout.Map.Epoch
+                ? map
+                : map with { SurveyCursor = cursor?.ToString(), SurveyedEpoch = cursor is null ? map.Epoch : map.SurveyedEpoch },
             cancellationToken);
         return true;
     }
@@ -56,7 +58,8 @@ internal sealed class PoolSurvey(PoolContext pool)
 
         // A failed compare-and-swap needs no retry. It means that another operation deleted the blob or changed its placement. If that
         // operation used an outdated pool map, it queued a repair when it committed.
-        await pool.Catalog.RelocateAsync(blob, layout.Stamp(placement with { Revision = placement.Revision + 1 }, blob.Length).ToString(), [], cancellationToken);
+        await pool.Catalog.RelocateAsync(
+            blob, layout.Stamp(placement with { Revision = placement.Revision + 1 }, blob.Length).ToString(), [], cancellationToken);
     }
 
     /// <summary>
@@ -83,6 +86,8 @@ internal sealed class PoolSurvey(PoolContext pool)
             }
         }));
         ImmutableArray<Slot> found = [.. slots.Where(slot => !slot.IsMissing)];
-        return found.IsEmpty ? candidates : candidates with { Slots = [.. found, .. Enumerable.Repeat(Slot.Missing, Math.Max(0, layout.Code.Replicas.Width - found.Length))] };
+        return found.IsEmpty
+            ? candidates
+            : candidates with { Slots = [.. found, .. Enumerable.Repeat(Slot.Missing, Math.Max(0, layout.Code.Replicas.Width - found.Length))] };
     }
 }

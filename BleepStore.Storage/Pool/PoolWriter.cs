@@ -74,7 +74,8 @@ internal sealed class PoolWriter(PoolContext pool)
                     continue;
                 }
 
-                await using var content = await ShardReader.OpenAsync(id, length, source, pool.Layout.Find, 0, length, static _ => { }, pool.Time, cancellationToken)
+                await using var content = await ShardReader.OpenAsync(
+                    id, length, source, pool.Layout.Find, 0, length, static _ => { }, pool.Time, cancellationToken)
                     ?? throw Failure(length, failures);
                 var write = await WriteAsync(id, plan, content, length, isRepair: true, cancellationToken);
                 var placement = new Placement(plan.Code.Data, write.Slots);
@@ -130,15 +131,18 @@ internal sealed class PoolWriter(PoolContext pool)
         return isOnlyFull
             ? new StorageFullException("Too few disks have free space to store the object.", failures.FirstOrDefault())
             : new StorageUnavailableException(
-                "Too few disks are online to store the object safely. Run 'bleepstore disk list' to see their states.", innerException: failures.FirstOrDefault());
+                "Too few disks are online to store the object safely. Run 'bleepstore disk list' to see their states.",
+                innerException: failures.FirstOrDefault());
     }
 
     private sealed record Plan(PoolLayout Layout, ErasureCode Code, IDisk?[] Targets)
     {
-        public bool IsEnough(IReadOnlyList<bool> alive) => Layout.IsDurable(Code, Targets.Select((disk, index) => alive[index] ? disk?.Id ?? default : default));
+        public bool IsEnough(IReadOnlyList<bool> alive)
+            => Layout.IsDurable(Code, Targets.Select((disk, index) => alive[index] ? disk?.Id ?? default : default));
 
         public bool IsDurable(ImmutableArray<Slot> slots) => Layout.IsDurable(Code, slots.Select(slot => slot.Disk));
 
-        public IEnumerable<DiskId> FindFailed(ImmutableArray<Slot> slots) => Targets.Where((_, index) => slots[index].IsMissing).OfType<IDisk>().Select(disk => disk.Id);
+        public IEnumerable<DiskId> FindFailed(ImmutableArray<Slot> slots)
+            => Targets.Where((_, index) => slots[index].IsMissing).OfType<IDisk>().Select(disk => disk.Id);
     }
 }

@@ -36,7 +36,9 @@ internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existin
         }
 
         var conversion = For(layout.Code.For(length));
-        return conversion.IsComplete || conversion.Code.Data == placement.DataShards ? conversion : For(placement.DataShards == 1 ? layout.Code.Replicas : placement.Code);
+        return conversion.IsComplete || conversion.Code.Data == placement.DataShards
+            ? conversion
+            : For(placement.DataShards == 1 ? layout.Code.Replicas : placement.Code);
 
         RepairPlan For(ErasureCode code)
         {
@@ -50,7 +52,11 @@ internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existin
     public static RepairPlan Create(PoolLayout layout, Placement placement, long length, ulong seed, Eviction eviction)
     {
         DiskId[] keepers = [.. placement.Slots.Select(slot => slot.Disk == eviction.Source ? default : slot.Disk)];
-        return new RepairPlan(placement.Code, placement.Slots, keepers, layout.ChooseTargets(placement.Code, keepers, placement.Code.ShardLength(length), seed, eviction.Excluded));
+        return new RepairPlan(
+            placement.Code,
+            placement.Slots,
+            keepers,
+            layout.ChooseTargets(placement.Code, keepers, placement.Code.ShardLength(length), seed, eviction.Excluded));
     }
 
     /// <summary>
@@ -61,7 +67,9 @@ internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existin
     /// <param name="areKeepersIntact">True if the keepers have just been verified.</param>
     public ImmutableArray<Slot> Merge(ImmutableArray<Slot> written, bool areKeepersIntact)
     {
-        var slots = Enumerable.Range(0, Code.Width).Select(index => IsWritten(index) ? written[index] : Existing.ElementAtOrDefault(index) is { IsMissing: false } old ? old : Slot.Missing).ToList();
+        var slots = Enumerable.Range(0, Code.Width)
+            .Select(index => IsWritten(index) ? written[index] : Existing.ElementAtOrDefault(index) is { IsMissing: false } old ? old : Slot.Missing)
+            .ToList();
         var isComplete = Enumerable.Range(0, Code.Width).All(index => IsWritten(index) || (areKeepersIntact && !Keepers.ElementAtOrDefault(index).IsNone));
         if (!isComplete && Existing.Skip(Code.Width).Any(slot => !slot.IsMissing))
         {

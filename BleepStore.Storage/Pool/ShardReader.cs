@@ -92,7 +92,8 @@ internal sealed class ShardReader : ReadOnlyStream
                 // Stop at the stripe boundary, so that the next call can take whole frames.
                 break;
             }
-            else if (DirectLength(stripe, rest.Length) is > 0 and var direct && await _replica!.TryReadDirectlyAsync(rest[..direct], StripeFetcher.HedgeDelay, cancellationToken))
+            else if (DirectLength(stripe, rest.Length) is > 0 and var direct
+                && await _replica!.TryReadDirectlyAsync(rest[..direct], StripeFetcher.HedgeDelay, cancellationToken))
             {
                 count = direct;
             }

@@ -21,7 +21,9 @@ internal sealed class ShardReleaser(PoolContext pool, DamageReports damage, Func
         var hasProgress = false;
         foreach (var disk in OnlineDisks)
         {
-            for (Shard? after = null; await pool.Catalog.ListReleasesAsync(disk.Id, after, PageSize, cancellationToken) is { IsEmpty: false } page; after = page[^1].Shard)
+            for (Shard? after = null;
+                await pool.Catalog.ListReleasesAsync(disk.Id, after, PageSize, cancellationToken) is { IsEmpty: false } page;
+                after = page[^1].Shard)
             {
                 var due = page.RemoveAll(release => release.Time > pool.ReleaseCutoff
                     || (pool.Options.ReleaseDelay > TimeSpan.Zero && pool.Time.GetUtcNow() - release.Time < pool.Options.ReleaseDelay));

@@ -47,11 +47,14 @@ internal sealed class ShardRescue(PoolContext pool)
     // Returns true if too few shards remain to read the blob. An offline disk whose state is still DiskState.Active is expected to
     // return, so its shards count as available.
     private static bool IsStranded(PoolLayout layout, Placement placement)
-        => placement.Slots.Count(slot => layout.IsOnline(slot.Disk) ? slot.IsConfirmed : layout.Map.Find(slot.Disk)?.State == DiskState.Active) < placement.DataShards;
+        => placement.Slots.Count(slot => layout.IsOnline(slot.Disk) ? slot.IsConfirmed : layout.Map.Find(slot.Disk)?.State == DiskState.Active)
+            < placement.DataShards;
 
     private async ValueTask<bool> TryRescueAsync(PoolLayout layout, BlobId id, List<(DiskId Disk, Shard Shard)> shards, CancellationToken cancellationToken)
     {
-        if ((await pool.Catalog.FindAsync(id, cancellationToken)).Blob is not { } blob || layout.PlacementOf(blob) is not { } before || layout.MarginOf(before) >= 0)
+        if ((await pool.Catalog.FindAsync(id, cancellationToken)).Blob is not { } blob
+            || layout.PlacementOf(blob) is not { } before
+            || layout.MarginOf(before) >= 0)
         {
             return false;
         }

@@ -82,7 +82,8 @@ internal static class ShardWriter
                 // stripe to the disks, so that they never store a rejected blob.
                 if (length is not null && (read < wanted || await content.ReadAsync(new byte[1], cancellationToken) > 0))
                 {
-                    throw new EndOfStreamException(string.Create(CultureInfo.InvariantCulture, $"The source does not have the declared length of {length} bytes."));
+                    throw new EndOfStreamException(
+                        string.Create(CultureInfo.InvariantCulture, $"The source does not have the declared length of {length} bytes."));
                 }
 
                 cancellationToken.ThrowIfCancellationRequested();

@@ -32,7 +32,8 @@ internal sealed class StripeFetcher : IAsyncDisposable
 
     /// <summary>Prepares to read a range, without opening any shard yet.</summary>
     /// <param name="last">The frames needed from the last stripe of the range.</param>
-    public StripeFetcher(BlobId blob, long blobLength, Placement placement, Func<DiskId, IDisk?> findDisk, StripeRange last, Action<int> onDamage, TimeProvider time)
+    public StripeFetcher(
+        BlobId blob, long blobLength, Placement placement, Func<DiskId, IDisk?> findDisk, StripeRange last, Action<int> onDamage, TimeProvider time)
     {
         (_blob, _dataShards, _last, _onDamage, _time) = (blob, placement.DataShards, last, onDamage, time);
         _cursors = new ShardCursor[placement.Slots.Length];
@@ -41,7 +42,8 @@ internal sealed class StripeFetcher : IAsyncDisposable
         for (var index = 0; index < _cursors.Length; index++)
         {
             var slot = placement.Slots[index];
-            _cursors[index] = new ShardCursor(index, slot, placement.ShardAt(index, blob, blobLength), slot.IsMissing ? null : findDisk(slot.Disk), _changed, time);
+            _cursors[index] = new ShardCursor(
+                index, slot, placement.ShardAt(index, blob, blobLength), slot.IsMissing ? null : findDisk(slot.Disk), _changed, time);
         }
     }
 
@@ -92,7 +94,9 @@ internal sealed class StripeFetcher : IAsyncDisposable
     {
         var detail = FormattableString.Invariant($"stripe {stripe} has {Count(FrameState.Intact)} readable shards and needs {_dataShards}");
         return Array.IndexOf(_states, FrameState.Unavailable) is >= 0 and var index
-            ? new StorageUnavailableException($"Blob {_blob} cannot be read, because too many of its disks are offline or were replaced: {detail}.", innerException: _cursors[index].Failure)
+            ? new StorageUnavailableException(
+                $"Blob {_blob} cannot be read, because too many of its disks are offline or were replaced: {detail}.",
+                innerException: _cursors[index].Failure)
             : new BlobCorruptException(_blob, detail, IsAbsent);
     }
 

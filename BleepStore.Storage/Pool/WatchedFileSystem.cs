@@ -30,7 +30,8 @@ internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, st
         throw new StorageUnavailableException(health.Problem!);
     }
 
-    public IStorageFile CreateFile(string path, long preallocateBytes) => new WatchedFile(Change(health, () => inner.CreateFile(path, preallocateBytes)), health);
+    public IStorageFile CreateFile(string path, long preallocateBytes)
+        => new WatchedFile(Change(health, () => inner.CreateFile(path, preallocateBytes)), health);
 
     public IStorageFile? OpenFile(string path, bool writable)
     {

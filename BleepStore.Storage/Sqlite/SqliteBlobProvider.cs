@@ -26,7 +26,8 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     private const string PurgeSettings = "PRAGMA synchronous = NORMAL;";
 
     private const string MaxContentNumberSql =
-        "SELECT max((SELECT coalesce(max(place), 0) >> 26 FROM frames), (SELECT coalesce(max(content), 0) FROM objects), (SELECT coalesce(max(content), 0) FROM dead))";
+        "SELECT max((SELECT coalesce(max(place), 0) >> 26 FROM frames), "
+        + "(SELECT coalesce(max(content), 0) FROM objects), (SELECT coalesce(max(content), 0) FROM dead))";
 
     private const string Schema = """
         CREATE TABLE IF NOT EXISTS objects (name TEXT PRIMARY KEY, content INTEGER NOT NULL, length INTEGER NOT NULL) WITHOUT ROWID;

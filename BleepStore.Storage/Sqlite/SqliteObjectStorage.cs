@@ -13,6 +13,7 @@ public static class SqliteObjectStorage
     /// <exception cref="FileSystem.StoreLockedException">Another process has locked the database.</exception>
     public static ValueTask<GatewayObjectStorage> OpenAsync(string path, bool mayRemove, TimeProvider time, CancellationToken cancellationToken)
 #pragma warning disable CA2000 // The returned storage disposes the provider.
-        => GatewayObjectStorage.OpenAsync(new SqliteBlobProvider(path, mayRemove), cancellationToken, new ProviderTimeouts { InFlightGrace = TimeSpan.Zero }, time);
+        => GatewayObjectStorage.OpenAsync(
+            new SqliteBlobProvider(path, mayRemove), cancellationToken, new ProviderTimeouts { InFlightGrace = TimeSpan.Zero }, time);
 #pragma warning restore CA2000
 }

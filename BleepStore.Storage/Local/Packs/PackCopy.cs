@@ -103,7 +103,9 @@ internal sealed class PackCopy : IDisposable
         try
         {
             var bytes = buffer.AsSpan(0, size);
-            if (TryRead(bytes, entry.Offset) && StateOf(bytes, entry) == PackEntryState.Live && BlobLayout.IsValid(bytes[PackLayout.HeaderSize..], entry.Id, (int)entry.Length))
+            if (TryRead(bytes, entry.Offset)
+                && StateOf(bytes, entry) == PackEntryState.Live
+                && BlobLayout.IsValid(bytes[PackLayout.HeaderSize..], entry.Id, (int)entry.Length))
             {
                 Append(bytes, entry);
                 return;
