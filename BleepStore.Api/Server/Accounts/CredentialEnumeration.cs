@@ -27,7 +27,8 @@ internal static class CredentialEnumeration
     }
 
     /// <summary>Returns the first matching credential, or null. Avoids asynchronous LINQ, whose assembly would otherwise load at every startup.</summary>
-    public static async Task<CredentialRecord?> SearchCredentialsAsync(this IMetadataStore metadata, Func<CredentialRecord, bool> isMatch, CancellationToken cancellationToken)
+    public static async Task<CredentialRecord?> SearchCredentialsAsync(
+        this IMetadataStore metadata, Func<CredentialRecord, bool> isMatch, CancellationToken cancellationToken)
     {
         await foreach (var credential in metadata.EnumerateCredentialsAsync(cancellationToken))
         {

@@ -54,7 +54,8 @@ internal sealed class IdentityEditor(IMetadataStore metadata, CredentialStore cr
         => metadata.ExecuteAsync(new CreateIdentity { Time = time.GetUtcNow(), Identity = identity, Limit = limit }, cancellationToken);
 
     public ValueTask<IdentityStatus> ChangeAsync(string account, IdentityKind kind, string name, IdentityChange change, CancellationToken cancellationToken)
-        => metadata.ExecuteAsync(new ChangeIdentity { Time = time.GetUtcNow(), AccountId = account, Kind = kind, Name = name, Change = change }, cancellationToken);
+        => metadata.ExecuteAsync(
+            new ChangeIdentity { Time = time.GetUtcNow(), AccountId = account, Kind = kind, Name = name, Change = change }, cancellationToken);
 
     public ValueTask<IdentityStatus> ChangeAsync(IdentityRecord identity, IdentityChange change, CancellationToken cancellationToken)
         => ChangeAsync(identity.AccountId, identity.Kind, identity.Name, change, cancellationToken);

@@ -34,7 +34,8 @@ internal sealed record RootAccount(string Id)
             && await OwnsBucketsAsync(accessKey);
         return new RootAccount(isRestored ? accessKey : current.AccountId);
 
-        async Task<bool> OwnsBucketsAsync(string accountId) => !(await metadata.ListBucketsAsync(accountId, "", after: null, limit: 1, cancellationToken)).IsEmpty;
+        async Task<bool> OwnsBucketsAsync(string accountId)
+            => !(await metadata.ListBucketsAsync(accountId, "", after: null, limit: 1, cancellationToken)).IsEmpty;
     }
 
     // Finds the imported account that lists this access key. If a metadata export was made without secrets, the import creates no
@@ -46,7 +47,8 @@ internal sealed record RootAccount(string Id)
             var page = await metadata.ListAccountsAsync(after, PageSize, cancellationToken);
             foreach (var account in page)
             {
-                if (await metadata.FindIdentityAsync(account.Id, IdentityKind.AccountRoot, "", cancellationToken) is { } root && root.AccessKeys.Contains(accessKey))
+                if (await metadata.FindIdentityAsync(account.Id, IdentityKind.AccountRoot, "", cancellationToken) is { } root
+                    && root.AccessKeys.Contains(accessKey))
                 {
                     return account.Id;
                 }

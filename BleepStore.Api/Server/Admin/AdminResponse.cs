@@ -52,7 +52,8 @@ internal sealed record AdminErrorDetail(string Code, string Message);
 internal sealed record AdminError(string Code, string Message, string RequestId);
 
 /// <summary>Aborts an admin request with an error response.</summary>
-internal sealed class AdminException(AdminResponse response, Exception? innerException = null) : Exception((response.Body as AdminErrorDetail)?.Message, innerException)
+internal sealed class AdminException(AdminResponse response, Exception? innerException = null)
+    : Exception((response.Body as AdminErrorDetail)?.Message, innerException)
 {
     public AdminResponse Response { get; } = response;
 }

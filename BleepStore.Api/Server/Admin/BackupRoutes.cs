@@ -44,7 +44,8 @@ internal sealed class BackupRoutes(BackupJobs jobs, BleepStoreOptions options, H
 
         try
         {
-            var target = BackupRegistration.OpenTarget(body.RequireTarget(), options, () => body.ResolveAccess(options.Backup.UseManagedIdentity, environment.Variables));
+            var target = BackupRegistration.OpenTarget(
+                body.RequireTarget(), options, () => body.ResolveAccess(options.Backup.UseManagedIdentity, environment.Variables));
             return await jobs.TryStartAsync(target, new BackupSettings(body.Keep, body.WithRootKey, rate))
                 ? AdminResponse.Accepted(View())
                 : AdminResponse.Conflict($"A backup to {jobs.Target} is running. Use GET /admin/backup for its status, or DELETE to cancel it.");

@@ -31,5 +31,7 @@ internal abstract record BackupTargetRequest
             : throw new AdminException(AdminResponse.BadRequest("target must be the absolute path of a folder, or s3://BUCKET/PREFIX."));
 
     public S3Access ResolveAccess(bool useManagedIdentity, IReadOnlyDictionary<string, string> environment)
-        => AccessKey is null ? S3Access.Read(EndpointUrl, Region, useManagedIdentity, environment) : new S3Access(EndpointUrl, Region, AccessKey, SecretKey, SessionToken);
+        => AccessKey is null
+            ? S3Access.Read(EndpointUrl, Region, useManagedIdentity, environment)
+            : new S3Access(EndpointUrl, Region, AccessKey, SecretKey, SessionToken);
 }

@@ -16,7 +16,8 @@ internal sealed class ClusterRoutes(OpenedStore store, ClusterMonitor? monitor =
         new("GET", "/admin/cluster/nodes", (_, token) => WithClusterAsync(async cluster => AdminResponse.Ok((await cluster.GetStatusAsync(token)).Nodes))),
         new("POST", "/admin/cluster/nodes", AddAsync),
         new("DELETE", "/admin/cluster/nodes/{}", RemoveAsync),
-        new("GET", "/admin/cluster/raft/stats", (_, token) => WithClusterAsync(async cluster => AdminResponse.Ok(StatsOf(await cluster.GetStatusAsync(token))))),
+        new("GET", "/admin/cluster/raft/stats", (_, token)
+            => WithClusterAsync(async cluster => AdminResponse.Ok(StatsOf(await cluster.GetStatusAsync(token))))),
         new("POST", "/admin/cluster/raft/snapshot", (_, token) => WithClusterAsync(async cluster => AdminResponse.Ok(await cluster.TakeSnapshotAsync(token)))),
     ];
 

@@ -35,18 +35,22 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
     internal static DiskView Resolve(DiskView[] disks, string name)
     {
         var trimmed = Path.TrimEndingDirectorySeparator(name);
-        var matches = Array.FindAll(disks, disk => name.Equals(disk.Id, StringComparison.OrdinalIgnoreCase) || trimmed == disk.Path || trimmed == disk.Location);
+        var matches = Array.FindAll(
+            disks, disk => name.Equals(disk.Id, StringComparison.OrdinalIgnoreCase) || trimmed == disk.Path || trimmed == disk.Location);
 
         // A replaced disk stays in the list until its shards have been rebuilt, and has the same path as its replacement. Choose the
         // replacement.
-        if (matches.DistinctBy(disk => disk.Node, StringComparer.Ordinal).Count() == 1 && Array.FindAll(matches, disk => disk.Online || disk.State is "active" or "failed") is [var current])
+        var isOneNode = matches.DistinctBy(disk => disk.Node, StringComparer.Ordinal).Count() == 1;
+        if (isOneNode && Array.FindAll(matches, disk => disk.Online || disk.State is "active" or "failed") is [var current])
         {
             return current;
         }
 
         return matches is [var only] ? only : throw new AdminException(matches.Length == 0
             ? AdminResponse.NotFound($"No disk is named {LogText.Escape(name)}. Run 'bleepstore disk list' to see the IDs and paths.")
-            : AdminResponse.Conflict($"{name} matches several disks: {string.Join(", ", matches.Select(disk => $"{disk.Id} ({disk.Location})"))}. Use the ID or node:path."));
+            : AdminResponse.Conflict(
+                $"{name} matches several disks: {string.Join(", ", matches.Select(disk => $"{disk.Id} ({disk.Location})"))}. "
+                + "Use the ID or node:path."));
     }
 
     /// <summary>
@@ -147,7 +151,8 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         return response.Body is DiskView disk ? AdminResponse.Ok(disk with { Warning = warning }) : response;
     }
 
-    private async ValueTask<AdminResponse> SetStateAsync(AdminRequest request, Func<DiskId, CancellationToken, ValueTask> change, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> SetStateAsync(
+        AdminRequest request, Func<DiskId, CancellationToken, ValueTask> change, CancellationToken cancellationToken)
     {
         var disk = await FindAsync((await request.ReadJsonAsync<DiskRequest>(cancellationToken)).Disk, cancellationToken);
         if (!DiskId.TryParse(disk.Id, out var id))
@@ -162,7 +167,8 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         return AdminResponse.Ok(changed ?? disk with { State = DiskReporter.NameOf(DiskState.Drained), SafeToRemove = true });
     }
 
-    private async ValueTask<DiskView> FindAsync(string name, CancellationToken cancellationToken) => Resolve((await reporter.ReadAsync(cancellationToken)).Disks, name);
+    private async ValueTask<DiskView> FindAsync(string name, CancellationToken cancellationToken)
+        => Resolve((await reporter.ReadAsync(cancellationToken)).Disks, name);
 
     /// <summary>A request to add a directory of this node as a disk.</summary>
     internal sealed record AddDiskRequest(string Path);

@@ -57,17 +57,20 @@ internal sealed class EventRoutes(EventDelivery delivery, LiveEvents live, Event
         var replayed = 0;
         for (string? after = null; ;)
         {
-            var page = await metadata.ListObjectsAsync(bucket.BucketId, new ListQuery(request.Query("prefix") ?? "", Delimiter: "", after, PageSize), cancellationToken);
+            var page = await metadata.ListObjectsAsync(
+                bucket.BucketId, new ListQuery(request.Query("prefix") ?? "", Delimiter: "", after, PageSize), cancellationToken);
             if (intents.ForServer(EventTypes.ObjectCreated, "s3:ObjectCreated:Put", bucket) is not { } intent)
             {
                 return AdminResponse.Conflict("No event target is configured for objects in this bucket.");
             }
 
-            ImmutableArray<(string, long)> objects = [.. page.Objects.Where(record => record.LastModified >= since).Select(record => (record.Key, record.Order))];
+            ImmutableArray<(string, long)> objects =
+                [.. page.Objects.Where(record => record.LastModified >= since).Select(record => (record.Key, record.Order))];
             if (objects.Length > 0)
             {
                 replayed += await metadata.ExecuteAsync(
-                    new TellAgain { Time = time.GetUtcNow(), Bucket = bucket.Name, BucketId = bucket.BucketId, Objects = objects, Event = intent }, cancellationToken);
+                    new TellAgain { Time = time.GetUtcNow(), Bucket = bucket.Name, BucketId = bucket.BucketId, Objects = objects, Event = intent },
+                    cancellationToken);
                 intents.OnCommitted(intent);
             }
 
@@ -86,8 +89,8 @@ internal sealed class EventRoutes(EventDelivery delivery, LiveEvents live, Event
         var letters = await metadata.ListDeadLettersAsync(ParsePosition(request.Query("after")), limit, cancellationToken);
         return AdminResponse.Ok(new DeadLetterPage(
             [.. letters.Select(letter => new DeadLetterView(
-                FormatPosition(letter), letter.Event.Id, letter.Event.Intent.Type.Length > 0 ? letter.Event.Intent.Type : letter.Event.Intent.Name, letter.Event.Target,
-                letter.Event.Bucket, letter.Event.Key, letter.Event.Intent.Time, letter.Reason, letter.Attempts, letter.FailedAt))],
+                FormatPosition(letter), letter.Event.Id, letter.Event.Intent.Type.Length > 0 ? letter.Event.Intent.Type : letter.Event.Intent.Name,
+                letter.Event.Target, letter.Event.Bucket, letter.Event.Key, letter.Event.Intent.Time, letter.Reason, letter.Attempts, letter.FailedAt))],
             letters.Length == limit ? FormatPosition(letters[^1]) : null));
     }
 
@@ -141,7 +144,16 @@ internal sealed class EventRoutes(EventDelivery delivery, LiveEvents live, Event
     internal sealed record DeadLetterPage(ImmutableArray<DeadLetterView> DeadLetters, string? Next);
 
     internal sealed record DeadLetterView(
-        string Letter, string Id, string Type, string Target, string Bucket, string Key, DateTimeOffset Time, string Reason, int Attempts, DateTimeOffset FailedAt);
+        string Letter,
+        string Id,
+        string Type,
+        string Target,
+        string Bucket,
+        string Key,
+        DateTimeOffset Time,
+        string Reason,
+        int Attempts,
+        DateTimeOffset FailedAt);
 
     internal sealed record EventCountView(int Taken);
 }

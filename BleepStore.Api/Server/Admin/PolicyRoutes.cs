@@ -52,10 +52,12 @@ internal sealed class PolicyRoutes(IMetadataStore metadata, AdminAccounts accoun
         var arn = ArnOf(request);
         return await metadata.FindManagedPolicyAsync(account, arn, cancellationToken) is null
             ? AdminIdentity.ToError(IdentityStatus.Missing, IdentityKind.Policy, arn)
-            : await ChangeAsync(request, entityType, new AttachPolicy(arn, ManagedPolicy.FindCustomerManagedName(arn), IamLimits.MaxAttachedPolicies), cancellationToken);
+            : await ChangeAsync(
+                request, entityType, new AttachPolicy(arn, ManagedPolicy.FindCustomerManagedName(arn), IamLimits.MaxAttachedPolicies), cancellationToken);
     }
 
-    private async ValueTask<AdminResponse> ChangeAsync(AdminRequest request, IamEntityType entityType, IdentityChange change, CancellationToken cancellationToken)
+    private async ValueTask<AdminResponse> ChangeAsync(
+        AdminRequest request, IamEntityType entityType, IdentityChange change, CancellationToken cancellationToken)
     {
         var account = await accounts.GetIdAsync(request, cancellationToken);
         var status = await metadata.ExecuteAsync(

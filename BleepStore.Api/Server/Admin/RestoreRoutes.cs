@@ -50,7 +50,8 @@ internal sealed class RestoreRoutes(BucketRestoreJobs jobs, BackupOptions option
         try
         {
             var target = BackupTargets.Open(body.RequireTarget(), () => body.ResolveAccess(options.UseManagedIdentity, environment.Variables));
-            return await jobs.TryStartAsync(target, new BucketRestoreSettings(body.Bucket, body.Prefix ?? "", body.Snapshot, body.ToBucket, body.Overwrite, body.DryRun))
+            var settings = new BucketRestoreSettings(body.Bucket, body.Prefix ?? "", body.Snapshot, body.ToBucket, body.Overwrite, body.DryRun);
+            return await jobs.TryStartAsync(target, settings)
                 ? AdminResponse.Accepted(View())
                 : AdminResponse.Conflict("A restore is running. Use GET /admin/restore for its status, or DELETE to cancel it.");
         }

@@ -14,7 +14,8 @@ namespace BleepStore.Api.Server.Admin;
 /// the owner may delete blobs (stored object data). <c>/admin/orphans</c> lists or deletes orphans, which are blobs that the metadata does
 /// not reference.
 /// </summary>
-internal sealed class StorageRoutes(StorageOwnership ownership, OrphanScanner scanner, IObjectStorage storage, BleepStoreOptions options, PoolObjectStorage? pool = null) : IAdminRoutes
+internal sealed class StorageRoutes(
+    StorageOwnership ownership, OrphanScanner scanner, IObjectStorage storage, BleepStoreOptions options, PoolObjectStorage? pool = null) : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes =>
     [
@@ -61,7 +62,8 @@ internal sealed class StorageRoutes(StorageOwnership ownership, OrphanScanner sc
             : AdminResponse.Lines(token => ScanAsync(includeForeign, delete, token));
 
     // The summary is the last line. If it is missing, the client knows that the scan was interrupted.
-    private async IAsyncEnumerable<ReadOnlyMemory<byte>> ScanAsync(bool includeForeign, bool delete, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> ScanAsync(
+        bool includeForeign, bool delete, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var (count, bytes, skipped) = (0L, 0L, 0L);
         await foreach (var orphans in scanner.ScanAsync(static _ => true, cancellationToken))
@@ -82,11 +84,13 @@ internal sealed class StorageRoutes(StorageOwnership ownership, OrphanScanner sc
                 (count, bytes) = (count + 1, bytes + blob.Length);
                 var state = delete ? "deleted" : writer is null ? "foreign" : "quarantined";
                 var expires = delete ? null : writer?.QuarantinedAt + options.Deletion.Quarantine;
-                yield return JsonSerializer.SerializeToUtf8Bytes(new OrphanLine("orphan", blob.Id.ToString(), blob.Length, state, expires), OrphanJson.Default.OrphanLine);
+                yield return JsonSerializer.SerializeToUtf8Bytes(
+                    new OrphanLine("orphan", blob.Id.ToString(), blob.Length, state, expires), OrphanJson.Default.OrphanLine);
             }
         }
 
-        yield return JsonSerializer.SerializeToUtf8Bytes(new OrphanSummary("summary", count, bytes, delete ? count : 0, skipped), OrphanJson.Default.OrphanSummary);
+        yield return JsonSerializer.SerializeToUtf8Bytes(
+            new OrphanSummary("summary", count, bytes, delete ? count : 0, skipped), OrphanJson.Default.OrphanSummary);
     }
 }
 

@@ -36,7 +36,9 @@ internal sealed class NodeHealthReporter(ClusterNode node, HealthMonitor health,
             MetadataLag = await lag,
             FreeBytes = freeBytes,
             CanRejoin = node.CanRejoin,
-            Replicas = replicas is null ? null : replicas.Describe() with { LastScrubbed = integrity.LastScrubbed, ScrubAgeSeconds = (long)integrity.Progress.Age.TotalSeconds },
+            Replicas = replicas is null
+                ? null
+                : replicas.Describe() with { LastScrubbed = integrity.LastScrubbed, ScrubAgeSeconds = (long)integrity.Progress.Age.TotalSeconds },
             Problems = [.. freeBytes is 0 ? problems.Append("storage: No online disk has free space above storage.min_free.") : problems],
         };
     }

@@ -34,7 +34,8 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
     /// <summary>Streams response lines until the server closes the response or the caller cancels.</summary>
     /// <param name="pathAndQuery">The path and query string, already percent-encoded.</param>
     /// <exception cref="StartException">The server returned an error or was unreachable.</exception>
-    public async IAsyncEnumerable<string> ReadLinesAsync(string pathAndQuery, [EnumeratorCancellation] CancellationToken cancellationToken, string method = "GET")
+    public async IAsyncEnumerable<string> ReadLinesAsync(
+        string pathAndQuery, [EnumeratorCancellation] CancellationToken cancellationToken, string method = "GET")
     {
         using var response = await OpenAsync(method, pathAndQuery, body: null, cancellationToken);
         using var reader = new StreamReader(await response.Content.ReadAsStreamAsync(cancellationToken));
@@ -76,7 +77,10 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
             using (response)
             {
                 var text = await response.Content.ReadAsStringAsync(cancellationToken);
-                throw new StartException(ExitCodes.Failure, $"Request failed ({(int)response.StatusCode}): {GetErrorMessage(text)}", new HttpRequestException(text, inner: null, response.StatusCode));
+                throw new StartException(
+                    ExitCodes.Failure,
+                    $"Request failed ({(int)response.StatusCode}): {GetErrorMessage(text)}",
+                    new HttpRequestException(text, inner: null, response.StatusCode));
             }
         }
         catch (HttpRequestException e)
@@ -113,7 +117,8 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
         const string signed = "host;x-amz-content-sha256;x-amz-date";
         var uri = request.RequestUri!;
         var query = string.Join('&', uri.Query.TrimStart('?').Split('&', StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal));
-        var canonical = $"{request.Method}\n{uri.AbsolutePath}\n{query}\nhost:{uri.Authority}\nx-amz-content-sha256:{hash}\nx-amz-date:{time}\n\n{signed}\n{hash}";
+        var canonical = $"{request.Method}\n{uri.AbsolutePath}\n{query}\nhost:{uri.Authority}\n"
+            + $"x-amz-content-sha256:{hash}\nx-amz-date:{time}\n\n{signed}\n{hash}";
         var scope = $"{date}/{options.Server.Region}/{CredentialScope.Service}/aws4_request";
         var toSign = $"{SignatureV4.Algorithm}\n{time}\n{scope}\n{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(canonical)))}";
         var key = SigningKeyCache.Derive(options.Auth.SecretKey, date, options.Server.Region, CredentialScope.Service);

@@ -21,8 +21,8 @@ internal sealed class AdminCommands(CommandBuilder cli)
         return new Command("user", "Manage IAM users on a running server.")
         {
             Request("list", "List the users in an account.", HttpMethods.Get, _ => "/admin/users?limit=1000"),
-            Request("create", "Create a user. A new user has no permissions by default; grant permissions with a policy.", HttpMethods.Post, _ => "/admin/users",
-                parsed => NewIdentityJson(parsed.GetValue(name)!, parsed.GetValue(path) ?? "/"), name, path),
+            Request("create", "Create a user. A new user has no permissions by default; grant permissions with a policy.", HttpMethods.Post,
+                _ => "/admin/users", parsed => NewIdentityJson(parsed.GetValue(name)!, parsed.GetValue(path) ?? "/"), name, path),
             Request("show", "Show a user.", HttpMethods.Get, parsed => $"/admin/users/{Escape(parsed, name)}", null, name),
             Request("delete", "Delete a user.", HttpMethods.Delete,
                 parsed => $"/admin/users/{Escape(parsed, name)}?force={(parsed.GetValue(force) ? "true" : "false")}", null, name, force),
@@ -30,7 +30,8 @@ internal sealed class AdminCommands(CommandBuilder cli)
             StatusRequest("enable", "Enable a user.", "users", name, isActive: true),
             new Command("key", "Manage a user's access keys.")
             {
-                Request("create", "Create an access key. The secret is shown only once.", HttpMethods.Post, parsed => $"/admin/users/{Escape(parsed, name)}/keys", null, name),
+                Request("create", "Create an access key. The secret is shown only once.", HttpMethods.Post,
+                    parsed => $"/admin/users/{Escape(parsed, name)}/keys", null, name),
                 AccessKeyRequest("delete", "Delete an access key.", HttpMethods.Delete, "", body: null),
                 AccessKeyRequest("disable", "Disable an access key immediately.", HttpMethods.Put, "/status", """{"active":false}"""),
                 AccessKeyRequest("enable", "Enable an access key.", HttpMethods.Put, "/status", """{"active":true}"""),
@@ -99,7 +100,11 @@ internal sealed class AdminCommands(CommandBuilder cli)
 
     private Command Events()
     {
-        var letter = new Argument<string?>("LETTER") { Description = "Dead letter ID, as listed by 'bleepstore events dead-letters' (default: all)", Arity = ArgumentArity.ZeroOrOne };
+        var letter = new Argument<string?>("LETTER")
+        {
+            Description = "Dead letter ID, as listed by 'bleepstore events dead-letters' (default: all)",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
         var bucket = Required("BUCKET", "Bucket name");
         var since = new Option<string?>("--since") { Description = "Only objects written since this time, such as 2026-01-31T12:00:00Z", HelpName = "TIME" };
         var prefix = new Option<string?>("--prefix") { Description = "Only keys with this prefix", HelpName = "PREFIX" };
@@ -112,7 +117,8 @@ internal sealed class AdminCommands(CommandBuilder cli)
                     + (parsed.GetValue(since) is { } time ? "&since=" + Uri.EscapeDataString(time) : ""),
                 null, bucket, since, prefix),
             Request("dead-letters", "List dead letters: events that could not be delivered.", HttpMethods.Get, _ => "/admin/events/dead-letters?limit=1000"),
-            Request("redrive", "Retry delivery of dead letters.", HttpMethods.Post, parsed => "/admin/events/dead-letters/resend?" + Selection(parsed), null, letter),
+            Request("redrive", "Retry delivery of dead letters.", HttpMethods.Post,
+                parsed => "/admin/events/dead-letters/resend?" + Selection(parsed), null, letter),
             DropDeadLetters(letter, Selection),
         };
 
@@ -126,7 +132,10 @@ internal sealed class AdminCommands(CommandBuilder cli)
             Description = "Do not ask for confirmation before deleting all dead letters",
         };
         return cli.CreateAdmin(
-            "drop", "Permanently delete one dead letter, or all dead letters if LETTER is omitted.", [letter, yes, _account], async (parsed, client, cancellationToken) =>
+            "drop",
+            "Permanently delete one dead letter, or all dead letters if LETTER is omitted.",
+            [letter, yes, _account],
+            async (parsed, client, cancellationToken) =>
             {
                 var dropsAll = parsed.GetValue(letter) is null;
                 if (dropsAll && !parsed.GetValue(yes) && !await cli.ConfirmAsync("Permanently delete all dead letters? Their events will never be delivered."))
@@ -135,7 +144,8 @@ internal sealed class AdminCommands(CommandBuilder cli)
                     return ExitCodes.Failure;
                 }
 
-                var result = await client.SendAsync(HttpMethods.Delete, WithAccount(parsed, "/admin/events/dead-letters?" + selection(parsed)), null, cancellationToken);
+                var result = await client.SendAsync(
+                    HttpMethods.Delete, WithAccount(parsed, "/admin/events/dead-letters?" + selection(parsed)), null, cancellationToken);
                 if (dropsAll)
                 {
                     await cli.Errors.WriteLineAsync("bleepstore: deleted all dead letters, because no LETTER was given.");
@@ -163,7 +173,8 @@ internal sealed class AdminCommands(CommandBuilder cli)
     private Command AccessKeyRequest(string verb, string description, string method, string suffix, string? body)
     {
         var accessKey = Required("ACCESS_KEY", "Access key ID");
-        return Request(verb, description, method, parsed => $"/admin/credentials/{Escape(parsed, accessKey)}{suffix}", body is null ? null : _ => body, accessKey);
+        return Request(
+            verb, description, method, parsed => $"/admin/credentials/{Escape(parsed, accessKey)}{suffix}", body is null ? null : _ => body, accessKey);
     }
 
     private Command Request(

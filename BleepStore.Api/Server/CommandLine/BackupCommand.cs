@@ -81,7 +81,9 @@ internal static class BackupCommand
                 ? JsonSerializer.Serialize(SnapshotView.Of(snapshot), (JsonTypeInfo<SnapshotView>)OneLine.GetTypeInfo(typeof(SnapshotView)))
                 : $"{name}  {snapshot.Objects} objects in {snapshot.Buckets} buckets, {CheckReport.FormatSize(snapshot.Bytes)}"
                     + (snapshot.Damaged > 0 ? $", {snapshot.Damaged} damaged" : "") + (snapshot.RootKey is null ? "" : ", with root key")
-                    + (snapshot.Source is { Timeline: not Timelines.First } source ? LogText.Escape($", timeline {source.Timeline} ({source.Host}: {source.Location})", 512) : ""));
+                    + (snapshot.Source is { Timeline: not Timelines.First } source
+                        ? LogText.Escape($", timeline {source.Timeline} ({source.Host}: {source.Location})", 512)
+                        : ""));
         }
 
         if (names.IsEmpty)
@@ -92,7 +94,8 @@ internal static class BackupCommand
         return exitCode;
     }
 
-    public static async Task<int> VerifyAsync(BackupArguments arguments, bool mayRepair, TextWriter output, TextWriter errors, CancellationToken cancellationToken)
+    public static async Task<int> VerifyAsync(
+        BackupArguments arguments, bool mayRepair, TextWriter output, TextWriter errors, CancellationToken cancellationToken)
     {
         using var signals = new StopSignals(cancellationToken);
         await using var target = BackupTargets.Open(arguments.Target, arguments.Access);
@@ -107,7 +110,8 @@ internal static class BackupCommand
             "verify", new CheckReport(output, errors, arguments.IsJson), (run, token) => verification.RunAsync(mayRepair, run, token), signals.Stop);
     }
 
-    public static async Task<int> PruneAsync(BackupArguments arguments, bool mergeTimelines, bool isDryRun, TextWriter output, CancellationToken cancellationToken)
+    public static async Task<int> PruneAsync(
+        BackupArguments arguments, bool mergeTimelines, bool isDryRun, TextWriter output, CancellationToken cancellationToken)
     {
         using var signals = new StopSignals(cancellationToken);
         var keep = arguments.Settings.Keep ?? throw new ConfigurationException("--keep is required. Specify the number of snapshots to keep.");
@@ -117,7 +121,8 @@ internal static class BackupCommand
         var removed = isDryRun ? "would be removed" : "removed";
         var lines = result.Removed.Select(name => $"{name}  {removed}")
             .Concat(result.KeptForRootKey.Select(name => $"{name}  kept because no newer snapshot includes its root key"))
-            .Concat(result.Incomplete.Select(name => $"{name}  kept; does not count toward --keep because it is incomplete (run 'bleepstore backup verify' for details)"));
+            .Concat(result.Incomplete.Select(
+                name => $"{name}  kept; does not count toward --keep because it is incomplete (run 'bleepstore backup verify' for details)"));
         foreach (var line in lines.Order(StringComparer.Ordinal))
         {
             await output.WriteLineAsync(line);
@@ -130,7 +135,8 @@ internal static class BackupCommand
                 + "Use --merge-timelines to count all snapshots together.");
         }
 
-        await output.WriteLineAsync($"prune: {result.Removed.Count} snapshots {removed} from {target.Name}, freeing {CheckReport.FormatSize(result.FreedBytes)}");
+        await output.WriteLineAsync(
+            $"prune: {result.Removed.Count} snapshots {removed} from {target.Name}, freeing {CheckReport.FormatSize(result.FreedBytes)}");
         return result.Corrupt.Count > 0 ? ExitCodes.DamageFound : ExitCodes.Success;
     }
 
@@ -154,7 +160,8 @@ internal static class BackupCommand
                 run.Report(e.Finding);
                 run.End(CheckState.Failed, TimeProvider.System.GetUtcNow(), e.Message);
             }
-            catch (Exception e) when (e is MetadataUnavailableException or MetadataFormatException or IOException or UnauthorizedAccessException or InvalidDataException)
+            catch (Exception e)
+                when (e is MetadataUnavailableException or MetadataFormatException or IOException or UnauthorizedAccessException or InvalidDataException)
             {
                 run.End(CheckState.Failed, TimeProvider.System.GetUtcNow(), e.Message);
             }
@@ -177,7 +184,8 @@ internal static class BackupCommand
         string Name, DateTimeOffset TakenAt, long Buckets, long Objects, long Bytes, long Damaged, bool HasRootKey, string? RootKeyId, SnapshotSource? Source)
     {
         public static SnapshotView Of(SnapshotManifest snapshot) => new(
-            snapshot.Name, snapshot.TakenAt, snapshot.Buckets, snapshot.Objects, snapshot.Bytes, snapshot.Damaged, snapshot.RootKey is not null, snapshot.RootKeyId, snapshot.Source);
+            snapshot.Name, snapshot.TakenAt, snapshot.Buckets, snapshot.Objects, snapshot.Bytes, snapshot.Damaged,
+            snapshot.RootKey is not null, snapshot.RootKeyId, snapshot.Source);
     }
 
     private static RootKey? FindRootKey(BleepStoreOptions options, IReadOnlyDictionary<string, string> environment)

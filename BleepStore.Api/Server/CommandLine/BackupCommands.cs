@@ -26,16 +26,38 @@ internal sealed record BackupArguments(
 /// <summary>Defines the <c>backup</c> and <c>restore</c> commands.</summary>
 internal sealed class BackupCommands(CommandBuilder cli)
 {
-    private readonly Option<string?> _config = new("--config") { Description = "YAML configuration file (default: ./bleepstore.yaml if present)", HelpName = "FILE" };
+    private readonly Option<string?> _config = new("--config")
+    {
+        Description = "YAML configuration file (default: ./bleepstore.yaml if present)",
+        HelpName = "FILE",
+    };
     private readonly Option<string?> _data = new("--data") { Description = "Data directory (default: ./data)", HelpName = "DIR" };
     private readonly Option<string?> _url = new("--url") { Description = "Admin API URL (default: from the configuration)", HelpName = "URL" };
     private readonly Option<bool> _json = new("--json") { Description = "Print one JSON object per line" };
-    private readonly Option<int?> _keep = new("--keep") { Description = "Number of complete backup snapshots to keep; older snapshots are removed", HelpName = "N" };
-    private readonly Option<bool> _withRootKey = new("--with-root-key") { Description = "Include the root key; anyone who can read the backup can then decrypt it" };
-    private readonly Option<string?> _rate = new("--rate") { Description = "Maximum bytes to read per second, such as 50MiB (default: unlimited)", HelpName = "BYTES" };
-    private readonly Option<string?> _endpoint = new("--endpoint-url") { Description = "Endpoint of an S3 target (default: from the AWS configuration)", HelpName = "URL" };
+    private readonly Option<int?> _keep = new("--keep")
+    {
+        Description = "Number of complete backup snapshots to keep; older snapshots are removed",
+        HelpName = "N",
+    };
+    private readonly Option<bool> _withRootKey = new("--with-root-key")
+    {
+        Description = "Include the root key; anyone who can read the backup can then decrypt it",
+    };
+    private readonly Option<string?> _rate = new("--rate")
+    {
+        Description = "Maximum bytes to read per second, such as 50MiB (default: unlimited)",
+        HelpName = "BYTES",
+    };
+    private readonly Option<string?> _endpoint = new("--endpoint-url")
+    {
+        Description = "Endpoint of an S3 target (default: from the AWS configuration)",
+        HelpName = "URL",
+    };
     private readonly Option<string?> _region = new("--region") { Description = "Region of an S3 target", HelpName = "REGION" };
-    private readonly Option<bool> _managedIdentity = new("--use-managed-identity") { Description = "Access an S3 target with the AWS role of this pod, task or instance" };
+    private readonly Option<bool> _managedIdentity = new("--use-managed-identity")
+    {
+        Description = "Access an S3 target with the AWS role of this pod, task or instance",
+    };
     private readonly Option<bool> _repair = new("--repair")
     {
         Description = "Mark corrupt data in the backup, so that the next backup copies that data again",
@@ -46,10 +68,18 @@ internal sealed class BackupCommands(CommandBuilder cli)
         Description = "Apply --keep across all timelines. "
             + "Cloning, restoring or moving a store starts a new timeline of snapshots. By default, --keep applies to each timeline separately",
     };
-    private readonly Option<string?> _snapshot = new("--snapshot") { Description = "Snapshot to restore: its name, the start of its name, or a point in time (default: the latest)", HelpName = "NAME" };
+    private readonly Option<string?> _snapshot = new("--snapshot")
+    {
+        Description = "Snapshot to restore: its name, the start of its name, or a point in time (default: the latest)",
+        HelpName = "NAME",
+    };
     private readonly Option<string?> _bucket = new("--bucket") { Description = "Restore only this bucket, into a running server", HelpName = "BUCKET" };
     private readonly Option<string?> _prefix = new("--prefix") { Description = "Restore only keys with this prefix", HelpName = "PREFIX" };
-    private readonly Option<string?> _toBucket = new("--to-bucket") { Description = "Restore into this bucket instead of the original one", HelpName = "BUCKET" };
+    private readonly Option<string?> _toBucket = new("--to-bucket")
+    {
+        Description = "Restore into this bucket instead of the original one",
+        HelpName = "BUCKET",
+    };
     private readonly Option<bool> _overwrite = new("--overwrite") { Description = "Replace objects that have changed since the snapshot" };
 
     public IEnumerable<Command> All => [Backup(), Restore()];
@@ -112,10 +142,12 @@ internal sealed class BackupCommands(CommandBuilder cli)
         };
         using var signals = new StopSignals(cancellationToken);
         var options = ConfigurationLoader.Load(arguments.File, cli.Environment, arguments.Flags);
-        return await new RemoteBackup(options, arguments, new CheckReport(cli.Output, cli.Errors, arguments.IsJson)).RestoreAsync(request, cli.Output, signals.Stop);
+        return await new RemoteBackup(options, arguments, new CheckReport(cli.Output, cli.Errors, arguments.IsJson))
+            .RestoreAsync(request, cli.Output, signals.Stop);
     }
 
-    private Command WithTarget(string verb, string description, bool isOptional, Option[] options, Func<BackupArguments, ParseResult, CancellationToken, Task<int>> run)
+    private Command WithTarget(
+        string verb, string description, bool isOptional, Option[] options, Func<BackupArguments, ParseResult, CancellationToken, Task<int>> run)
     {
         // The "backup" command needs a TARGET but declares it optional. Otherwise, the parser would also require a TARGET before a
         // subcommand, as in "backup TARGET list".
@@ -172,7 +204,8 @@ internal sealed class BackupCommands(CommandBuilder cli)
             () => S3Access.Read(endpoint, region, Find(parsed, _managedIdentity) || IsManagedIdentityConfigured(), cli.Environment));
 
         bool IsManagedIdentityConfigured()
-            => parsed.CommandResult.Command.Options.Contains(_config) && ConfigurationLoader.Load(Find(parsed, _config), cli.Environment, flags).Backup.UseManagedIdentity;
+            => parsed.CommandResult.Command.Options.Contains(_config)
+                && ConfigurationLoader.Load(Find(parsed, _config), cli.Environment, flags).Backup.UseManagedIdentity;
     }
 
     private static T? Find<T>(ParseResult parsed, Option<T> option) => parsed.GetResult(option) is null ? default : parsed.GetValue(option);

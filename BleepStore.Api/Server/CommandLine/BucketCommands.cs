@@ -49,7 +49,8 @@ internal sealed class BucketCommands(CommandBuilder cli)
         var dryRun = new Option<bool>("--dry-run") { Description = "List the buckets without changing them" };
         return cli.CreateAdmin("reassign", "Move buckets and their objects to another account.", [bucket, from, to, dryRun], async (parsed, client, token) =>
         {
-            var request = new BucketOwnerRoutes.ReassignRequest(parsed.GetRequiredValue(from), parsed.GetValue(to), parsed.GetValue(bucket), parsed.GetValue(dryRun));
+            var request = new BucketOwnerRoutes.ReassignRequest(
+                parsed.GetRequiredValue(from), parsed.GetValue(to), parsed.GetValue(bucket), parsed.GetValue(dryRun));
             var body = JsonSerializer.Serialize(request, AdminJson.Default.ReassignRequest);
             client.DisableTimeout();
             return await cli.PrintAsync(await client.SendAsync(HttpMethods.Post, "/admin/buckets/reassign", body, token));

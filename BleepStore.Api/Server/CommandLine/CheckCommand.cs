@@ -18,7 +18,8 @@ internal static class CheckCommand
     {
         using var signals = new StopSignals(cancellationToken);
         var options = CommonOptions.Load(arguments.File, environment, arguments.Flags, errors);
-        await using var store = await StoreOpener.OpenForCheckAsync(options, arguments.MayRepair, new HostEnvironmentValues { Variables = environment }, signals.Stop);
+        await using var store = await StoreOpener.OpenForCheckAsync(
+            options, arguments.MayRepair, new HostEnvironmentValues { Variables = environment }, signals.Stop);
         if (store.Ownership.Mismatch is { } mismatch)
         {
             await errors.WriteLineAsync($"bleepstore: warning: {mismatch}");
@@ -63,7 +64,8 @@ internal static class CheckCommand
     // missing data from parity. However, the data on the offline disk has not been checked.
     private static string? FindOfflineDisks(PoolObjectStorage? pool)
         => pool?.Context.Layout is { } layout && layout.Map.Disks
-            .Where(disk => disk is { IsGone: false, State: not DiskState.Drained } && layout.Nodes.Contains(disk.Node) && !layout.IsOnline(disk.Id)).ToList() is { Count: > 0 } offline
+            .Where(disk => disk is { IsGone: false, State: not DiskState.Drained } && layout.Nodes.Contains(disk.Node) && !layout.IsOnline(disk.Id))
+            .ToList() is { Count: > 0 } offline
             ? $"Failed to check the offline disks {string.Join(", ", offline.Select(disk => disk.Path))}. Mount them, or start the server and replace them."
             : null;
 

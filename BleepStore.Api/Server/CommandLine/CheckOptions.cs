@@ -27,9 +27,16 @@ internal sealed class CheckOptions
             + "Never deletes data",
     };
 
-    private readonly Option<bool> _deep = new("--deep") { Description = "Read all object data (default: only the header and the first and last bytes of each object or part)" };
+    private readonly Option<bool> _deep = new("--deep")
+    {
+        Description = "Read all object data (default: only the header and the first and last bytes of each object or part)",
+    };
 
-    private readonly Option<string?> _rate = new("--rate") { Description = "Maximum read rate in bytes per second, such as 50MiB (default: unlimited)", HelpName = "BYTES" };
+    private readonly Option<string?> _rate = new("--rate")
+    {
+        Description = "Maximum read rate in bytes per second, such as 50MiB (default: unlimited)",
+        HelpName = "BYTES",
+    };
 
     private readonly Option<bool> _checksums = new("--checksums")
     {

@@ -150,7 +150,8 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
             }
 
             var tally = _run.GetTotals();
-            var numbers = $"{tally.Records} objects and parts, {FormatSize(tally.BytesRead)} read, {FormatSize(tally.BytesRead / elapsed.TotalSeconds)}/s, {tally.Damaged} damaged";
+            var numbers = $"{tally.Records} objects and parts, {FormatSize(tally.BytesRead)} read, "
+                + $"{FormatSize(tally.BytesRead / elapsed.TotalSeconds)}/s, {tally.Damaged} damaged";
             var percent = _run.Progress is { } known ? string.Create(CultureInfo.InvariantCulture, $" {known * 100:0}%") : "";
             if (_report._hasBar)
             {

@@ -47,7 +47,8 @@ internal sealed class ClusterCommands(CommandBuilder cli)
     }
 
     private Command Request(string verb, string description, Symbol[] symbols, Func<AdminClient, ParseResult, CancellationToken, Task<string>> send)
-        => cli.CreateAdmin(verb, description, symbols, async (parsed, client, cancellationToken) => await cli.PrintAsync(await send(client, parsed, cancellationToken)));
+        => cli.CreateAdmin(
+            verb, description, symbols, async (parsed, client, cancellationToken) => await cli.PrintAsync(await send(client, parsed, cancellationToken)));
 
     private async Task<int> RecoverAsync(ClusterSettings? settings, CancellationToken cancellationToken)
     {
@@ -61,7 +62,8 @@ internal sealed class ClusterCommands(CommandBuilder cli)
         }
 
         return await cli.PrintAsync(
-            "This node will restart as a single-node cluster with its current data. Keep the object data of the other nodes, because this node may not hold all of it. "
+            "This node will restart as a single-node cluster with its current data. "
+            + "Keep the object data of the other nodes, because this node may not hold all of it. "
             + "On each of the other nodes, delete the contents of cluster.data_dir and nothing else. "
             + "Then add each node again: bleepstore cluster add ADDRESS");
     }
@@ -69,7 +71,8 @@ internal sealed class ClusterCommands(CommandBuilder cli)
     private async Task<string> AddAsync(AdminClient client, ParseResult parsed, CancellationToken cancellationToken)
     {
         var node = new ClusterRoutes.AddNodeRequest(parsed.GetValue(_address)!);
-        var response = await client.SendAsync("POST", "/admin/cluster/nodes", JsonSerializer.Serialize(node, AdminJson.Default.AddNodeRequest), cancellationToken);
+        var response = await client.SendAsync(
+            "POST", "/admin/cluster/nodes", JsonSerializer.Serialize(node, AdminJson.Default.AddNodeRequest), cancellationToken);
         await ClusterStatusCommand.WriteWarningsAsync(cli.Errors, response);
         return response;
     }

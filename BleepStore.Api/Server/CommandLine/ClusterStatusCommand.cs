@@ -16,7 +16,11 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
 
     private readonly Option<bool> _check = new("--check") { Description = "Exit with code 1 if the cluster is degraded" };
     private readonly Option<bool> _wait = new("--wait") { Description = "Wait until the server responds and the cluster is healthy" };
-    private readonly Option<string?> _timeout = new("--timeout") { Description = "With --wait, exit with code 1 after this time, such as 10m (default: no limit)", HelpName = "DURATION" };
+    private readonly Option<string?> _timeout = new("--timeout")
+    {
+        Description = "With --wait, exit with code 1 after this time, such as 10m (default: no limit)",
+        HelpName = "DURATION",
+    };
 
     public Command Create() => cli.CreateAdmin("status", "Show each node's health and whether it is safe to stop.", [_check, _wait, _timeout], RunAsync);
 
@@ -32,10 +36,12 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
         _ => throw new ConfigurationException("--timeout must be a positive duration of at most 30d, such as 90s or 10m."),
     };
 
-    private static string[]? ReadMessages(string response, string name) => JsonNode.Parse(response)?[name]?.AsArray().Select(message => (string)message!).ToArray();
+    private static string[]? ReadMessages(string response, string name)
+        => JsonNode.Parse(response)?[name]?.AsArray().Select(message => (string)message!).ToArray();
 
     private static string[] ReadProblems(string response)
-        => ReadMessages(response, "problems") ?? throw new StartException(ExitCodes.Failure, "The server runs an older release that does not report cluster health.");
+        => ReadMessages(response, "problems")
+            ?? throw new StartException(ExitCodes.Failure, "The server runs an older release that does not report cluster health.");
 
     private static async Task WriteAsync(TextWriter errors, string label, IEnumerable<string> messages)
     {
@@ -45,7 +51,8 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
         }
     }
 
-    private static Task<string> QueryAsync(AdminClient client, CancellationToken cancellationToken) => client.SendAsync("GET", "/admin/cluster/status", body: null, cancellationToken);
+    private static Task<string> QueryAsync(AdminClient client, CancellationToken cancellationToken)
+        => client.SendAsync("GET", "/admin/cluster/status", body: null, cancellationToken);
 
     private async Task<int> RunAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
@@ -92,7 +99,8 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
             var response = await QueryAsync(client, cancellationToken);
             return (response, ReadProblems(response));
         }
-        catch (Exception e) when (e is HttpRequestException or StartException { InnerException: HttpRequestException { StatusCode: null or >= System.Net.HttpStatusCode.InternalServerError } })
+        catch (Exception e) when (e is HttpRequestException
+            or StartException { InnerException: HttpRequestException { StatusCode: null or >= System.Net.HttpStatusCode.InternalServerError } })
         {
             return ("", [e.Message]);
         }

@@ -15,8 +15,18 @@ internal sealed class DevCommand(CommandBuilder cli)
     private const int ClusterPorts = 3;
 
     private readonly Option<int> _nodes = new("--nodes") { Description = "Number of nodes: 1, 3, 5 or 7", HelpName = "N", DefaultValueFactory = _ => 3 };
-    private readonly Option<string> _data = new("--data") { Description = "Parent directory for the nodes' data directories", HelpName = "DIR", DefaultValueFactory = _ => "./data-dev" };
-    private readonly Option<int> _port = new("--port") { Description = "S3 port of the first node; the port increases by 10 for each additional node", HelpName = "PORT", DefaultValueFactory = _ => 9000 };
+    private readonly Option<string> _data = new("--data")
+    {
+        Description = "Parent directory for the nodes' data directories",
+        HelpName = "DIR",
+        DefaultValueFactory = _ => "./data-dev",
+    };
+    private readonly Option<int> _port = new("--port")
+    {
+        Description = "S3 port of the first node; the port increases by 10 for each additional node",
+        HelpName = "PORT",
+        DefaultValueFactory = _ => 9000,
+    };
 
     public Command Create() => cli.Create(
         "dev",
@@ -36,7 +46,8 @@ internal sealed class DevCommand(CommandBuilder cli)
         var servers = new List<BleepStoreServer>();
         try
         {
-            servers.AddRange(await Task.WhenAll(Enumerable.Range(0, nodes).Select(node => StartAsync(node, nodes, Path.GetFullPath(data), port, secret, signals.Stop))));
+            servers.AddRange(await Task.WhenAll(
+                Enumerable.Range(0, nodes).Select(node => StartAsync(node, nodes, Path.GetFullPath(data), port, secret, signals.Stop))));
             foreach (var server in servers)
             {
                 await cli.Output.WriteLineAsync($"S3 on {server.S3Url}, console and admin API on {server.AdminUrl}");
@@ -75,7 +86,8 @@ internal sealed class DevCommand(CommandBuilder cli)
         for (var peer = 0; peer < nodes; peer++)
         {
             values[string.Create(CultureInfo.InvariantCulture, $"BLEEPSTORE__CLUSTER__PEERS__{peer}__ID")] = Name(peer);
-            values[string.Create(CultureInfo.InvariantCulture, $"BLEEPSTORE__CLUSTER__PEERS__{peer}__ADDR")] = $"127.0.0.1:{Text(port + (peer * PortsPerNode) + ClusterPorts)}";
+            values[string.Create(CultureInfo.InvariantCulture, $"BLEEPSTORE__CLUSTER__PEERS__{peer}__ADDR")] =
+                $"127.0.0.1:{Text(port + (peer * PortsPerNode) + ClusterPorts)}";
         }
 
         var options = CommonOptions.Load(file: null, values, new Dictionary<string, SourcedValue>(), cli.Errors);

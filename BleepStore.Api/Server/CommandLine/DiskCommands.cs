@@ -25,7 +25,11 @@ internal sealed class DiskCommands(CommandBuilder cli)
     private readonly Option<bool> _check = new("--check") { Description = "Exit with code 1 if there is a problem" };
     private readonly Option<bool> _cancel = new("--cancel") { Description = "Stop the drain and use the disk again" };
     private readonly Option<bool> _wait = new("--wait") { Description = "Show progress until the data has been moved or rebuilt" };
-    private readonly Option<string?> _timeout = new("--timeout") { Description = "With --wait, exit with code 1 after this time, such as 10m (default: no limit)", HelpName = "DURATION" };
+    private readonly Option<string?> _timeout = new("--timeout")
+    {
+        Description = "With --wait, exit with code 1 after this time, such as 10m (default: no limit)",
+        HelpName = "DURATION",
+    };
 
     public Command Create() => new("disk", "Manage the disks that store object data.")
     {
@@ -62,7 +66,8 @@ internal sealed class DiskCommands(CommandBuilder cli)
         // The response can take a long time. Before a drain starts, the server may have to list every shard (piece of object data) on the
         // disk.
         client.DisableTimeout();
-        return JsonSerializer.Deserialize(await client.SendAsync("POST", DiskRoutes.ListPath + path, body, cancellationToken), DiskClientJson.Default.DiskView)!;
+        return JsonSerializer.Deserialize(
+            await client.SendAsync("POST", DiskRoutes.ListPath + path, body, cancellationToken), DiskClientJson.Default.DiskView)!;
     }
 
     private async Task<int> ListAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
@@ -102,11 +107,14 @@ internal sealed class DiskCommands(CommandBuilder cli)
         {
             // An offline disk is no longer listed once it is drained.
             disk = Array.Find(view.Disks, other => other.Id == disk.Id) ?? disk with { State = DiskReporter.NameOf(DiskState.Drained), SafeToRemove = true };
-            return disk.State is "draining" or "drained" ? disk.SafeToRemove : throw new StartException(ExitCodes.Failure, $"The drain of disk {disk.Id} was canceled.");
+            return disk.State is "draining" or "drained"
+                ? disk.SafeToRemove
+                : throw new StartException(ExitCodes.Failure, $"The drain of disk {disk.Id} was canceled.");
         }
     }
 
-    private async Task<int> RebuildAsync(string action, Func<DiskView, string> describe, ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
+    private async Task<int> RebuildAsync(
+        string action, Func<DiskView, string> describe, ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
         var timeout = ReadTimeout(parsed);
         var disk = await ChangeAsync(action, parsed, client, cancellationToken);
@@ -115,7 +123,12 @@ internal sealed class DiskCommands(CommandBuilder cli)
             return await PrintAsync(parsed, disk, $"{describe(disk)} Follow the repair with 'bleepstore disk list'.");
         }
 
-        await WaitAsync(client, timeout, view => view.Repair is { IsCounting: false, Queued.Blobs: 0 } && !Array.Exists(view.Disks, other => other is { State: "draining", Online: false }), cancellationToken);
+        await WaitAsync(
+            client,
+            timeout,
+            view => view.Repair is { IsCounting: false, Queued.Blobs: 0 }
+                && !Array.Exists(view.Disks, other => other is { State: "draining", Online: false }),
+            cancellationToken);
         return await PrintAsync(parsed, disk, $"{describe(disk)} The repair is complete.");
     }
 
@@ -159,7 +172,8 @@ internal sealed class DiskCommands(CommandBuilder cli)
                     stuckPolls = view.Repair is { IsCounting: false, Lost.Blobs: > 0 } repair && repair.Queued.Blobs <= repair.Lost.Blobs ? stuckPolls + 1 : 0;
                     lines = [.. view.Problems, DiskTable.Describe(view.Repair!)];
                 }
-                catch (Exception e) when (e is HttpRequestException or StartException { InnerException: HttpRequestException { StatusCode: null or >= HttpStatusCode.InternalServerError } })
+                catch (Exception e) when (e is HttpRequestException
+                    or StartException { InnerException: HttpRequestException { StatusCode: null or >= HttpStatusCode.InternalServerError } })
                 {
                     lines = [e.Message];
                 }
@@ -176,7 +190,8 @@ internal sealed class DiskCommands(CommandBuilder cli)
         {
             throw cancellationToken.IsCancellationRequested
                 ? new StartException(ExitCodes.Interrupted, "The wait was interrupted. The server continues in the background.", e)
-                : new StartException(ExitCodes.Failure, $"The work did not finish within {Durations.Format(timeout)}. The server continues in the background.", e);
+                : new StartException(
+                    ExitCodes.Failure, $"The work did not finish within {Durations.Format(timeout)}. The server continues in the background.", e);
         }
 
         throw new StartException(

@@ -16,8 +16,11 @@ internal static class DiskTable
         string[][] rows =
         [
             ["ID", "STATE", "SIZE", "AVAILABLE", .. hasZones ? ["ZONE"] : Array.Empty<string>(), "PATH"],
-            .. view.Disks.Select(string[] (disk)
-                => [disk.Id ?? "-", StateOf(disk), Size(disk.CapacityBytes), Size(disk.AvailableBytes), .. hasZones ? [disk.Zone ?? "-"] : Array.Empty<string>(), disk.Location]),
+            .. view.Disks.Select(string[] (disk) =>
+            [
+                disk.Id ?? "-", StateOf(disk), Size(disk.CapacityBytes), Size(disk.AvailableBytes),
+                .. hasZones ? [disk.Zone ?? "-"] : Array.Empty<string>(), disk.Location,
+            ]),
         ];
         List<string> lines =
         [
@@ -40,7 +43,8 @@ internal static class DiskTable
     }
 
     public static string Describe(RepairView repair)
-        => $"{Tally(repair.Queued)} queued, {Tally(repair.UnderReplicated)} under-replicated, {Tally(repair.Unreadable)} unreadable{(repair.IsCounting ? " (still counting)" : "")}";
+        => $"{Tally(repair.Queued)} queued, {Tally(repair.UnderReplicated)} under-replicated, "
+            + $"{Tally(repair.Unreadable)} unreadable{(repair.IsCounting ? " (still counting)" : "")}";
 
     public static string Time(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
 

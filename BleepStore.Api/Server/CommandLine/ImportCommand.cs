@@ -24,18 +24,35 @@ internal sealed class ImportCommand(CommandBuilder cli)
         Description = "Import every bucket on the source server. Omit SOURCE if you use this option",
     };
     private readonly Option<string?> _to = new("--to") { Description = "Target bucket (default: the source bucket's name)", HelpName = "BUCKET" };
-    private readonly Option<string?> _endpoint = new("--endpoint-url") { Description = "Source server URL (default: from the AWS CLI configuration)", HelpName = "URL" };
+    private readonly Option<string?> _endpoint = new("--endpoint-url")
+    {
+        Description = "Source server URL (default: from the AWS CLI configuration)",
+        HelpName = "URL",
+    };
     private readonly Option<string?> _region = new("--region") { Description = "Source region", HelpName = "REGION" };
-    private readonly Option<bool> _managedIdentity = new("--use-managed-identity") { Description = "Read the source with the AWS role of this pod, task or instance" };
+    private readonly Option<bool> _managedIdentity = new("--use-managed-identity")
+    {
+        Description = "Read the source with the AWS role of this pod, task or instance",
+    };
     private readonly Option<string?> _url = ServerConnection.CreateUrlOption();
-    private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Report what would be copied, and what cannot be preserved, without writing anything" };
-    private readonly Option<bool> _verify = new("--verify") { Description = "Compare the data and properties of the source and target objects without copying" };
+    private readonly Option<bool> _dryRun = new("--dry-run")
+    {
+        Description = "Report what would be copied, and what cannot be preserved, without writing anything",
+    };
+    private readonly Option<bool> _verify = new("--verify")
+    {
+        Description = "Compare the data and properties of the source and target objects without copying",
+    };
     private readonly Option<bool> _delete = new("--delete") { Description = "Delete previously imported versions that no longer exist at the source" };
     private readonly Option<bool> _recopy = new("--recopy-deleted")
     {
         Description = "Also copy versions that were imported earlier and then deleted from this store",
     };
-    private readonly Option<int?> _parallel = new("--parallel") { Description = "Number of object keys to process in parallel (default: 32)", HelpName = "COUNT" };
+    private readonly Option<int?> _parallel = new("--parallel")
+    {
+        Description = "Number of object keys to process in parallel (default: 32)",
+        HelpName = "COUNT",
+    };
 
     public Command Create() => cli.CreateConfigured(
         "import",
@@ -57,7 +74,12 @@ internal sealed class ImportCommand(CommandBuilder cli)
         }
 
         using var target = new S3Endpoint(
-            "BleepStore", _ => server, options.Server.Region, new BasicAWSCredentials(options.Auth.AccessKey, options.Auth.SecretKey), targetHandler, TimeProvider.System);
+            "BleepStore",
+            _ => server,
+            options.Server.Region,
+            new BasicAWSCredentials(options.Auth.AccessKey, options.Auth.SecretKey),
+            targetHandler,
+            TimeProvider.System);
         var progress = new ImportProgress(cli.Errors);
         using var run = new ImportRun(source, target, settings, progress, TimeProvider.System);
         try
@@ -101,12 +123,14 @@ internal sealed class ImportCommand(CommandBuilder cli)
         var name = source?.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) == true ? source[Scheme.Length..].Split('/', 2) : [""];
         return name[0].Length > 0
             ? new BucketMapping(name[0], name.Length > 1 ? name[1] : "", to ?? name[0], IsTargetNamed: to is not null)
-            : throw new ConfigurationException($"{(source is null ? "The source is missing" : $"Invalid source {source}")}. Specify a bucket, such as s3://photos, or --all.");
+            : throw new ConfigurationException(
+                $"{(source is null ? "The source is missing" : $"Invalid source {source}")}. Specify a bucket, such as s3://photos, or --all.");
     }
 
     private ImportOptions ReadOptions(ParseResult parsed)
     {
-        var options = new ImportOptions(parsed.GetValue(_dryRun), parsed.GetValue(_delete), parsed.GetValue(_recopy), parsed.GetValue(_parallel) ?? DefaultParallelism);
+        var options = new ImportOptions(
+            parsed.GetValue(_dryRun), parsed.GetValue(_delete), parsed.GetValue(_recopy), parsed.GetValue(_parallel) ?? DefaultParallelism);
         if (parsed.GetValue(_verify) && (options.IsDryRun || options.Deletes || options.RecopiesDeleted))
         {
             throw new ConfigurationException("--verify only compares, so it cannot be combined with --dry-run, --delete or --recopy-deleted.");
@@ -124,9 +148,14 @@ internal sealed class ImportCommand(CommandBuilder cli)
             (ImportCount.KeptLocal, "changed locally"),
         ];
         return verifies
-            ? string.Create(CultureInfo.InvariantCulture, $"{progress[ImportCount.Compared]} versions compared ({size}), {progress[ImportCount.Failed]} differences")
-            : string.Create(CultureInfo.InvariantCulture, $"{progress[ImportCount.Copied]} versions {would}copied ({size}), {progress[ImportCount.Present]} already present, {progress[ImportCount.Failed]} failed")
-                + string.Concat(optional.Where(item => progress[item.Count] > 0).Select(item => string.Create(CultureInfo.InvariantCulture, $", {progress[item.Count]} {item.Text}")));
+            ? string.Create(
+                CultureInfo.InvariantCulture, $"{progress[ImportCount.Compared]} versions compared ({size}), {progress[ImportCount.Failed]} differences")
+            : string.Create(
+                CultureInfo.InvariantCulture,
+                $"{progress[ImportCount.Copied]} versions {would}copied ({size}), "
+                + $"{progress[ImportCount.Present]} already present, {progress[ImportCount.Failed]} failed")
+                + string.Concat(optional.Where(item => progress[item.Count] > 0)
+                    .Select(item => string.Create(CultureInfo.InvariantCulture, $", {progress[item.Count]} {item.Text}")));
     }
 
     private S3Endpoint Connect(ParseResult parsed, HttpMessageHandler handler)

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using System.Text.Json;
 using BleepStore.Api.Minio.Import;
 using BleepStore.Api.Server.Admin;
@@ -13,7 +14,11 @@ internal sealed class ImportIamCommand(CommandBuilder cli)
     private const int MaxLineLength = 4096;
 
     private readonly Argument<string> _archive = new("ARCHIVE") { Description = "ZIP file written by 'mc admin cluster iam export'" };
-    private readonly Option<string?> _rootUser = new("--root-user") { Description = "Name of MinIO's root user (default: this server's root access key)", HelpName = "NAME" };
+    private readonly Option<string?> _rootUser = new("--root-user")
+    {
+        Description = "Name of MinIO's root user (default: this server's root access key)",
+        HelpName = "NAME",
+    };
     private readonly Option<string?> _account = new("--account") { Description = "Account ID or number (default: the root account)", HelpName = "ID" };
     private readonly Option<bool> _delete = new("--delete")
     {
@@ -43,8 +48,10 @@ internal sealed class ImportIamCommand(CommandBuilder cli)
         await PrintAsync(cli.Output, isDryRun ? "would delete" : "deleted", report.Deleted);
         await PrintAsync(cli.Output, "translated", report.Notes);
         await PrintAsync(cli.Errors, "bleepstore: not preserved:", report.Problems);
-        await cli.Output.WriteLineAsync(FormattableString.Invariant(
-            $"import iam{(isDryRun ? " (dry run)" : "")}: {report.Created.Length} created, {report.Updated.Length} updated, {report.Deleted.Length} deleted, {report.Unchanged} unchanged, {report.Problems.Length} not preserved"));
+        await cli.Output.WriteLineAsync(string.Create(
+            CultureInfo.InvariantCulture,
+            $"import iam{(isDryRun ? " (dry run)" : "")}: {report.Created.Length} created, {report.Updated.Length} updated, "
+            + $"{report.Deleted.Length} deleted, {report.Unchanged} unchanged, {report.Problems.Length} not preserved"));
         return report.Problems.Length == 0 ? ExitCodes.Success : ExitCodes.Failure;
     }
 

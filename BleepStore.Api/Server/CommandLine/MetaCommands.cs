@@ -18,11 +18,16 @@ internal sealed class MetaCommands(CommandBuilder cli)
     {
         Description = "Include the secret access keys and the root key (which encrypts stored secrets) in plain text",
     };
-    private readonly Option<string?> _tables = new("--tables") { Description = $"Comma-separated tables to export: {string.Join(", ", MetadataExport.Sections)} (default: all)", HelpName = "NAMES" };
+    private readonly Option<string?> _tables = new("--tables")
+    {
+        Description = $"Comma-separated tables to export: {string.Join(", ", MetadataExport.Sections)} (default: all)",
+        HelpName = "NAMES",
+    };
 
     public Command Create() => new("meta", "Move metadata between database engines. Object data is not copied.")
     {
-        cli.CreateConfigured("export", "Export metadata as JSON. Stop the server first unless it uses a shared database.", [_file, _credentials, _tables], ExportAsync),
+        cli.CreateConfigured(
+            "export", "Export metadata as JSON. Stop the server first unless it uses a shared database.", [_file, _credentials, _tables], ExportAsync),
         new MetaImportCommand(cli).Create(),
     };
 
@@ -47,7 +52,8 @@ internal sealed class MetaCommands(CommandBuilder cli)
         }
 
         RequireExistingStore(options.Metadata);
-        await using var metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, new HostEnvironmentValues { Variables = cli.Environment }, isReadOnly: true, cancellationToken);
+        await using var metadata = await MetadataStoreFactory.OpenAsync(
+            options.Metadata, new HostEnvironmentValues { Variables = cli.Environment }, isReadOnly: true, cancellationToken);
         await using var snapshot = await OpenSnapshotAsync(metadata, cancellationToken);
         await ImportState.RequireCompleteAsync(snapshot, cancellationToken);
         var rootKey = parsed.GetValue(_credentials) ? RootKeyFile.Open(options, cli.Environment, mayCreate: false) : null;
@@ -60,14 +66,16 @@ internal sealed class MetaCommands(CommandBuilder cli)
         {
             await using (var buffered = new BufferedStream(file, 1 << 20))
             {
-                count = await new MetadataExport(snapshot, new ExportSettings(sections, rootKey)).WriteAsync(buffered, TimeProvider.System.GetUtcNow(), cancellationToken);
+                count = await new MetadataExport(snapshot, new ExportSettings(sections, rootKey))
+                    .WriteAsync(buffered, TimeProvider.System.GetUtcNow(), cancellationToken);
                 await buffered.FlushAsync(cancellationToken);
                 FileCalls.SyncFile(file.SafeFileHandle, unfinished);
             }
         }
 
         File.Move(unfinished, path, overwrite: true);
-        await cli.Output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"export: {count} entries from {options.Metadata.Location} written to {path}"));
+        await cli.Output.WriteLineAsync(
+            string.Create(CultureInfo.InvariantCulture, $"export: {count} entries from {options.Metadata.Location} written to {path}"));
         return ExitCodes.Success;
     }
 

@@ -59,7 +59,8 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         }
         catch (RootKeyException e)
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"Import failed. {e.Message} Configure the matching root key, or export with --include-credentials.", e);
+            throw new StartException(
+                ExitCodes.StoreUnavailable, $"Import failed. {e.Message} Configure the matching root key, or export with --include-credentials.", e);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or MetadataFormatException)
         {
@@ -88,7 +89,9 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         await MarkedRestoreTarget.RequireRestoredAsync(metadata, options.Metadata.Location, cancellationToken);
         await RequireNoServersAsync(metadata, environment.Time, cancellationToken);
         await using var emptyMetadata = new MemoryMetadataStore();
-        await using var storage = export.StoreId is null ? null : await TryOpenStorageAsync(options, export.StoreId, emptyMetadata, environment, cancellationToken);
+        await using var storage = export.StoreId is null
+            ? null
+            : await TryOpenStorageAsync(options, export.StoreId, emptyMetadata, environment, cancellationToken);
 
         var hasRootKey = File.Exists(options.RootKeyPath) || !string.IsNullOrEmpty(RootKeyFile.FromEnvironment(options, cli.Environment));
         var rootKey = hasRootKey ? RootKeyFile.Open(options, cli.Environment, mayCreate: false) : export.RootKey;
@@ -106,7 +109,9 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
 
         var counts = workspace.Count();
         var summary = string.Create(
-            CultureInfo.InvariantCulture, $"{counts.Added} entries added, {counts.Updated} updated, {counts.Removed} removed, {counts.Unchanged} unchanged, {counts.Skipped} skipped");
+            CultureInfo.InvariantCulture,
+            $"{counts.Added} entries added, {counts.Updated} updated, {counts.Removed} removed, "
+            + $"{counts.Unchanged} unchanged, {counts.Skipped} skipped");
         if (isDryRun)
         {
             return await cli.PrintAsync($"import (dry run, nothing changed): {summary}");
@@ -130,7 +135,8 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
     }
 
     // A dry run must not create the metadata store. If that store does not exist yet, plan the import against an empty in-memory store.
-    private static async Task<IMetadataStore> OpenMetadataAsync(MetadataOptions options, HostEnvironmentValues environment, bool isDryRun, CancellationToken cancellationToken)
+    private static async Task<IMetadataStore> OpenMetadataAsync(
+        MetadataOptions options, HostEnvironmentValues environment, bool isDryRun, CancellationToken cancellationToken)
     {
         if (isDryRun && options.IsOnDisk && !Path.Exists(options.Location))
         {
@@ -154,7 +160,8 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         for (var second = 0; before.Count > 0 && second < HeartbeatWaitSeconds; second++)
         {
             await Task.Delay(TimeSpan.FromSeconds(1), time, cancellationToken);
-            if ((await metadata.ListServersAsync(cancellationToken)).Servers.FirstOrDefault(server => !before.Contains((server.Boot, server.Beat))) is { } running)
+            var servers = (await metadata.ListServersAsync(cancellationToken)).Servers;
+            if (servers.FirstOrDefault(server => !before.Contains((server.Boot, server.Beat))) is { } running)
             {
                 throw new StartException(ExitCodes.StoreUnavailable, $"A server on {running.Name} is using the database. Stop all servers before importing.");
             }
@@ -170,7 +177,8 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
     {
         var reason = "The configured storage does not hold the exported store's data.";
         var hasPool = new DiskLocations(options).HasPool;
-        if (options.Cluster is null && options.Storage.Backend != StorageBackend.Memory && (hasPool || options.Storage.Directory is null || Path.Exists(options.Storage.Location)))
+        var isDurableStandalone = options.Cluster is null && options.Storage.Backend != StorageBackend.Memory;
+        if (isDurableStandalone && (hasPool || options.Storage.Directory is null || Path.Exists(options.Storage.Location)))
         {
             try
             {

@@ -14,18 +14,29 @@ internal sealed class QuotaCommands(CommandBuilder cli)
     public Command Create() => new("quota", "Show bucket usage and manage quotas.")
     {
         Request("list", "List the usage and quota of all buckets in all accounts.", [], (_, client, token) => ListAsync(client, token)),
-        Request("show", "Show a bucket's usage and quota.", [_bucket], (parsed, client, token) => client.SendAsync(HttpMethods.Get, PathOf(parsed), body: null, token)),
+        Request("show", "Show a bucket's usage and quota.", [_bucket], (parsed, client, token)
+            => client.SendAsync(HttpMethods.Get, PathOf(parsed), body: null, token)),
         Set(),
-        Request("clear", "Remove a bucket's quota.", [_bucket], (parsed, client, token) => client.SendAsync(HttpMethods.Delete, PathOf(parsed), body: null, token)),
+        Request("clear", "Remove a bucket's quota.", [_bucket], (parsed, client, token)
+            => client.SendAsync(HttpMethods.Delete, PathOf(parsed), body: null, token)),
     };
 
     private Command Set()
     {
-        var bytes = new Option<string?>("--max-bytes") { Description = "Limit on the bucket's total size, such as 10GiB, or 'none' for no limit", HelpName = "SIZE" };
-        var objects = new Option<string?>("--max-objects") { Description = "Limit on the total number of objects, versions and open uploads, or 'none' for no limit", HelpName = "N" };
+        var bytes = new Option<string?>("--max-bytes")
+        {
+            Description = "Limit on the bucket's total size, such as 10GiB, or 'none' for no limit",
+            HelpName = "SIZE",
+        };
+        var objects = new Option<string?>("--max-objects")
+        {
+            Description = "Limit on the total number of objects, versions and open uploads, or 'none' for no limit",
+            HelpName = "N",
+        };
         return Request("set", "Set a bucket's limits. A limit that you omit is unchanged.", [_bucket, bytes, objects], async (parsed, client, token) =>
         {
-            var (hasBytes, hasObjects) = (TryRead(parsed, bytes, QuotaSettings.Bytes, out var maxBytes), TryRead(parsed, objects, QuotaSettings.Objects, out var maxObjects));
+            var hasBytes = TryRead(parsed, bytes, QuotaSettings.Bytes, out var maxBytes);
+            var hasObjects = TryRead(parsed, objects, QuotaSettings.Objects, out var maxObjects);
             if (!hasBytes && !hasObjects)
             {
                 throw new StartException(ExitCodes.Usage, "Pass --max-bytes, --max-objects or both.");
@@ -42,13 +53,15 @@ internal sealed class QuotaCommands(CommandBuilder cli)
         var buckets = new List<QuotaRoutes.QuotaView>();
         for (var after = ""; after is not null;)
         {
-            var text = await client.SendAsync(HttpMethods.Get, after.Length == 0 ? "/admin/quotas" : $"/admin/quotas?after={after}", body: null, cancellationToken);
+            var text = await client.SendAsync(
+                HttpMethods.Get, after.Length == 0 ? "/admin/quotas" : $"/admin/quotas?after={after}", body: null, cancellationToken);
             var page = JsonSerializer.Deserialize(text, AdminJson.Default.QuotaPage)!;
             buckets.AddRange(page.Buckets);
             after = page.NextAfter;
         }
 
-        return JsonSerializer.Serialize(new QuotaRoutes.QuotaPage([.. buckets], NextAfter: null), AdminResponse.Json.GetTypeInfo(typeof(QuotaRoutes.QuotaPage)));
+        return JsonSerializer.Serialize(
+            new QuotaRoutes.QuotaPage([.. buckets], NextAfter: null), AdminResponse.Json.GetTypeInfo(typeof(QuotaRoutes.QuotaPage)));
     }
 
     private string PathOf(ParseResult parsed) => $"/admin/buckets/{Uri.EscapeDataString(parsed.GetRequiredValue(_bucket))}/quota";

@@ -64,7 +64,8 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
     private static string[] Describe(BucketRestoreResult result, bool overwrite) =>
     [
         .. result.Notes,
-        .. result.ConflictKeys.Distinct().Order(StringComparer.Ordinal).Select(key => $"conflict: {LogText.Escape(key, MaxKeyLength)}: not restored, because the existing object has different data"),
+        .. result.ConflictKeys.Distinct().Order(StringComparer.Ordinal)
+            .Select(key => $"conflict: {LogText.Escape(key, MaxKeyLength)}: not restored, because the existing object has different data"),
         $"{(result.DryRun ? "Would restore" : "Restored")} {result.Restored} versions ({CheckReport.FormatSize(result.RestoredBytes)}); "
             + $"{result.Unchanged} unchanged, {result.Conflicts} conflicts."
             + (result.Conflicts > 0 && !overwrite ? " Use --overwrite to replace changed objects, or --to-bucket to restore into another bucket." : ""),
@@ -73,8 +74,8 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
     private async Task<(CheckRun Run, JsonElement View)> RunJobAsync(AdminClient client, string job, BackupTargetRequest request, CancellationToken stop)
     {
         var path = $"/admin/{job}";
-        var view = JsonElement.Parse(
-            await client.SendAsync(HttpMethods.Post, path, JsonSerializer.Serialize(await CompleteAsync(request, client.Server, stop), request.GetType(), AdminJson.Default), stop));
+        var body = JsonSerializer.Serialize(await CompleteAsync(request, client.Server, stop), request.GetType(), AdminJson.Default);
+        var view = JsonElement.Parse(await client.SendAsync(HttpMethods.Post, path, body, stop));
         var startedAt = view.GetProperty(job).GetProperty("started_at").GetString();
         var run = new CheckRun(job, TimeProvider.System.GetUtcNow(), report.Show);
         await using (report.ShowProgress(run, TimeProvider.System))
@@ -82,10 +83,12 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
             for (var (reported, polls) = (0, 0); run.State == CheckState.Running; polls++)
             {
                 await Task.Delay(PollInterval * Math.Min(1, polls / 10.0), stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                view = JsonElement.Parse(await client.SendAsync(stop.IsCancellationRequested ? HttpMethods.Delete : HttpMethods.Get, path, body: null, CancellationToken.None));
+                view = JsonElement.Parse(
+                    await client.SendAsync(stop.IsCancellationRequested ? HttpMethods.Delete : HttpMethods.Get, path, body: null, CancellationToken.None));
                 if (!view.GetProperty(job).TryGetProperty("started_at", out var started) || started.GetString() != startedAt)
                 {
-                    throw new StartException(ExitCodes.Failure, $"The server restarted or started another {job}, so the result is unknown. See the server log.");
+                    throw new StartException(
+                        ExitCodes.Failure, $"The server restarted or started another {job}, so the result is unknown. See the server log.");
                 }
 
                 CheckJson.ApplyRemoteStatus(run, view.GetProperty(job), ref reported);

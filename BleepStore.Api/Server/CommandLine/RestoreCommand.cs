@@ -49,7 +49,8 @@ internal static class RestoreCommand
             await destination.FinishAsync();
             if (options.Cluster is not null)
             {
-                await errors.WriteLineAsync("bleepstore: List only this node in cluster.peers, and start the node. Then add the other nodes with 'bleepstore cluster add'.");
+                await errors.WriteLineAsync(
+                    "bleepstore: List only this node in cluster.peers, and start the node. Then add the other nodes with 'bleepstore cluster add'.");
             }
         }
     }
@@ -59,7 +60,11 @@ internal static class RestoreCommand
     /// must be installed from the backup, and null otherwise.
     /// </summary>
     private static async Task<RootKey?> RequireRootKeyAsync(
-        BackupRepository repository, SnapshotManifest manifest, BleepStoreOptions options, IReadOnlyDictionary<string, string> environment, CancellationToken cancellationToken)
+        BackupRepository repository,
+        SnapshotManifest manifest,
+        BleepStoreOptions options,
+        IReadOnlyDictionary<string, string> environment,
+        CancellationToken cancellationToken)
     {
         if ((manifest.RootKeyId ?? await FindWrappingKeyIdAsync(repository, manifest, cancellationToken)) is not { } needed)
         {
@@ -73,7 +78,9 @@ internal static class RestoreCommand
 
             // A cluster node can have two root keys: the key that the cluster uses, and a different key in the node's key file. The
             // snapshot may need either key. At its first startup, the node re-encrypts the secrets with the cluster's key.
-            var fileKey = options.Cluster is not null && File.Exists(options.RootKeyPath) ? RootKeyFile.Open(options.RootKeyPath, fromEnvironment: null, mayCreate: false) : null;
+            var fileKey = options.Cluster is not null && File.Exists(options.RootKeyPath)
+                ? RootKeyFile.Open(options.RootKeyPath, fromEnvironment: null, mayCreate: false)
+                : null;
             if (key.Includes(needed) || fileKey?.Includes(needed) == true)
             {
                 return null;
@@ -112,7 +119,9 @@ internal static class RestoreCommand
     {
         if (destination.Storage.FreeBytes < manifest.Bytes)
         {
-            throw new IOException($"The snapshot needs {CheckReport.FormatSize(manifest.Bytes)}, but the disk has only {CheckReport.FormatSize(destination.Storage.FreeBytes ?? 0)} free.");
+            throw new IOException(
+                $"The snapshot needs {CheckReport.FormatSize(manifest.Bytes)}, "
+                + $"but the disk has only {CheckReport.FormatSize(destination.Storage.FreeBytes ?? 0)} free.");
         }
     }
 }

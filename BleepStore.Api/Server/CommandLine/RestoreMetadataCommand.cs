@@ -16,7 +16,11 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
 
     public Command Create()
     {
-        var command = cli.Create("restore-metadata", "Restore lost metadata and the root key from the newest metadata snapshot on the object data disks (offline).", [_json, .. _common.All], RunAsync);
+        var command = cli.Create(
+            "restore-metadata",
+            "Restore lost metadata and the root key from the newest metadata snapshot on the object data disks (offline).",
+            [_json, .. _common.All],
+            RunAsync);
         _common.AddDirectoryArgument(command);
         return command;
     }
@@ -26,7 +30,9 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
         var options = CommonOptions.Load(_common.GetConfigFile(parsed), cli.Environment, _common.GetOverrides(parsed), cli.Errors);
         if (options is not { Cluster: null, Metadata.IsOnDisk: true })
         {
-            throw new ConfigurationException("This command requires a standalone server with the sqlite or local metadata engine. Other servers keep no metadata snapshots. See docs/disaster-recovery.md.");
+            throw new ConfigurationException(
+                "This command requires a standalone server with the sqlite or local metadata engine. "
+                + "Other servers keep no metadata snapshots. See docs/disaster-recovery.md.");
         }
 
         var environment = new HostEnvironmentValues { Variables = cli.Environment };
@@ -50,13 +56,14 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
                 + $"Set {RootKeyFile.EnvironmentVariable} to the key that the server used before (ID {info.RootKeyId}).");
         }
 
+        const string OrphanAdvice = "To list that data, start the server, replace any failed disks, and run 'bleepstore orphans list'.";
         var result = new RestoredMetadata(options.Metadata.Location, directory, info.Time, info.RootKeyId);
         return await cli.PrintAsync(parsed.GetValue(_json)
             ? JsonSerializer.Serialize(result, AdminResponse.Json.GetTypeInfo(typeof(RestoredMetadata)))
             : $"""
                 Restored the metadata as of {DiskTable.Time(info.Time)} from {DiskTable.Escape(directory)}.
                 Later changes are lost, including uploads, deletions, and changes to users and access keys.
-                The data of later uploads remains on the disks. To list that data, start the server, replace any failed disks, and run 'bleepstore orphans list'.
+                The data of later uploads remains on the disks. {OrphanAdvice}
                 """);
     }
 

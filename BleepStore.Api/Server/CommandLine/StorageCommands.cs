@@ -28,14 +28,23 @@ internal sealed class StorageCommands(CommandBuilder cli)
             "storage",
             "Show or change which metadata database owns the storage backend. Servers that use any other database cannot delete object data.")
         {
-            cli.CreateAdmin("status", "Check whether a running server's metadata database owns its storage backend. Exits 1 if it does not.", [], PrintStatusAsync),
-            cli.CreateConfigured("claim", "Make this server's metadata database the owner of the storage backend. Until then, deleting objects does not free space.", [_offline, _force, cli.AdminUrl], ClaimAsync),
+            cli.CreateAdmin(
+                "status", "Check whether a running server's metadata database owns its storage backend. Exits 1 if it does not.", [], PrintStatusAsync),
+            cli.CreateConfigured(
+                "claim",
+                "Make this server's metadata database the owner of the storage backend. Until then, deleting objects does not free space.",
+                [_offline, _force, cli.AdminUrl],
+                ClaimAsync),
         },
         new Command("orphans", "Manage orphans: stored data (blobs) that no object refers to.")
         {
             cli.CreateAdmin("list", "List a running server's orphans as JSON lines.", [], (_, client, token) => PrintOrphansAsync(client, "GET", "", token)),
-            cli.CreateAdmin("purge", "Permanently delete orphans left by interrupted writes. Does not wait for the storage.orphan_quarantine period.", [_foreign, _dryRun], (parsed, client, token)
-                => PrintOrphansAsync(client, "DELETE", $"?dry_run={Flag(parsed, _dryRun)}&include_foreign={Flag(parsed, _foreign)}", token)),
+            cli.CreateAdmin(
+                "purge",
+                "Permanently delete orphans left by interrupted writes. Does not wait for the storage.orphan_quarantine period.",
+                [_foreign, _dryRun],
+                (parsed, client, token)
+                    => PrintOrphansAsync(client, "DELETE", $"?dry_run={Flag(parsed, _dryRun)}&include_foreign={Flag(parsed, _foreign)}", token)),
         },
     ];
 

@@ -28,7 +28,8 @@ internal sealed record AzureStorageOptions(string? Container, string? Account, s
         };
         if (options.EndpointUrl is not null && options.ConnectionString is not null)
         {
-            settings.Reject("storage.azure.endpoint_url", "cannot be combined with storage.azure.connection_string. Set BlobEndpoint in the connection string.");
+            settings.Reject(
+                "storage.azure.endpoint_url", "cannot be combined with storage.azure.connection_string. Set BlobEndpoint in the connection string.");
         }
 
         if (isUsed && options.Container is null)
@@ -36,7 +37,10 @@ internal sealed record AzureStorageOptions(string? Container, string? Account, s
             settings.Reject("storage.azure.container", "is required when storage.backend is azure.");
         }
 
-        return options with { UseManagedIdentity = ManagedIdentitySetting.Read(settings, "storage.azure", options.ConnectionString is null ? null : "connection_string") };
+        return options with
+        {
+            UseManagedIdentity = ManagedIdentitySetting.Read(settings, "storage.azure", options.ConnectionString is null ? null : "connection_string"),
+        };
     }
 
     /// <summary>
@@ -46,8 +50,10 @@ internal sealed record AzureStorageOptions(string? Container, string? Account, s
     public string? FindConnectionString(IReadOnlyDictionary<string, string> environment)
         => ConnectionString
             ?? (Account is null && EndpointUrl is null ? environment.GetValueOrDefault("AZURE_STORAGE_CONNECTION_STRING") : null)
-            ?? ((Account ?? environment.GetValueOrDefault("AZURE_STORAGE_ACCOUNT"), environment.GetValueOrDefault("AZURE_STORAGE_KEY")) is ({ } account, { } key)
-                ? $"DefaultEndpointsProtocol=https;AccountName={account};AccountKey={key};{(EndpointUrl is null ? "EndpointSuffix=core.windows.net" : "BlobEndpoint=" + EndpointUrl)}"
+            ?? ((Account ?? environment.GetValueOrDefault("AZURE_STORAGE_ACCOUNT"), environment.GetValueOrDefault("AZURE_STORAGE_KEY"))
+                is ({ } account, { } key)
+                ? $"DefaultEndpointsProtocol=https;AccountName={account};AccountKey={key};"
+                    + (EndpointUrl is null ? "EndpointSuffix=core.windows.net" : "BlobEndpoint=" + EndpointUrl)
                 : null);
 
     /// <summary>Returns the blob service URL for token authentication, or null if no valid account or HTTPS endpoint is configured.</summary>

@@ -61,5 +61,7 @@ internal sealed record BleepStoreOptions
     /// Returns a copy of these options with clustering turned off. The copy uses the same directories and keeps its metadata in SQLite.
     /// </summary>
     public BleepStoreOptions AsStandalone()
-        => Cluster is null ? this : this with { Cluster = null, Metadata = Metadata with { Engine = MetadataEngine.Sqlite, Etcd = Metadata.Etcd with { Cluster = null } } };
+        => Cluster is null
+            ? this
+            : this with { Cluster = null, Metadata = Metadata with { Engine = MetadataEngine.Sqlite, Etcd = Metadata.Etcd with { Cluster = null } } };
 }

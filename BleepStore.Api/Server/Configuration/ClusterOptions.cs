@@ -11,7 +11,8 @@ internal static class ClusterOptions
 {
     private const int DefaultPort = 9100;
 
-    private static readonly SettingType<string> Address = SettingTypes.TextWhere(text => TryParse(text, out _, out _), "an address and a port, such as 10.0.0.1:9100");
+    private static readonly SettingType<string> Address = SettingTypes.TextWhere(
+        text => TryParse(text, out _, out _), "an address and a port, such as 10.0.0.1:9100");
 
     /// <summary>Returns this node's cluster settings, or null if clustering is disabled.</summary>
     public static ClusterSettings? Read(SettingReader settings, DataDirectory folder)
@@ -55,9 +56,14 @@ internal static class ClusterOptions
             Others = peers.RemoveAll(peer => peer.Id == id),
             Discovery = ReadDiscovery(settings),
             Etcd = EtcdSettings.Read(settings, "cluster.etcd", "bleepstore-cluster/"),
-            BindHost = HostOf(settings.Read("cluster.bind_addr", "0.0.0.0", SettingTypes.TextWhere(text => IPAddress.TryParse(HostOf(text), out _), "a local IP address"))),
+            BindHost = HostOf(settings.Read(
+                "cluster.bind_addr", "0.0.0.0", SettingTypes.TextWhere(text => IPAddress.TryParse(HostOf(text), out _), "a local IP address"))),
             Directory = folder.ReadClusterPath(),
-            Secret = settings.Read("cluster.secret", "", SettingTypes.TextWhere(text => text.Length >= 32, "at least 32 characters long (generate one with openssl rand -hex 32)"), isSecret: true) is { Length: > 0 } secret
+            Secret = settings.Read(
+                "cluster.secret",
+                "",
+                SettingTypes.TextWhere(text => text.Length >= 32, "at least 32 characters long (generate one with openssl rand -hex 32)"),
+                isSecret: true) is { Length: > 0 } secret
                 ? secret
                 : ReportMissingSecret(settings),
             PreviousSecret = settings.Read("cluster.previous_secret", null, SettingTypes.OptionalText, isSecret: true),
@@ -93,7 +99,9 @@ internal static class ClusterOptions
     private static ClusterPeer ReadPeer(SettingReader settings, string entry)
     {
         var id = settings.Read(entry + ".id", "", SettingTypes.TextWhere(IsName, "letters, digits and hyphens"));
-        return TryParse(settings.Read(entry + ".addr", "", Address), out var host, out var port) ? new ClusterPeer(id, host, port) : new ClusterPeer(id, "localhost", DefaultPort);
+        return TryParse(settings.Read(entry + ".addr", "", Address), out var host, out var port)
+            ? new ClusterPeer(id, host, port)
+            : new ClusterPeer(id, "localhost", DefaultPort);
     }
 
     // Any port in bind_addr is ignored; the node listens on its advertised port.
@@ -106,6 +114,7 @@ internal static class ClusterOptions
     {
         var colon = text.LastIndexOf(':');
         (host, port) = (colon < 0 ? text : text[..colon], DefaultPort);
-        return host.Length > 0 && (colon < 0 || (int.TryParse(text.AsSpan(colon + 1), CultureInfo.InvariantCulture, out port) && port is > 0 and < ushort.MaxValue - 2));
+        return host.Length > 0
+            && (colon < 0 || (int.TryParse(text.AsSpan(colon + 1), CultureInfo.InvariantCulture, out port) && port is > 0 and < ushort.MaxValue - 2));
     }
 }

@@ -84,7 +84,8 @@ internal static class ConfigurationLoader
         options = options with { Deletion = DeletionOptions.Read(settings, options) };
         settings.RejectUnknown();
         ConfigurationValidator.Check(options, settings);
-        ImmutableArray<string> warnings = [.. UnknownVariables.Warnings(environment, settings.Known), .. folder.Warning is { } notice ? [notice] : Array.Empty<string>()];
+        ImmutableArray<string> warnings =
+            [.. UnknownVariables.Warnings(environment, settings.Known), .. folder.Warning is { } notice ? [notice] : Array.Empty<string>()];
         return settings.Errors.Count == 0
             ? options with { Effective = settings.Effective, Warnings = warnings }
             : throw new ConfigurationException([.. settings.Errors, .. warnings]);

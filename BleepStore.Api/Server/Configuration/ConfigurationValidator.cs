@@ -39,7 +39,8 @@ internal static class ConfigurationValidator
     {
         foreach (var domain in server.WebsiteDomains.Where(domain => server.Domains.Contains(domain, StringComparer.OrdinalIgnoreCase)))
         {
-            settings.Reject("server.website_domains", $"must not include {domain}, which is also in server.domains. A host is either an S3 endpoint or a website.");
+            settings.Reject(
+                "server.website_domains", $"must not include {domain}, which is also in server.domains. A host is either an S3 endpoint or a website.");
         }
     }
 
@@ -66,7 +67,9 @@ internal static class ConfigurationValidator
         if (auth.UsesFallbackKeys || (options.Server.Compatibility == Compatibility.Minio && auth.SecretKey == CredentialOptions.DefaultSecretKey))
         {
             settings.Reject(
-                exposed, "the well-known default credentials are accepted on loopback only; set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, or auth.access_key and auth.secret_key.");
+                exposed,
+                "the well-known default credentials are accepted on loopback only; "
+                + "set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, or auth.access_key and auth.secret_key.");
         }
         else if (auth.SecretKey == CredentialOptions.DefaultSecretKey)
         {
@@ -78,7 +81,8 @@ internal static class ConfigurationValidator
 
         foreach (var user in auth.Users.Where(user => user.SecretKey == CredentialOptions.DefaultSecretKey))
         {
-            settings.Reject($"{user.Entry}.secret_key", "must not be the well-known default secret when the server listens on a non-loopback address.", isSecret: true);
+            settings.Reject(
+                $"{user.Entry}.secret_key", "must not be the well-known default secret when the server listens on a non-loopback address.", isSecret: true);
         }
     }
 
@@ -105,7 +109,9 @@ internal static class ConfigurationValidator
 
         foreach (var user in auth.Users.Where(user => user.Account is null && !user.Policies.IsEmpty))
         {
-            settings.Reject($"{user.Entry}.policies", "requires the account setting. Policies apply only to users; an account already has full access to its own resources.");
+            settings.Reject(
+                $"{user.Entry}.policies",
+                "requires the account setting. Policies apply only to users; an account already has full access to its own resources.");
         }
 
         var names = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);

@@ -26,7 +26,8 @@ internal sealed record ConsoleOptions
     public static ConsoleOptions Read(SettingReader settings) => new()
     {
         // "console: off" is the short form of "console.enabled: off".
-        IsEnabled = settings.Read("console.enabled", settings.OriginOf("console") is null || settings.Read("console", true, SettingTypes.Flag), SettingTypes.Flag),
+        IsEnabled = settings.Read(
+            "console.enabled", settings.OriginOf("console") is null || settings.Read("console", true, SettingTypes.Flag), SettingTypes.Flag),
         Url = settings.Read("console.url", null, Address),
         S3Url = settings.Read("console.s3_url", null, Address),
         Oidc = ConsoleOidcOptions.Read(settings),

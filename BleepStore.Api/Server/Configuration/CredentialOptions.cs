@@ -50,7 +50,8 @@ internal sealed record CredentialOptions
             SignatureV2Mode.Presigned,
             SettingTypes.OneOf(("presigned", SignatureV2Mode.Presigned), ("all", SignatureV2Mode.All), ("off", SignatureV2Mode.Off))),
         TrustedHosts = settings.ReadList(
-            "auth.oidc.trusted_hosts", SettingTypes.TextWhere(text => Uri.CheckHostName(text) != UriHostNameType.Unknown, "a host name or address, without a port")),
+            "auth.oidc.trusted_hosts",
+            SettingTypes.TextWhere(text => Uri.CheckHostName(text) != UriHostNameType.Unknown, "a host name or address, without a port")),
         Users = [.. settings.Entries("auth.users").Select(key => UserOptions.Read(settings, key))],
     };
 

@@ -13,7 +13,8 @@ namespace BleepStore.Api.Server.Configuration;
 /// </summary>
 internal sealed class DeclaredBucketReader(SettingReader settings, string entry, string name)
 {
-    public static readonly SettingType<string> Name = SettingTypes.TextWhere(BucketName.IsValid, "a bucket name: 3 to 63 lower-case letters, digits, hyphens and dots");
+    public static readonly SettingType<string> Name = SettingTypes.TextWhere(
+        BucketName.IsValid, "a bucket name: 3 to 63 lower-case letters, digits, hyphens and dots");
 
     private const int MaxRetentionDays = 36_500;
     private const int MaxRetentionYears = 100;
@@ -79,13 +80,17 @@ internal sealed class DeclaredBucketReader(SettingReader settings, string entry,
             _documents[BucketQuota.Configuration] = quota.Format();
         }
 
-        return new DeclaredBucket(name, new BucketSettings(versioning, objectLock, retention, _documents.ToImmutableDictionary(StringComparer.Ordinal)), publicRead);
+        return new DeclaredBucket(
+            name, new BucketSettings(versioning, objectLock, retention, _documents.ToImmutableDictionary(StringComparer.Ordinal)), publicRead);
     }
 
     private DefaultRetention? ReadRetention()
     {
         var earlierErrors = settings.Errors.Count;
-        var mode = Read("default_retention.mode", RetentionMode.None, SettingTypes.OneOf(("governance", RetentionMode.Governance), ("compliance", RetentionMode.Compliance)));
+        var mode = Read(
+            "default_retention.mode",
+            RetentionMode.None,
+            SettingTypes.OneOf(("governance", RetentionMode.Governance), ("compliance", RetentionMode.Compliance)));
         var days = Read("default_retention.days", 0, SettingTypes.Number(1, MaxRetentionDays));
         var years = Read("default_retention.years", 0, SettingTypes.Number(1, MaxRetentionYears));
         if (!settings.IsSection(entry + ".default_retention") || settings.Errors.Count > earlierErrors)
@@ -115,7 +120,9 @@ internal sealed class DeclaredBucketReader(SettingReader settings, string entry,
 
         try
         {
-            _documents[setting] = text.Equals("none", StringComparison.OrdinalIgnoreCase) ? null : convert(text[0] is '{' or '[' or '<' ? text : ConfigurationText.Read(text).Trim());
+            _documents[setting] = text.Equals("none", StringComparison.OrdinalIgnoreCase)
+                ? null
+                : convert(text[0] is '{' or '[' or '<' ? text : ConfigurationText.Read(text).Trim());
         }
         catch (Exception e) when (e is PolicyException or S3Exception or JsonException or FormatException or InvalidOperationException)
         {
@@ -138,5 +145,6 @@ internal sealed class DeclaredBucketReader(SettingReader settings, string entry,
         => settings.Read($"{entry}.{setting}", fallback, type with { Allowed = $"{type.Allowed} (bucket {name})" });
 
     // The error omits the value, because a document can be long.
-    private void Reject(string setting, string reason) => settings.Reject($"{entry}.{setting}", $"the {setting} setting of bucket {name} {reason}", isSecret: true);
+    private void Reject(string setting, string reason)
+        => settings.Reject($"{entry}.{setting}", $"the {setting} setting of bucket {name} {reason}", isSecret: true);
 }

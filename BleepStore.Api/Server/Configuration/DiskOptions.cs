@@ -11,7 +11,9 @@ internal static class DiskOptions
     private const int MaxDisks = 256;
 
     private static readonly SettingType<ErasureCode?> Code = new(
-        TryParseCode, $"auto or DATA+PARITY, such as 4+2, with at most {ErasureCode.MaxData} data shards and {ErasureCode.MaxParity} parity shards", code => code?.ToString() ?? "auto");
+        TryParseCode,
+        $"auto or DATA+PARITY, such as 4+2, with at most {ErasureCode.MaxData} data shards and {ErasureCode.MaxParity} parity shards",
+        code => code?.ToString() ?? "auto");
 
     /// <summary>Returns the absolute paths of the configured disks.</summary>
     public static ImmutableArray<string> ReadDisks(SettingReader settings, StorageBackend backend)

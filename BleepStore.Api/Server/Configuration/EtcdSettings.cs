@@ -36,14 +36,19 @@ internal static class EtcdSettings
         var options = new SslClientAuthenticationOptions();
         TryLoad(settings, section + ".ca_file", files.Authority, path =>
         {
-            options.CertificateChainPolicy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+            options.CertificateChainPolicy = new X509ChainPolicy
+            {
+                TrustMode = X509ChainTrustMode.CustomRootTrust,
+                RevocationMode = X509RevocationMode.NoCheck,
+            };
             options.CertificateChainPolicy.CustomTrustStore.ImportFromPemFile(path);
             if (options.CertificateChainPolicy.CustomTrustStore.Count == 0)
             {
                 throw new CryptographicException("No certificate was found.");
             }
         });
-        TryLoad(settings, section + ".cert_file", files.Certificate, path => options.ClientCertificates = [X509Certificate2.CreateFromPemFile(path, files.Key)]);
+        TryLoad(
+            settings, section + ".cert_file", files.Certificate, path => options.ClientCertificates = [X509Certificate2.CreateFromPemFile(path, files.Key)]);
         return options;
     }
 
@@ -58,7 +63,8 @@ internal static class EtcdSettings
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {
-            settings.Reject(key, $"must be a PEM file{(key.EndsWith(".cert_file", StringComparison.Ordinal) ? ", with the private key in the same file or in key_file" : "")} ({e.Message}).");
+            var hint = key.EndsWith(".cert_file", StringComparison.Ordinal) ? ", with the private key in the same file or in key_file" : "";
+            settings.Reject(key, $"must be a PEM file{hint} ({e.Message}).");
         }
     }
 

@@ -29,7 +29,10 @@ internal sealed record GcpStorageOptions(string? Bucket, string Prefix, string? 
             settings.Reject("storage.gcp.bucket", "is required when storage.backend is gcp.");
         }
 
-        return options with { UseManagedIdentity = ManagedIdentitySetting.Read(settings, "storage.gcp", options.CredentialsFile is null ? null : "credentials_file") };
+        return options with
+        {
+            UseManagedIdentity = ManagedIdentitySetting.Read(settings, "storage.gcp", options.CredentialsFile is null ? null : "credentials_file"),
+        };
     }
 
     public override string ToString() => $"gs://{Bucket}/{Prefix}".TrimEnd('/');

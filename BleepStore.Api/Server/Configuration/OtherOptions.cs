@@ -127,7 +127,8 @@ internal sealed record ObservabilityOptions
         };
 
         // Usage metrics reveal the names of buckets and accounts, so a public endpoint omits them by default.
-        var series = settings.Read("observability.usage_series", options.MetricsPublic ? 0 : 200, SettingTypes.Number(0, Observability.Metrics.UsageGauges.MaxLimit));
+        var series = settings.Read(
+            "observability.usage_series", options.MetricsPublic ? 0 : 200, SettingTypes.Number(0, Observability.Metrics.UsageGauges.MaxLimit));
         return options with { UsageSeries = series };
     }
 }

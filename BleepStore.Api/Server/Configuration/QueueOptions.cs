@@ -43,10 +43,15 @@ internal static class QueueOptions
 
         foreach (var duplicate in targets.GroupBy(target => target.Name, StringComparer.Ordinal).Where(group => group.Key.Length > 0 && group.Count() > 1))
         {
-            settings.Reject("queue.targets", duplicate.Key == GlobalTargetName ? $"must not use the name {GlobalTargetName}, which is reserved for queue.backend." : $"has more than one entry named {duplicate.Key}.");
+            settings.Reject(
+                "queue.targets",
+                duplicate.Key == GlobalTargetName
+                    ? $"must not use the name {GlobalTargetName}, which is reserved for queue.backend."
+                    : $"has more than one entry named {duplicate.Key}.");
         }
 
-        return new DeliverySettings([.. targets.Select(target => (target.Name, (Func<IEventSink>)target.Sink.Create))], isEnabled ? GlobalTargetName : null, ReadDispatch(settings))
+        return new DeliverySettings(
+            [.. targets.Select(target => (target.Name, (Func<IEventSink>)target.Sink.Create))], isEnabled ? GlobalTargetName : null, ReadDispatch(settings))
         {
             Consistency = consistency,
             UsesCloudEvents = usesCloudEvents,
@@ -96,7 +101,8 @@ internal static class QueueOptions
 
     private static SinkKind? ReadKind(SettingReader settings, string key, string fallback)
     {
-        var name = settings.Read(key, fallback, SettingTypes.TextWhere(text => EventSinks.Find(text) is not null, string.Join(" or ", EventSinks.All.Select(kind => kind.Name))));
+        var name = settings.Read(
+            key, fallback, SettingTypes.TextWhere(text => EventSinks.Find(text) is not null, string.Join(" or ", EventSinks.All.Select(kind => kind.Name))));
         if (name.Length == 0 && settings.OriginOf(key) is null)
         {
             settings.Reject(key, $"must be set to {string.Join(" or ", EventSinks.All.Select(kind => kind.Name))}.");

@@ -27,7 +27,8 @@ internal static class RuleDocuments
     ];
 
     // XML has no wrapper element for these lists. Each item becomes an element with the singular name, such as AllowedHeader.
-    private static readonly string[] Lists = ["AllowedHeaders", "AllowedMethods", "AllowedOrigins", "ExposeHeaders", "Tags", "Transitions", "NoncurrentVersionTransitions"];
+    private static readonly string[] Lists =
+        ["AllowedHeaders", "AllowedMethods", "AllowedOrigins", "ExposeHeaders", "Tags", "Transitions", "NoncurrentVersionTransitions"];
 
     public static string ReadCors(string text)
         => Convert(CorsConfiguration.Document, ReadRules(text, "CORSRule", CorsFields), "Each rule needs AllowedMethods and AllowedOrigins.");
@@ -37,7 +38,14 @@ internal static class RuleDocuments
         => Convert(
             LifecycleConfiguration.Document,
             [.. ReadRules(text, "Rule", LifecycleFields).Select((rule, index) => string.IsNullOrEmpty(rule.ChildText("ID"))
-                ? rule with { Children = [Leaf("ID", string.Create(CultureInfo.InvariantCulture, $"rule-{index + 1}")), .. rule.Children.Where(child => child.Name != "ID")] }
+                ? rule with
+                {
+                    Children =
+                    [
+                        Leaf("ID", string.Create(CultureInfo.InvariantCulture, $"rule-{index + 1}")),
+                        .. rule.Children.Where(child => child.Name != "ID"),
+                    ],
+                }
                 : rule)],
             "Each rule needs a Status of Enabled or Disabled, a Filter (which may be empty), and an action such as Expiration.");
 
@@ -58,7 +66,9 @@ internal static class RuleDocuments
             }
         }
 
-        return rules.IsEmpty ? throw new FormatException("It has no rules. To remove all rules, set it to none.") : document.Format(document.Parse(Branch("", rules)));
+        return rules.IsEmpty
+            ? throw new FormatException("It has no rules. To remove all rules, set it to none.")
+            : document.Format(document.Parse(Branch("", rules)));
     }
 
     private static ImmutableArray<XmlNode> ReadRules(string text, string ruleName, string[] fields)
@@ -69,7 +79,9 @@ internal static class RuleDocuments
         }
 
         using var json = JsonDocument.Parse(text, new JsonDocumentOptions { AllowDuplicateProperties = false });
-        var rules = json.RootElement.ValueKind == JsonValueKind.Object && json.RootElement.TryGetProperty(ruleName + "s", out var list) ? list : json.RootElement;
+        var rules = json.RootElement.ValueKind == JsonValueKind.Object && json.RootElement.TryGetProperty(ruleName + "s", out var list)
+            ? list
+            : json.RootElement;
         return rules.ValueKind == JsonValueKind.Array
             ? [.. rules.EnumerateArray().Select(rule => ToXml(ruleName, rule, fields))]
             : throw new FormatException($"It must be a list of rules, or an object whose {ruleName}s field is a list of rules.");

@@ -74,7 +74,8 @@ internal sealed record ServerOptions
         Host = settings.Read("server.host", "127.0.0.1", SettingTypes.Text),
         Port = settings.Read("server.port", 9000, SettingTypes.Port),
         Region = settings.Read("server.region", "us-east-1", SettingTypes.TextWhere(IsRegion, "a region name of letters, digits and hyphens")),
-        Compatibility = settings.Read("server.compatibility", Compatibility.Aws, SettingTypes.OneOf(("aws", Compatibility.Aws), ("minio", Compatibility.Minio))),
+        Compatibility = settings.Read(
+            "server.compatibility", Compatibility.Aws, SettingTypes.OneOf(("aws", Compatibility.Aws), ("minio", Compatibility.Minio))),
         Domains = settings.ReadList("server.domains", SettingTypes.TextWhere(IsDomain, "a domain name such as s3.example.com")),
         WebsiteDomains = settings.ReadList("server.website_domains", SettingTypes.TextWhere(IsDomain, "a domain name such as website.example.com")),
         CorsDefaultOrigins = settings.ReadList(

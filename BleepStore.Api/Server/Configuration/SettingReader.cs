@@ -156,7 +156,8 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
             foreach (var relative in paths)
             {
                 var isFile = isSecret && relative.EndsWith(SecretFile.Suffix, StringComparison.OrdinalIgnoreCase);
-                var (path, name) = ($"{PathOf(key)}:{relative}", (isFile ? relative[..^SecretFile.Suffix.Length] : relative).Replace(':', '.').Replace('_', '.').ToLowerInvariant());
+                var path = $"{PathOf(key)}:{relative}";
+                var name = (isFile ? relative[..^SecretFile.Suffix.Length] : relative).Replace(':', '.').Replace('_', '.').ToLowerInvariant();
                 if (provider.TryGet(path, out var text) && text is not null && (isFile ? ReadSecretFile($"{key}.{relative}", text) : text) is { } value)
                 {
                     found[name] = new($"{key}.{name}", value, (provider as ISettingOrigin)?.OriginOf(path), isSecret);

@@ -13,11 +13,15 @@ internal sealed record PostgresOptions(string? ConnectionString, string Schema)
     public static PostgresOptions Read(SettingReader settings, IReadOnlyDictionary<string, string> environment, bool isUsed)
     {
         var options = new PostgresOptions(
-            settings.Read("metadata.postgres.connection_string", environment.GetValueOrDefault("ConnectionStrings__postgres"), SettingTypes.OptionalText, isSecret: true),
+            settings.Read(
+                "metadata.postgres.connection_string", environment.GetValueOrDefault("ConnectionStrings__postgres"), SettingTypes.OptionalText, isSecret: true),
             settings.Read("metadata.postgres.schema", "bleepstore", SettingTypes.TextWhere(text => text.Length is > 0 and < 64, "the name of a schema")));
         if (isUsed && string.IsNullOrEmpty(options.ConnectionString))
         {
-            settings.Reject("metadata.postgres.connection_string", "is required when metadata.engine is postgres. Example: postgres://user:password@host/database.", isSecret: true);
+            settings.Reject(
+                "metadata.postgres.connection_string",
+                "is required when metadata.engine is postgres. Example: postgres://user:password@host/database.",
+                isSecret: true);
         }
 
         return options with { UseManagedIdentity = ManagedIdentitySetting.Read(settings, "metadata.postgres") };
@@ -35,7 +39,9 @@ internal sealed record DynamoDbOptions(string Table, string? Region, string? End
         settings.Read(
             "metadata.dynamodb.table",
             "bleepstore-metadata",
-            SettingTypes.TextWhere(text => text.Length is > 2 and < 256 && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.'), "3 to 255 letters, digits, hyphens, underscores and dots")),
+            SettingTypes.TextWhere(
+                text => text.Length is > 2 and < 256 && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.'),
+                "3 to 255 letters, digits, hyphens, underscores and dots")),
         settings.Read("metadata.dynamodb.region", null, SettingTypes.OptionalText),
         settings.Read("metadata.dynamodb.endpoint_url", null, SettingTypes.OptionalText))
     {
@@ -57,14 +63,20 @@ internal sealed record FirestoreMetadataOptions(string? Project, string Database
         var options = new FirestoreMetadataOptions(
             settings.Read("metadata.firestore.project", environment.GetValueOrDefault("GOOGLE_CLOUD_PROJECT"), SettingTypes.OptionalText),
             settings.Read("metadata.firestore.database", "(default)", SettingTypes.Text),
-            settings.Read("metadata.firestore.collection", "bleepstore-metadata", SettingTypes.TextWhere(text => text.Length > 0 && !text.Contains('/', StringComparison.Ordinal), "a name without slashes")),
+            settings.Read(
+                "metadata.firestore.collection",
+                "bleepstore-metadata",
+                SettingTypes.TextWhere(text => text.Length > 0 && !text.Contains('/', StringComparison.Ordinal), "a name without slashes")),
             settings.Read("metadata.firestore.credentials_file", null, SettingTypes.OptionalText));
         if (isUsed && string.IsNullOrEmpty(options.Project))
         {
             settings.Reject("metadata.firestore.project", "is required when metadata.engine is firestore.");
         }
 
-        return options with { UseManagedIdentity = ManagedIdentitySetting.Read(settings, "metadata.firestore", options.CredentialsFile is null ? null : "credentials_file") };
+        return options with
+        {
+            UseManagedIdentity = ManagedIdentitySetting.Read(settings, "metadata.firestore", options.CredentialsFile is null ? null : "credentials_file"),
+        };
     }
 }
 
@@ -89,7 +101,8 @@ internal sealed record CosmosDbOptions(string? ConnectionString, string Database
         {
             Service = CosmosServiceSettingsReader.Read(settings),
         };
-        if (ManagedIdentitySetting.Read(settings, "metadata.cosmos", options.ConnectionString is null || options.ConnectionString == fallback ? null : "connection_string"))
+        var hasOwnConnectionString = options.ConnectionString is not null && options.ConnectionString != fallback;
+        if (ManagedIdentitySetting.Read(settings, "metadata.cosmos", hasOwnConnectionString ? "connection_string" : null))
         {
             if (isUsed && !ManagedIdentitySetting.IsHttpsUrl(endpoint))
             {
@@ -101,7 +114,10 @@ internal sealed record CosmosDbOptions(string? ConnectionString, string Database
 
         if (isUsed && string.IsNullOrEmpty(options.ConnectionString))
         {
-            settings.Reject("metadata.cosmos.connection_string", "is required when metadata.engine is cosmos. Alternatively, set metadata.cosmos.endpoint and either COSMOS_KEY or use_managed_identity.", isSecret: true);
+            settings.Reject(
+                "metadata.cosmos.connection_string",
+                "is required when metadata.engine is cosmos. Alternatively, set metadata.cosmos.endpoint and either COSMOS_KEY or use_managed_identity.",
+                isSecret: true);
         }
 
         return options;

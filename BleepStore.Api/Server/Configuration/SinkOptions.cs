@@ -58,7 +58,8 @@ internal sealed record SinkOptions(SinkKind? Kind, SinkSettings Settings)
     // An invalid duration or size becomes an empty string, which the setting's own validation rejects.
     private static string Convert(SinkSettingFormat format, string text) => format switch
     {
-        SinkSettingFormat.Duration => Durations.TryParse(text, out var duration) ? ((long)duration.TotalMilliseconds).ToString(CultureInfo.InvariantCulture) : "",
+        SinkSettingFormat.Duration
+            => Durations.TryParse(text, out var duration) ? ((long)duration.TotalMilliseconds).ToString(CultureInfo.InvariantCulture) : "",
         SinkSettingFormat.Size => ByteSizes.TryParse(text, out var size) ? size.ToString(CultureInfo.InvariantCulture) : "",
         _ => text,
     };

@@ -11,7 +11,8 @@ internal static partial class UnknownVariables
     // Variables that are not configuration keys, including the test and benchmark variables in CONTRIBUTING.md.
     private static readonly string[] Known =
     [
-        RootKeyFile.EnvironmentVariable, DataDirectory.CheckoutVariable, "BLEEPSTORE_LONG", "BLEEPSTORE_OTHER_RELEASE", "BLEEPSTORE_KILLS", "BLEEPSTORE_SEED", "BLEEPSTORE_FUZZ_SEED", "BLEEPSTORE_MODEL_SEED",
+        RootKeyFile.EnvironmentVariable, DataDirectory.CheckoutVariable, "BLEEPSTORE_LONG", "BLEEPSTORE_OTHER_RELEASE", "BLEEPSTORE_KILLS",
+        "BLEEPSTORE_SEED", "BLEEPSTORE_FUZZ_SEED", "BLEEPSTORE_MODEL_SEED",
         "BLEEPSTORE_FUZZ_REQUESTS", "BLEEPSTORE_MODEL_RUNS", "BLEEPSTORE_CRASH_DISKS", "BLEEPSTORE_SCREENSHOTS",
     ];
 
@@ -64,7 +65,9 @@ internal static partial class UnknownVariables
             // cannot be checked, because the known keys include a list's fields only if that list has entries.
             var list = Normalize(string.Concat(parts[..number]));
             return keys.FirstOrDefault(key => key.EndsWith(".*", StringComparison.Ordinal) && Normalize(key) == list + "*") is { } found
-                ? string.Join("__", new[] { Variable(found[..^2]), parts[number], string.Join('_', parts[(number + 1)..]).ToUpperInvariant() }.Where(part => part.Length > 0))
+                ? string.Join(
+                    "__",
+                    new[] { Variable(found[..^2]), parts[number], string.Join('_', parts[(number + 1)..]).ToUpperInvariant() }.Where(part => part.Length > 0))
                 : null;
         }
 

@@ -108,7 +108,8 @@ internal sealed class VariableExpander(IReadOnlyDictionary<string, string> varia
 
     private static string Malformed => "has a malformed placeholder; write ${NAME}, or $${ for a literal ${.";
 
-    private static string NotSet(string name) => $"the variable {name} is not set; set it, give a default (${{{name}:-default}}), or write $$ for a dollar sign.";
+    private static string NotSet(string name)
+        => $"the variable {name} is not set; set it, give a default (${{{name}:-default}}), or write $$ for a dollar sign.";
 
     // Without braces, $NAME is expanded only if it is the whole value or the first segment of a path, as in $HOME/data. This rule leaves
     // dollar signs in secrets unchanged.

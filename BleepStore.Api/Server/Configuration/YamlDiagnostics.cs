@@ -111,7 +111,8 @@ internal sealed class YamlDiagnostics(string text)
                 return (number, NeedsSpace(name));
             }
 
-            if (number > scalar.Start.Line && Array.Find(Secrets, secret => line.AsSpan().TrimStart(" -").StartsWith(secret, StringComparison.OrdinalIgnoreCase)) is { } bareName)
+            if (number > scalar.Start.Line
+                && Array.Find(Secrets, secret => line.AsSpan().TrimStart(" -").StartsWith(secret, StringComparison.OrdinalIgnoreCase)) is { } bareName)
             {
                 return (number, NeedsSpace(bareName));
             }

@@ -131,14 +131,16 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
         private JsonNode? ToJson(string at, YamlNode node, int depth) => node switch
         {
             _ when depth > MaxDocumentDepth => throw new ConfigurationException($"{path}: {at.Replace(':', '.')} is nested too deeply or refers to itself."),
-            YamlMappingNode map => new JsonObject(map.Children.Select(entry => KeyValuePair.Create(YamlDiagnostics.Restore(entry.Key.ToString()), ToJson(at, entry.Value, depth + 1)))),
+            YamlMappingNode map => new JsonObject(
+                map.Children.Select(entry => KeyValuePair.Create(YamlDiagnostics.Restore(entry.Key.ToString()), ToJson(at, entry.Value, depth + 1)))),
             YamlSequenceNode list => new JsonArray([.. list.Children.Select(item => ToJson(at, item, depth + 1))]),
             YamlScalarNode scalar when !IsNull(scalar) => JsonValue.Create(Expand(at, scalar)),
             _ => null,
         };
 
         private void AddError(string at, long line, string reason)
-            => _errors.Add(string.Create(CultureInfo.InvariantCulture, $"{at.Replace(':', '.')} ({_name}:{line}): {reason.ReplaceLineEndings(" ")}").TrimStart());
+            => _errors.Add(
+                string.Create(CultureInfo.InvariantCulture, $"{at.Replace(':', '.')} ({_name}:{line}): {reason.ReplaceLineEndings(" ")}").TrimStart());
 
         // Environment variables are not expanded in policies, because IAM policy variables such as ${aws:username} use the same syntax.
         private static bool IsPolicy(string at)

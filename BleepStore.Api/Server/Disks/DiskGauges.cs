@@ -20,7 +20,10 @@ internal sealed class DiskGauges
         (_meter, _pool) = (instruments.Meter, store.Pool!);
         AddPerDisk("bleepstore_disk_online", "1 if the disk is online.", status => status.IsOnline ? 1 : 0);
         AddPerDisk("bleepstore_disk_capacity_bytes", "Size of the disk's file system.", status => status.IsOnline ? status.TotalBytes : null);
-        AddPerDisk("bleepstore_disk_available_bytes", "Free space on the disk, excluding storage.min_free.", status => status.IsOnline ? Math.Max(0, status.AvailableBytes) : null);
+        AddPerDisk(
+            "bleepstore_disk_available_bytes",
+            "Free space on the disk, excluding storage.min_free.",
+            status => status.IsOnline ? Math.Max(0, status.AvailableBytes) : null);
         _meter.CreateObservableGauge(
             "bleepstore_disk_state",
             () => _pool.Status.Disks.SelectMany(_ => Enum.GetValues<DiskState>(), (disk, state)
@@ -30,12 +33,15 @@ internal sealed class DiskGauges
         AddTally("unreadable", "blobs with too few reachable shards to be read", status => status.Unreadable);
         AddTally("lost", "blobs that stay unreadable even if all offline disks return", status => status.Lost);
         AddTally("queued", "blobs in the repair queue, including those that only need to be moved", status => status.Queued);
-        _meter.CreateObservableCounter("bleepstore_pool_repaired_shards_total", () => _pool.Status.RepairedShards, description: "Shards that this server has rebuilt or moved.");
+        _meter.CreateObservableCounter(
+            "bleepstore_pool_repaired_shards_total", () => _pool.Status.RepairedShards, description: "Shards that this server has rebuilt or moved.");
         if (snapshots is not null)
         {
             _meter.CreateObservableGauge(
                 "bleepstore_metadata_snapshot_age_seconds",
-                () => snapshots.Latest is { } latest ? [new Measurement<double>((time.GetUtcNow() - latest.CurrentAt).TotalSeconds)] : Array.Empty<Measurement<double>>(),
+                () => snapshots.Latest is { } latest
+                    ? [new Measurement<double>((time.GetUtcNow() - latest.CurrentAt).TotalSeconds)]
+                    : Array.Empty<Measurement<double>>(),
                 description: "Time since the metadata snapshot was last known to contain all changes.");
         }
     }

@@ -20,7 +20,13 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
         if (store.Pool is not { } pool)
         {
             var only = await DescribeStorageAsync(cancellationToken);
-            return new DisksView(Code: null, [only], DescribeRedundancy(status: null), Repair: null, MetadataSnapshot: null, [.. problems.Append(only.Problem).OfType<string>()]);
+            return new DisksView(
+                Code: null,
+                [only],
+                DescribeRedundancy(status: null),
+                Repair: null,
+                MetadataSnapshot: null,
+                [.. problems.Append(only.Problem).OfType<string>()]);
         }
 
         PoolStatus status;
@@ -36,15 +42,25 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
         }
 
         // Skip unusable directories that the pool already reports as offline disks, so that none is listed twice.
-        var unusable = (store.Disks?.Unusable ?? []).Where(directory => !status.Disks.Any(disk => (disk.Status.Node, disk.Status.Path) == (directory.Node, directory.Path))).ToList();
-        DiskView[] disks = [.. status.Disks.Select(Describe), .. unusable.Select(directory => Describe(id: null, "unusable", directory, isSafeToRemove: false))];
+        var unusable = (store.Disks?.Unusable ?? [])
+            .Where(directory => !status.Disks.Any(disk => (disk.Status.Node, disk.Status.Path) == (directory.Node, directory.Path)))
+            .ToList();
+        DiskView[] disks =
+            [.. status.Disks.Select(Describe), .. unusable.Select(directory => Describe(id: null, "unusable", directory, isSafeToRemove: false))];
         return new DisksView(
             status.Code.ToString(),
             [.. disks.OrderBy(disk => disk.Node, StringComparer.Ordinal).ThenBy(disk => disk.Path, StringComparer.Ordinal)],
             DescribeRedundancy(status),
             new RepairView(status.UnderReplicated, status.Unreadable, status.Lost, status.Queued, status.IsSurveying, status.RepairedShards),
-            snapshots?.Latest is { } latest ? new(latest.Info.Time, latest.Bytes, [.. latest.Disks.Select(id => id.ToString())], (long)snapshots.Interval.TotalSeconds) : null,
-            [.. problems, .. status.Problems, .. unusable.Select(directory => $"{directory.Path} is not used: {directory.Problem}"), .. FindSnapshotProblems(status)]);
+            snapshots?.Latest is { } latest
+                ? new(latest.Info.Time, latest.Bytes, [.. latest.Disks.Select(id => id.ToString())], (long)snapshots.Interval.TotalSeconds)
+                : null,
+            [
+                .. problems,
+                .. status.Problems,
+                .. unusable.Select(directory => $"{directory.Path} is not used: {directory.Problem}"),
+                .. FindSnapshotProblems(status),
+            ]);
     }
 
     public RedundancyView DescribeRedundancy(PoolStatus? status)
@@ -52,13 +68,16 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
         var inline = Math.Min(options.Storage.EffectiveInlineThreshold, store.Metadata.MaxInlineBytes);
         var metadata = options switch
         {
-            { Cluster.Etcd: not null } => "It is stored in the external etcd, which survives the loss of a minority of the etcd members. Every node has a replica.",
+            { Cluster.Etcd: not null }
+                => "It is stored in the external etcd, which survives the loss of a minority of the etcd members. Every node has a replica.",
             { Cluster: not null } => RedundancyText.OfQuorum(ListVoterZones()),
             { Metadata.Engine: MetadataEngine.Memory } => "It is kept in memory and is lost when the server stops.",
             { Metadata.IsOnDisk: false } => $"It is stored in {options.Metadata.Location}, so its durability depends on that database.",
             _ when snapshots is null => $"It has one copy, in {options.Metadata.Location}, and does not survive the loss of that disk without a backup.",
-            _ when snapshots.Error is not null => $"It has one current copy, in {options.Metadata.Location}. Snapshots are failing. If the metadata disk is lost, all changes since the last snapshot are lost too.",
-            _ => RedundancyText.OfSnapshots(options.Metadata.Location, snapshots.Interval + snapshots.Duration, snapshots.ListDevices(status!), snapshots.MetadataDevice),
+            _ when snapshots.Error is not null => $"It has one current copy, in {options.Metadata.Location}. Snapshots are failing. "
+                + "If the metadata disk is lost, all changes since the last snapshot are lost too.",
+            _ => RedundancyText.OfSnapshots(
+                options.Metadata.Location, snapshots.Interval + snapshots.Duration, snapshots.ListDevices(status!), snapshots.MetadataDevice),
         };
         return new RedundancyView(
             status is not null ? RedundancyText.OfPool(status, isCluster: options.Cluster is not null)
@@ -83,11 +102,15 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
         isSafeToRemove);
 
     private DiskView Describe(DiskReport disk) => Describe(
-        disk.Id.ToString(), NameOf(disk.State), disk.Status, disk.State == DiskState.Drained && (snapshots is null || snapshots.Latest?.Drained.Contains(disk.Id) == true));
+        disk.Id.ToString(),
+        NameOf(disk.State),
+        disk.Status,
+        disk.State == DiskState.Drained && (snapshots is null || snapshots.Latest?.Drained.Contains(disk.Id) == true));
 
     private string?[] ListVoterZones()
         => cluster?.Latest is { } status ? [.. status.Nodes.Where(node => node.State != "learner").Select(node => node.Zone)]
-            : store.Pool is { } pool ? [.. pool.Context.DiskSet.Nodes.Select(node => pool.Status.Disks.FirstOrDefault(disk => disk.Status.Node == node)?.Status.Zone)]
+            : store.Pool is { } pool
+                ? [.. pool.Context.DiskSet.Nodes.Select(node => pool.Status.Disks.FirstOrDefault(disk => disk.Status.Node == node)?.Status.Zone)]
             : [.. options.Cluster!.All.Select(peer => peer.Zone)];
 
     private IEnumerable<string> FindSnapshotProblems(PoolStatus status)
@@ -129,6 +152,17 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
 
         var free = problem is null ? StorageGauges.FindFreeBytes(store.Storage) : null;
         var total = problem is null && options.Storage.Directory is { } directory ? DiskSpace.Measure(directory, free).Total : null;
-        return new DiskView(Id: null, Node: null, Zone: null, options.Storage.Location, Device: null, NameOf(DiskState.Active), problem is null, problem, total, free, SafeToRemove: false);
+        return new DiskView(
+            Id: null,
+            Node: null,
+            Zone: null,
+            options.Storage.Location,
+            Device: null,
+            NameOf(DiskState.Active),
+            problem is null,
+            problem,
+            total,
+            free,
+            SafeToRemove: false);
     }
 }

@@ -7,7 +7,8 @@ namespace BleepStore.Api.Server.Disks;
 /// <param name="Code">The erasure code for new objects, or null if the store has no pool.</param>
 /// <param name="Repair">Null if the store has no pool.</param>
 /// <param name="MetadataSnapshot">Null if this server takes no snapshots or has not finished one yet.</param>
-internal sealed record DisksView(string? Code, DiskView[] Disks, RedundancyView Redundancy, RepairView? Repair, MetadataSnapshotView? MetadataSnapshot, string[] Problems);
+internal sealed record DisksView(
+    string? Code, DiskView[] Disks, RedundancyView Redundancy, RepairView? Repair, MetadataSnapshotView? MetadataSnapshot, string[] Problems);
 
 /// <summary>
 /// One entry in the disk list. It describes a disk of the pool or a configured directory that is not usable. If the store has no pool, a
@@ -20,7 +21,17 @@ internal sealed record DisksView(string? Code, DiskView[] Disks, RedundancyView 
 /// <param name="AvailableBytes">The free space. In a pool, it excludes <c>storage.min_free</c>.</param>
 /// <param name="SafeToRemove">True if the disk is drained and the latest metadata snapshot, if any, refers to no data on it.</param>
 internal sealed record DiskView(
-    string? Id, string? Node, string? Zone, string Path, string? Device, string State, bool Online, string? Problem, long? CapacityBytes, long? AvailableBytes, bool SafeToRemove)
+    string? Id,
+    string? Node,
+    string? Zone,
+    string Path,
+    string? Device,
+    string State,
+    bool Online,
+    string? Problem,
+    long? CapacityBytes,
+    long? AvailableBytes,
+    bool SafeToRemove)
 {
     /// <summary>A warning for the operator, or null. It is set only in the response to a request that changes the disk.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

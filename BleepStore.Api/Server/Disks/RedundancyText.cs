@@ -29,7 +29,8 @@ internal static class RedundancyText
             sentences.Add($"It {Survives(survives.Zones, "zone")}.");
         }
 
-        if (members.Count(disk => !disk.Status.IsOnline && (disk.State == DiskState.Active || status.IsSurveying || status.Queued.Blobs > 0)) is > 0 and var offline)
+        var mayNeedRepair = status.IsSurveying || status.Queued.Blobs > 0;
+        if (members.Count(disk => !disk.Status.IsOnline && (disk.State == DiskState.Active || mayNeedRepair)) is > 0 and var offline)
         {
             var effect = status.Unreadable.Blobs > 0 ? "and some objects cannot be read" : "so redundancy is reduced";
             sentences.Add($"{Count(offline, "disk")} {(offline == 1 ? "is" : "are")} offline, {effect}.");
@@ -56,7 +57,8 @@ internal static class RedundancyText
         var (others, seconds) = (devices.Except([metadataDevice], StringComparer.Ordinal).Count(), (long)window.TotalSeconds + 1);
         var age = seconds < 120 ? Count(seconds, "second") : Count((long)Math.Round(window.TotalMinutes), "minute");
         var text = $"It is stored in {location}, with snapshots on {Count(devices.Length, "disk")}. "
-            + $"If the metadata is lost, 'bleepstore disk restore-metadata' recovers it, except for about the last {age} of changes.{(devices.Length > 1 ? $" This works even if you also lose any {Count(devices.Length - 1, "snapshot disk")}." : "")}";
+            + $"If the metadata is lost, 'bleepstore disk restore-metadata' recovers it, except for about the last {age} of changes."
+            + (devices.Length > 1 ? $" This works even if you also lose any {Count(devices.Length - 1, "snapshot disk")}." : "");
         return others == devices.Length ? text
             : others == 0 ? $"{text} All snapshots are on the same device as the metadata, so losing that device loses both."
             : $"{text} Some copies share a device, so the metadata {Survives(others, "device")}.";
@@ -69,9 +71,15 @@ internal static class RedundancyText
         var quorum = (zones.Length / 2) + 1;
         var (spare, lost) = (zones.Length - quorum, 0);
         var text = $"It is replicated on {Count(zones.Length, "node")} and needs a quorum of {quorum}, so it {Survives(spare, "node")}.";
-        var sizes = zones.Select((zone, index) => zone ?? $" {index}").CountBy(zone => zone, StringComparer.Ordinal).Select(zone => zone.Value).OrderDescending();
-        return Array.TrueForAll(zones, zone => zone is null) ? text : $"{text} It {Survives(sizes.TakeWhile(size => (lost += size) <= spare).Count(), "zone")}.";
+        var sizes = zones.Select((zone, index) => zone ?? $" {index}")
+            .CountBy(zone => zone, StringComparer.Ordinal)
+            .Select(zone => zone.Value)
+            .OrderDescending();
+        return Array.TrueForAll(zones, zone => zone is null)
+            ? text
+            : $"{text} It {Survives(sizes.TakeWhile(size => (lost += size) <= spare).Count(), "zone")}.";
     }
 
-    private static string Survives(int count, string noun) => count <= 0 ? $"does not survive the loss of a {noun}" : $"survives the loss of any {Count(count, noun)}";
+    private static string Survives(int count, string noun)
+        => count <= 0 ? $"does not survive the loss of a {noun}" : $"survives the loss of any {Count(count, noun)}";
 }

@@ -15,14 +15,18 @@ internal static class BackupRegistration
     public static void AddBackups(this IServiceCollection services, OpenedStore store, BleepStoreOptions options, HostEnvironmentValues environment)
     {
         services.AddSingleton(options.Backup);
-        services.AddSingleton(provider => new BackupRunner(store.Metadata, store.Storage, provider.GetRequiredService<ReaderRegistry>(), store.RootKey, environment.Time)
+        services.AddSingleton(provider => new BackupRunner(
+            store.Metadata, store.Storage, provider.GetRequiredService<ReaderRegistry>(), store.RootKey, environment.Time)
         {
             Location = LocationOf(options),
             Ownership = store.Ownership,
             Writes = options.Server.IsReadOnly ? null : provider.GetRequiredService<WriteQueue>(),
         });
         services.AddSingleton<Func<IBackupTarget>>(()
-            => OpenTarget(options.Backup.Target ?? "", options, () => S3Access.Read(endpointUrl: null, region: null, options.Backup.UseManagedIdentity, environment.Variables)));
+            => OpenTarget(
+                options.Backup.Target ?? "",
+                options,
+                () => S3Access.Read(endpointUrl: null, region: null, options.Backup.UseManagedIdentity, environment.Variables)));
         services.AddSingleton<BackupStatus>();
         services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<BackupStatus>());
         services.AddSingleton<BackupJobs>();

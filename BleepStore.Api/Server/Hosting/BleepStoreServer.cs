@@ -166,7 +166,8 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
     private static WebApplicationBuilder CreateBuilder(BleepStoreOptions options, HostEnvironmentValues environment, Func<bool> isStarted)
     {
         // The empty builder loads no files or environment variables, so the options are the only source of configuration.
-        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "bleepstore", EnvironmentName = Environments.Production });
+        var builder = WebApplication.CreateEmptyBuilder(
+            new WebApplicationOptions { ApplicationName = "bleepstore", EnvironmentName = Environments.Production });
         builder.Configuration.AddInMemoryCollection(environment.Variables
             .Where(variable => variable.Key.StartsWith("OTEL_", StringComparison.Ordinal))
             .Select(variable => KeyValuePair.Create(variable.Key, (string?)variable.Value)));
@@ -335,7 +336,8 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
         [LoggerMessage(
             1302,
             LogLevel.Information,
-            "Using the well-known default credentials (access key {AccessKey}, secret {SecretKey}). Anyone who can connect has full access. Set auth.access_key and auth.secret_key")]
+            "Using the well-known default credentials (access key {AccessKey}, secret {SecretKey}). "
+            + "Anyone who can connect has full access. Set auth.access_key and auth.secret_key")]
         public static partial void DefaultCredentials(ILogger logger, string accessKey, string secretKey);
 
         [LoggerMessage(

@@ -121,7 +121,9 @@ internal sealed class BucketSeeding(IMetadataStore metadata, ServerOptions optio
         catch (PolicyException e)
         {
             throw new StartException(
-                ExitCodes.Usage, $"server.buckets: the policy setting of bucket {bucket.Name} names an account, user or role that does not exist. {e.Explanation}", e);
+                ExitCodes.Usage,
+                $"server.buckets: the policy setting of bucket {bucket.Name} names an account, user or role that does not exist. {e.Explanation}",
+                e);
         }
     }
 

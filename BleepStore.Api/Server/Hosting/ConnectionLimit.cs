@@ -31,7 +31,9 @@ internal sealed class ConnectionLimit(long maxConnections, ConnectionLimit? over
     public ConnectionDelegate Enforce(ConnectionDelegate next) => async connection =>
     {
         var node = new LinkedListNode<Entry>(new Entry(
-            connection, connection.Features.GetRequiredFeature<ListenerFeature>(), connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>()));
+            connection,
+            connection.Features.GetRequiredFeature<ListenerFeature>(),
+            connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>()));
         if ((TryAdd(node) ?? overflow?.TryAdd(node) ?? TryReplaceIdle(node) ?? overflow?.TryReplaceIdle(node)) is not { } owner)
         {
             return;

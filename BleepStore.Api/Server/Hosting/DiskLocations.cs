@@ -48,7 +48,8 @@ internal sealed class DiskLocations(BleepStoreOptions options)
     /// </summary>
     public async Task<bool> HasStoreAsync(CancellationToken cancellationToken)
     {
-        var checks = All.Select(path => Task.Factory.StartNew(() => StorageRoot.IsThere(path), cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default));
+        var checks = All.Select(
+            path => Task.Factory.StartNew(() => StorageRoot.IsThere(path), cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default));
         await foreach (var check in Task.WhenEach(checks.Select(check => check.WaitAsync(Timeout, cancellationToken))))
         {
             if (check.IsCompletedSuccessfully && await check)

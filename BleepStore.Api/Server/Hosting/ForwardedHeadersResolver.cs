@@ -33,7 +33,9 @@ internal sealed partial class ForwardedHeadersResolver(BleepStoreOptions options
     }
 
     public static ImmutableArray<IPNetwork> ParseNetworks(ImmutableArray<string> texts)
-        => [.. texts.Select(text => NetworkAddress.TryParse(text, out var network) ? network : throw new ConfigurationException($"server.trusted_proxies = {text}"))];
+        => [.. texts.Select(text => NetworkAddress.TryParse(text, out var network)
+            ? network
+            : throw new ConfigurationException($"server.trusted_proxies = {text}"))];
 
     /// <summary>Replaces the proxy's connection details with the client's.</summary>
     /// <param name="isFromProxy">Whether the connection is from a trusted proxy.</param>

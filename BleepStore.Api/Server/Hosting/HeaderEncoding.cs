@@ -59,7 +59,8 @@ internal sealed unsafe class HeaderEncoding : Encoding
     }
 
     private static string ReadLength(ReadOnlySpan<byte> bytes)
-        => (long.TryParse(bytes, NumberStyles.None, CultureInfo.InvariantCulture, out var length) ? length : S3RequestParser.InvalidLength).ToString(CultureInfo.InvariantCulture);
+        => (long.TryParse(bytes, NumberStyles.None, CultureInfo.InvariantCulture, out var length) ? length : S3RequestParser.InvalidLength)
+            .ToString(CultureInfo.InvariantCulture);
 
     // Returns a range of ASCII bytes that need no conversion.
     private static SearchValues<byte> Ascii(char from, char except = '\0')

@@ -42,5 +42,8 @@ internal sealed record HostEnvironmentValues
     public HostEnvironmentValues WithClusterRootKey(BleepStoreOptions options)
         => options.Cluster is not { } cluster || options.Encryption.RootKeyFile is not null || Variables.ContainsKey(RootKeyFile.EnvironmentVariable)
             ? this
-            : this with { Variables = new Dictionary<string, string>(Variables) { [RootKeyFile.EnvironmentVariable] = ClusterNode.DeriveRootKey(cluster.Secret) } };
+            : this with
+            {
+                Variables = new Dictionary<string, string>(Variables) { [RootKeyFile.EnvironmentVariable] = ClusterNode.DeriveRootKey(cluster.Secret) },
+            };
 }

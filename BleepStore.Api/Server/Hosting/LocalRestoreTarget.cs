@@ -34,7 +34,8 @@ internal sealed class LocalRestoreTarget : RestoreTarget
         if (File.Exists(database) || SqliteDatabase.HasWal(database))
         {
             throw new StartException(
-                ExitCodes.StoreUnavailable, $"A store already exists at {database}. Restore to an empty location, or move the existing store, including its -wal file.");
+                ExitCodes.StoreUnavailable,
+                $"A store already exists at {database}. Restore to an empty location, or move the existing store, including its -wal file.");
         }
 
         if (File.Exists(database + UnfinishedSuffix))
@@ -71,7 +72,8 @@ internal sealed class LocalRestoreTarget : RestoreTarget
             });
             var boot = await BeginBootAsync(metadata, highestBoot, cancellationToken);
             root.Claim(storeId, boot);
-            return new LocalRestoreTarget(database, metadata, new LocalObjectStorage(root, packs: new PackOptions { Threshold = (int)options.Storage.LocalPackThreshold }));
+            return new LocalRestoreTarget(
+                database, metadata, new LocalObjectStorage(root, packs: new PackOptions { Threshold = (int)options.Storage.LocalPackThreshold }));
         }
         catch
         {
@@ -130,7 +132,8 @@ internal sealed class LocalRestoreTarget : RestoreTarget
     private static bool IsStorageEntry(string path) => Path.GetFileName(path) switch
     {
         "packs" or ".tmp" or ".multipart" or StorageRoot.IdentityFile => true,
-        [_, _] => Directory.Exists(path) && Directory.EnumerateFiles(path, "*", SearchOption.AllDirectories).All(file => BlobId.TryParse(Path.GetFileName(file), out _)),
+        [_, _] => Directory.Exists(path)
+            && Directory.EnumerateFiles(path, "*", SearchOption.AllDirectories).All(file => BlobId.TryParse(Path.GetFileName(file), out _)),
         _ => false,
     };
 }

@@ -44,11 +44,13 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
                 || !(await metadata.ListAccountsAsync(after: null, limit: 1, cancellationToken)).IsEmpty)
             {
                 throw new StartException(
-                    ExitCodes.StoreUnavailable, $"A store already exists at {options.Metadata.Location}. Restore to an empty location, or remove the existing store.");
+                    ExitCodes.StoreUnavailable,
+                    $"A store already exists at {options.Metadata.Location}. Restore to an empty location, or remove the existing store.");
             }
 
             storageFactory = await new StoragePairing(options, metadata, environment).OpenAsync(DiskAccess.Serve, cancellationToken);
-            var mark = await metadata.ExecuteAsync(new StartBoot { Time = TimeProvider.System.GetUtcNow(), Node = RestoreMarkerNode, RootHighestBoot = 0 }, cancellationToken);
+            var mark = await metadata.ExecuteAsync(
+                new StartBoot { Time = TimeProvider.System.GetUtcNow(), Node = RestoreMarkerNode, RootHighestBoot = 0 }, cancellationToken);
             await storageFactory.ClaimAsync(storeId, await BeginBootAsync(metadata, highestBoot, cancellationToken), cancellationToken);
             return new MarkedRestoreTarget(metadata, await storageFactory.OpenAsync(cancellationToken), mark);
         }
@@ -68,13 +70,15 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
         {
             throw new StartException(
                 ExitCodes.StoreUnavailable,
-                $"The restore to {name} is incomplete. If it is no longer running, remove the partial metadata and object data, then run bleepstore restore again.");
+                $"The restore to {name} is incomplete. "
+                + "If it is no longer running, remove the partial metadata and object data, then run bleepstore restore again.");
         }
     }
 
     /// <inheritdoc/>
     public override async Task FinishAsync()
-        => await Metadata.ExecuteAsync(new MarkBootSwept { Time = TimeProvider.System.GetUtcNow(), Node = RestoreMarkerNode, Boot = _markerBoot }, CancellationToken.None);
+        => await Metadata.ExecuteAsync(
+            new MarkBootSwept { Time = TimeProvider.System.GetUtcNow(), Node = RestoreMarkerNode, Boot = _markerBoot }, CancellationToken.None);
 
     private static async Task RequireEmptyStorageAsync(BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {

@@ -50,7 +50,8 @@ internal static class MetadataStoreFactory
             MetadataEngine.Sqlite => OpenSqlite(options, environment, isReadOnly, newStoreId),
             MetadataEngine.Memory => new MemoryMetadataStore(),
             _ => await SharedMetadataStore.OpenAsync(
-                await (options.Etcd.Cluster is null ? StartupRetries : QuorumRetries).ReadAsync(token => OpenRowsOnceAsync(options, environment, node, isReadOnly, token), cancellationToken),
+                await (options.Etcd.Cluster is null ? StartupRetries : QuorumRetries)
+                    .ReadAsync(token => OpenRowsOnceAsync(options, environment, node, isReadOnly, token), cancellationToken),
                 new SharedStoreOptions
                 {
                     NewStoreId = newStoreId,
@@ -85,13 +86,18 @@ internal static class MetadataStoreFactory
 
     // Separate methods ensure that only the selected engine's client assembly is loaded.
     private static ValueTask<IRowStore> OpenRowsAsync(
-        MetadataOptions options, HostEnvironmentValues environment, ClusterNode? node, bool isReadOnly, CancellationToken cancellationToken) => options.Engine switch
+        MetadataOptions options, HostEnvironmentValues environment, ClusterNode? node, bool isReadOnly, CancellationToken cancellationToken)
+        => options.Engine switch
         {
             MetadataEngine.Local => OpenLocalAsync(options),
             MetadataEngine.Postgres => OpenPostgresAsync(options.Postgres, environment, isReadOnly, cancellationToken),
             MetadataEngine.DynamoDb => OpenDynamoDbAsync(options.DynamoDb, environment, cancellationToken),
-            MetadataEngine.Firestore => RuntimeFeature.IsDynamicCodeSupported ? OpenFirestoreAsync(options.Firestore, environment, cancellationToken) : throw NotInNativeBinary("firestore"),
-            MetadataEngine.Cosmos => RuntimeFeature.IsDynamicCodeSupported ? OpenCosmosAsync(options.Cosmos, environment, cancellationToken) : throw NotInNativeBinary("cosmos"),
+            MetadataEngine.Firestore => RuntimeFeature.IsDynamicCodeSupported
+                ? OpenFirestoreAsync(options.Firestore, environment, cancellationToken)
+                : throw NotInNativeBinary("firestore"),
+            MetadataEngine.Cosmos => RuntimeFeature.IsDynamicCodeSupported
+                ? OpenCosmosAsync(options.Cosmos, environment, cancellationToken)
+                : throw NotInNativeBinary("cosmos"),
             MetadataEngine.Etcd => OpenEtcdAsync(options.Etcd, environment.Time, node, cancellationToken),
             _ => throw new ArgumentOutOfRangeException(nameof(options), options.Engine, "Unsupported metadata engine."),
         };
@@ -109,9 +115,11 @@ internal static class MetadataStoreFactory
         ProcessFatalErrors.Instance.End);
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The metadata store owns the row store.")]
-    private static ValueTask<IRowStore> OpenLocalAsync(MetadataOptions options) => ValueTask.FromResult<IRowStore>(new LocalRowStore(options.LocalRoot, ProcessFatalErrors.Instance.End));
+    private static ValueTask<IRowStore> OpenLocalAsync(MetadataOptions options)
+        => ValueTask.FromResult<IRowStore>(new LocalRowStore(options.LocalRoot, ProcessFatalErrors.Instance.End));
 
-    private static async ValueTask<IRowStore> OpenPostgresAsync(PostgresOptions options, HostEnvironmentValues environment, bool isReadOnly, CancellationToken cancellationToken)
+    private static async ValueTask<IRowStore> OpenPostgresAsync(
+        PostgresOptions options, HostEnvironmentValues environment, bool isReadOnly, CancellationToken cancellationToken)
     {
         var passwordProvider = options.UseManagedIdentity ? await OpenEntraPasswordAsync(options, environment, cancellationToken) : null;
         try
@@ -125,7 +133,8 @@ internal static class MetadataStoreFactory
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static Task<Func<CancellationToken, ValueTask<string>>> OpenEntraPasswordAsync(PostgresOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    private static Task<Func<CancellationToken, ValueTask<string>>> OpenEntraPasswordAsync(
+        PostgresOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
         => AzureCredentials.OpenPostgresAsync(options.ConnectionString!, environment.Variables, environment.Time, cancellationToken);
 
     private static async ValueTask<IRowStore> OpenDynamoDbAsync(DynamoDbOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
@@ -134,22 +143,33 @@ internal static class MetadataStoreFactory
         var credentials = access.GetCredentials("DynamoDB");
         // Get credentials now, so that startup can tell an authentication failure from an outage.
         await credentials.GetCredentialsAsync().WaitAsync(cancellationToken);
-        return await DynamoRowStore.OpenAsync(new DynamoOptions(options.Table, access.Region ?? DefaultRegion, access.EndpointUrl, credentials), cancellationToken);
+        return await DynamoRowStore.OpenAsync(
+            new DynamoOptions(options.Table, access.Region ?? DefaultRegion, access.EndpointUrl, credentials), cancellationToken);
     }
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The metadata store owns the row store.")]
-    private static async ValueTask<IRowStore> OpenFirestoreAsync(FirestoreMetadataOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    private static async ValueTask<IRowStore> OpenFirestoreAsync(
+        FirestoreMetadataOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         var emulator = environment.Variables.FindVariable(FirestoreMetadataOptions.EmulatorVariable);
         var credentials = await GoogleCredentials.FindAsync(
-            GoogleCredentials.FirestoreScope, options.CredentialsFile, options.UseManagedIdentity, isGoogle: emulator is null, environment.Variables, environment.Time, cancellationToken);
+            GoogleCredentials.FirestoreScope,
+            options.CredentialsFile,
+            options.UseManagedIdentity,
+            isGoogle: emulator is null,
+            environment.Variables,
+            environment.Time,
+            cancellationToken);
         if (credentials is null && emulator is null)
         {
             throw new StartException(
-                ExitCodes.Usage, "No Firestore credentials found. Set metadata.firestore.use_managed_identity, metadata.firestore.credentials_file or GOOGLE_APPLICATION_CREDENTIALS.");
+                ExitCodes.Usage,
+                "No Firestore credentials found. "
+                + "Set metadata.firestore.use_managed_identity, metadata.firestore.credentials_file or GOOGLE_APPLICATION_CREDENTIALS.");
         }
 
-        return new FirestoreRowStore(new FirestoreOptions(options.Project!, options.Database, options.Collection, emulator, credentials is null ? null : credentials.GetTokenAsync));
+        return new FirestoreRowStore(
+            new FirestoreOptions(options.Project!, options.Database, options.Collection, emulator, credentials is null ? null : credentials.GetTokenAsync));
     }
 
     private static async ValueTask<IRowStore> OpenCosmosAsync(CosmosDbOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
@@ -161,7 +181,8 @@ internal static class MetadataStoreFactory
                 Service = options.Service,
                 Credential = options.ManagedIdentityEndpoint is null
                     ? null
-                    : await AzureCredentials.OpenAsync(AzureCredentials.CosmosScopeOf(new Uri(options.ManagedIdentityEndpoint)), environment.Variables, environment.Time, cancellationToken),
+                    : await AzureCredentials.OpenAsync(
+                        AzureCredentials.CosmosScopeOf(new Uri(options.ManagedIdentityEndpoint)), environment.Variables, environment.Time, cancellationToken),
             };
             return await CosmosRowStore.OpenAsync(connection, cancellationToken);
         }
@@ -172,7 +193,8 @@ internal static class MetadataStoreFactory
     }
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The metadata store owns the row store.")]
-    private static async ValueTask<IRowStore> OpenEtcdAsync(EtcdMetadataOptions options, TimeProvider time, ClusterNode? node, CancellationToken cancellationToken)
+    private static async ValueTask<IRowStore> OpenEtcdAsync(
+        EtcdMetadataOptions options, TimeProvider time, ClusterNode? node, CancellationToken cancellationToken)
         => node?.OpenRows(time)
             ?? (options.Cluster is { } cluster
                 ? ClusterNode.OpenRowsForCommand(cluster, time)

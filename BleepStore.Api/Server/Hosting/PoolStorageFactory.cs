@@ -64,7 +64,8 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
                 && (map is null ? !backends.Contains(Placement.BackendName) : node.Length > 0 && entries.All(entry => entry.Node != node)),
             MayStartEmpty = request.AcceptsEmptyStorage || request.Cluster is not null,
             Drained = [.. map?.Disks.Where(entry => entry.State == DiskState.Drained).Select(entry => entry.Id) ?? []],
-            OfOtherNodes = entries.Where(entry => node.Length > 0 && entry.Node.Length > 0 && entry.Node != node).ToImmutableDictionary(entry => entry.Id, entry => entry.Node),
+            OfOtherNodes = entries.Where(entry => node.Length > 0 && entry.Node.Length > 0 && entry.Node != node)
+                .ToImmutableDictionary(entry => entry.Id, entry => entry.Node),
             MinFree = options.Storage.MinFree,
 
             // Packs are files that hold many small blobs. Offline commands turn off pack compaction, so that nothing except a requested
@@ -75,7 +76,8 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
         };
         var remembered = DiskDiscovery.ReadList(settings);
         settings = settings with { Directories = locations.FindConfigured(remembered, settings.Drained) };
-        if (remembered.IsEmpty && options.Cluster is null && options.Storage.Disks.IsEmpty && !File.Exists(Path.Join(locations.SingleDirectory, DiskIdentity.FileName)))
+        var hasNoListedDisks = remembered.IsEmpty && options.Cluster is null && options.Storage.Disks.IsEmpty;
+        if (hasNoListedDisks && !File.Exists(Path.Join(locations.SingleDirectory, DiskIdentity.FileName)))
         {
             // The node's disk list (disks.json) was left behind by a store that has been deleted, so the current store has no pool.
             return null;
@@ -99,7 +101,8 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
         var all = request.Cluster is null ? disks : await request.Cluster.ShareDisksAsync(disks, time, cancellationToken);
         try
         {
-            var pool = await PoolObjectStorage.OpenAsync(all, new MetadataPoolCatalog(metadata, time), settings, hasLegacyBlobs, time, request.CreateLogger(), cancellationToken);
+            var pool = await PoolObjectStorage.OpenAsync(
+                all, new MetadataPoolCatalog(metadata, time), settings, hasLegacyBlobs, time, request.CreateLogger(), cancellationToken);
             request.Cluster?.Pool = pool;
             disks.IsDrained = id => pool.Context.Layout.Map.Find(id)?.State == DiskState.Drained;
             _isOpened = true;
@@ -117,14 +120,16 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
     // In-memory metadata has no lasting identity, so it adopts the store ID recorded on the disks.
     private static string FindStoreId(IMetadataStore metadata, DiskLocations locations) => metadata.IsDurable
         ? metadata.StoreId
-        : locations.All.Select(path => StorageRoot.ReadIdentity(new PhysicalFileSystem(), path)?.StoreId).FirstOrDefault(id => id is not null) ?? metadata.StoreId;
+        : locations.All.Select(path => StorageRoot.ReadIdentity(new PhysicalFileSystem(), path)?.StoreId).FirstOrDefault(id => id is not null)
+            ?? metadata.StoreId;
 
     // Reject configuration mistakes before any directory is initialized as a disk, so that the operator only has to correct the
     // configuration.
     private static void CheckFirstStart(Request request, LocalDiskSettings settings, DiskLocations locations, bool hasLegacyBlobs)
     {
         var (listed, single) = (request.Options.Storage.Disks, locations.SingleDirectory);
-        if (hasLegacyBlobs && !request.AcceptsEmptyStorage && !listed.IsEmpty && !listed.Any(StorageRoot.IsThere) && (request.Cluster is null || StorageRoot.IsThere(single)))
+        var needsExistingObjects = hasLegacyBlobs && !request.AcceptsEmptyStorage;
+        if (needsExistingObjects && !listed.IsEmpty && !listed.Any(StorageRoot.IsThere) && (request.Cluster is null || StorageRoot.IsThere(single)))
         {
             throw new StartException(
                 ExitCodes.StoreUnavailable,
@@ -135,7 +140,8 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
 
         if (request.Options is { Cluster: null, Storage.Pool.Code: { } code } && !listed.IsEmpty && code.Width > settings.Directories.Length)
         {
-            throw new StartException(ExitCodes.Usage, $"storage.code {code} needs {code.Width} disks, but only {listed.Length} are listed. Nothing was changed.");
+            throw new StartException(
+                ExitCodes.Usage, $"storage.code {code} needs {code.Width} disks, but only {listed.Length} are listed. Nothing was changed.");
         }
     }
 

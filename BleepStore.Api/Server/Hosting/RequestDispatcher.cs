@@ -40,7 +40,8 @@ internal sealed class RequestDispatcher(
     // RequestAborted alone is not enough: Kestrel cancels that token asynchronously, and never cancels it if the connection closed right
     // after a response.
     private static bool IsConnectionClosed(HttpContext context)
-        => context.Features.Get<IConnectionLifetimeFeature>() is { ConnectionClosed.IsCancellationRequested: true } || context.RequestAborted.IsCancellationRequested;
+        => context.Features.Get<IConnectionLifetimeFeature>() is { ConnectionClosed.IsCancellationRequested: true }
+            || context.RequestAborted.IsCancellationRequested;
 
     private async Task DispatchAsync(HttpContext context, ListenerFeature listener)
     {
@@ -86,7 +87,9 @@ internal sealed class RequestDispatcher(
                 return;
             }
 
-            await (isAdmin ? consoleApi.CanHandle(context) ? consoleApi.HandleAsync(context) : admin.InvokeAsync(context) : query.CanHandle(context) ? query.InvokeAsync(context) : s3.InvokeAsync(context));
+            await (isAdmin
+                ? consoleApi.CanHandle(context) ? consoleApi.HandleAsync(context) : admin.InvokeAsync(context)
+                : query.CanHandle(context) ? query.InvokeAsync(context) : s3.InvokeAsync(context));
         }
         finally
         {

@@ -33,7 +33,8 @@ internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage st
         MinioDataDirectory.Reject(options);
         if (options.Cluster is { } cluster && (Directory.Exists(cluster.ReplicaDirectory) || Directory.Exists(Path.Join(cluster.Directory, "etcd"))))
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"A cluster node already exists at {cluster.Directory}. Restore to an empty location, or move that directory.");
+            throw new StartException(
+                ExitCodes.StoreUnavailable, $"A cluster node already exists at {cluster.Directory}. Restore to an empty location, or move that directory.");
         }
 
         // On a cluster node, the restore creates a standalone store. The node converts that store to a cluster at its first startup.
@@ -44,7 +45,8 @@ internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage st
                 ? await LocalRestoreTarget.AcquireAsync(options, storeId, highestBoot, cancellationToken)
                 : await MarkedRestoreTarget.AcquireAsync(options, environment, storeId, highestBoot, cancellationToken);
         }
-        catch (Exception e) when (e is MetadataUnavailableException or MetadataFormatException or InvalidDataException or IOException or UnauthorizedAccessException or PoolChangeException)
+        catch (Exception e) when (e is MetadataUnavailableException or MetadataFormatException or InvalidDataException or IOException
+            or UnauthorizedAccessException or PoolChangeException)
         {
             throw new StartException(ExitCodes.StoreUnavailable, $"Cannot open the restore target. {e.Message}", e);
         }

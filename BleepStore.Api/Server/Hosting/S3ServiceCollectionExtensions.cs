@@ -134,13 +134,15 @@ internal static class S3ServiceCollectionExtensions
         services.AddSingleton(provider =>
         {
             var (delivery, targets) = (provider.GetRequiredService<EventDelivery>(), provider.GetRequiredService<DeliverySettings>());
-            return new EventSubscribers([.. targets.Targets.Select(target => target.Name)], () => delivery.GlobalTargets, () => delivery.FullTargets, delivery.OnCommitted)
+            return new EventSubscribers(
+                [.. targets.Targets.Select(target => target.Name)], () => delivery.GlobalTargets, () => delivery.FullTargets, delivery.OnCommitted)
             {
                 Accounts = targets.TargetAccounts,
             };
         });
         services.AddSingleton<EventIntents>();
-        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<WriteQueue>(provider, new WriteQueueSettings(provider.GetRequiredService<DeliverySettings>().Consistency)));
+        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<WriteQueue>(
+            provider, new WriteQueueSettings(provider.GetRequiredService<DeliverySettings>().Consistency)));
         services.AddHostedService(provider => provider.GetRequiredService<WriteQueue>());
         services.TryAddSingleton(DeletionSettings.Default);
         services.AddSingleton<OrphanScanner>();

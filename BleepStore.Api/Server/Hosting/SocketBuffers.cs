@@ -27,7 +27,8 @@ internal sealed class SocketBuffers(IMemoryPoolFactory<byte> fallback, int maxBl
         var own = services.Last(service => service.ServiceType == typeof(IMemoryPoolFactory<byte>));
         var maxBlocks = (int)(Math.Min(MaxBytes, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / HeapShare) / BlockBytes);
         services.AddSingleton<IMemoryPoolFactory<byte>>(provider => new SocketBuffers(
-            (IMemoryPoolFactory<byte>)(own.ImplementationFactory?.Invoke(provider) ?? ActivatorUtilities.CreateInstance(provider, own.ImplementationType!)), maxBlocks));
+            (IMemoryPoolFactory<byte>)(own.ImplementationFactory?.Invoke(provider) ?? ActivatorUtilities.CreateInstance(provider, own.ImplementationType!)),
+            maxBlocks));
     }
 
     /// <inheritdoc/>
@@ -43,7 +44,8 @@ internal sealed class SocketBuffers(IMemoryPoolFactory<byte> fallback, int maxBl
         // Report the size of Kestrel's own buffers, because the large buffers may all be in use.
         public override int MaxBufferSize => small.MaxBufferSize;
 
-        public override IMemoryOwner<byte> Rent(int minBufferSize = -1) => (minBufferSize <= MaxBufferSize ? large.TryRent() : null) ?? small.Rent(minBufferSize);
+        public override IMemoryOwner<byte> Rent(int minBufferSize = -1)
+            => (minBufferSize <= MaxBufferSize ? large.TryRent() : null) ?? small.Rent(minBufferSize);
 
         protected override void Dispose(bool disposing) => small.Dispose();
     }

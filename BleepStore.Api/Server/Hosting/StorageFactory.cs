@@ -92,7 +92,8 @@ internal abstract class StorageFactory : IAsyncDisposable
         string path, bool mayWrite, HostEnvironmentValues environment, CancellationToken cancellationToken)
         => SqliteObjectStorage.OpenAsync(path, mayWrite, environment.Time, cancellationToken);
 
-    private static async ValueTask<GatewayObjectStorage> OpenAwsAsync(AwsStorageOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    private static async ValueTask<GatewayObjectStorage> OpenAwsAsync(
+        AwsStorageOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         var access = options.AccessKeyId is null
             ? S3Access.Read(options.EndpointUrl, options.Region, options.UseManagedIdentity, environment.Variables)
@@ -110,16 +111,23 @@ internal abstract class StorageFactory : IAsyncDisposable
         if (options.UseManagedIdentity)
         {
             var endpoint = options.FindEndpoint(environment.Variables)
-                ?? throw new StartException(ExitCodes.Usage, "storage.azure.use_managed_identity requires an account name in storage.azure.account or an HTTPS URL in storage.azure.endpoint_url.");
+                ?? throw new StartException(
+                    ExitCodes.Usage,
+                    "storage.azure.use_managed_identity requires an account name in storage.azure.account or an HTTPS URL in storage.azure.endpoint_url.");
             var credentials = await AzureCredentials.OpenAsync(AzureCredentials.StorageScope, environment.Variables, environment.Time, cancellationToken);
             return await GatewayObjectStorage.OpenAsync(
-                AzureObjectStorage.ConnectAs(credentials, endpoint, options.Container!, options.Prefix), cancellationToken, time: environment.Time, naming: options.Naming);
+                AzureObjectStorage.ConnectAs(credentials, endpoint, options.Container!, options.Prefix),
+                cancellationToken,
+                time: environment.Time,
+                naming: options.Naming);
         }
 
         var connection = options.FindConnectionString(environment.Variables)
             ?? throw new StartException(
                 ExitCodes.Usage,
-                "No Azure credentials found. Set storage.azure.use_managed_identity, storage.azure.connection_string, AZURE_STORAGE_CONNECTION_STRING, or AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY.");
+                "No Azure credentials found. "
+                + "Set storage.azure.use_managed_identity, storage.azure.connection_string, AZURE_STORAGE_CONNECTION_STRING, "
+                + "or AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY.");
         try
         {
             return await AzureObjectStorage.OpenAsync(connection, options.Container!, options.Prefix, environment.Time, cancellationToken, options.Naming);
@@ -130,7 +138,8 @@ internal abstract class StorageFactory : IAsyncDisposable
         }
     }
 
-    private static ValueTask<GatewayObjectStorage> OpenGcpAsync(GcpStorageOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    private static ValueTask<GatewayObjectStorage> OpenGcpAsync(
+        GcpStorageOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         // Google's SDK requires dynamic code. This check lets Native AOT trim the rest of the method.
         if (!RuntimeFeature.IsDynamicCodeSupported)
@@ -144,15 +153,26 @@ internal abstract class StorageFactory : IAsyncDisposable
         {
             var isGoogle = options.EndpointUrl is null;
             var credentials = await GoogleCredentials.FindAsync(
-                GcsObjectStorage.Scope, options.CredentialsFile, options.UseManagedIdentity, isGoogle, environment.Variables, environment.Time, cancellationToken);
+                GcsObjectStorage.Scope,
+                options.CredentialsFile,
+                options.UseManagedIdentity,
+                isGoogle,
+                environment.Variables,
+                environment.Time,
+                cancellationToken);
             if (credentials is null && isGoogle)
             {
                 throw new StartException(
-                    ExitCodes.Usage, "No Google Cloud Storage credentials found. Set storage.gcp.use_managed_identity, storage.gcp.credentials_file or GOOGLE_APPLICATION_CREDENTIALS.");
+                    ExitCodes.Usage,
+                    "No Google Cloud Storage credentials found. "
+                    + "Set storage.gcp.use_managed_identity, storage.gcp.credentials_file or GOOGLE_APPLICATION_CREDENTIALS.");
             }
 
             return await GatewayObjectStorage.OpenAsync(
-                GcsObjectStorage.ConnectAs(credentials?.Provider, options.EndpointUrl, options.Bucket!, options.Prefix), cancellationToken, time: environment.Time, naming: options.Naming);
+                GcsObjectStorage.ConnectAs(credentials?.Provider, options.EndpointUrl, options.Bucket!, options.Prefix),
+                cancellationToken,
+                time: environment.Time,
+                naming: options.Naming);
         }
     }
 
@@ -194,7 +214,8 @@ internal abstract class StorageFactory : IAsyncDisposable
 
     private sealed class Memory(long? maxSize) : StorageFactory
     {
-        public override ValueTask<IObjectStorage> OpenAsync(CancellationToken cancellationToken) => ValueTask.FromResult<IObjectStorage>(new MemoryObjectStorage(maxSize));
+        public override ValueTask<IObjectStorage> OpenAsync(CancellationToken cancellationToken)
+            => ValueTask.FromResult<IObjectStorage>(new MemoryObjectStorage(maxSize));
 
         public override ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }

@@ -41,7 +41,8 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
         var storage = options.Storage;
         var backends = await metadata.ListBackendsAsync(cancellationToken);
         var configured = storage.Backend.ToString().ToLowerInvariant();
-        if (backends.Select(backend => backend == Placement.BackendName ? LocalObjectStorage.BackendName : backend).FirstOrDefault(backend => backend != configured) is { } other)
+        var usedBackends = backends.Select(backend => backend == Placement.BackendName ? LocalObjectStorage.BackendName : backend);
+        if (usedBackends.FirstOrDefault(backend => backend != configured) is { } other)
         {
             throw new StartException(
                 ExitCodes.StoreUnavailable,
@@ -52,12 +53,18 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
         // A cluster node may start with empty disks only if a peer can refill them.
         var mustExist = !backends.IsEmpty && !AcceptsEmptyStorage && storage.Backend != StorageBackend.Memory;
         if (mustExist && Cluster is not null && !storage.IsRemote
-            && !await new DiskLocations(options).HasStoreAsync(cancellationToken) && !await Cluster.WaitForPeerStorageAsync(environment.Time, cancellationToken))
+            && !await new DiskLocations(options).HasStoreAsync(cancellationToken)
+            && !await Cluster.WaitForPeerStorageAsync(environment.Time, cancellationToken))
         {
             throw EmptyStorage();
         }
 
-        var request = new PoolStorageFactory.Request(options, metadata, access, environment) { Cluster = Cluster, AcceptsEmptyStorage = AcceptsEmptyStorage, CreateLogger = CreateLogger };
+        var request = new PoolStorageFactory.Request(options, metadata, access, environment)
+        {
+            Cluster = Cluster,
+            AcceptsEmptyStorage = AcceptsEmptyStorage,
+            CreateLogger = CreateLogger,
+        };
         if (await PoolStorageFactory.TryAcquireAsync(request, cancellationToken) is { } pool)
         {
             return pool;
@@ -66,7 +73,8 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
         RequireNoPool(usesPool: backends.Contains(Placement.BackendName), access);
 
         // Local storage is checked before it is opened, because opening would create files in the mount point of an unmounted disk.
-        if (mustExist && !storage.IsRemote && !(storage.Backend == StorageBackend.Local ? StorageRoot.IsThere(storage.LocalRoot) : File.Exists(storage.SqlitePath)))
+        var mustExistLocally = mustExist && !storage.IsRemote;
+        if (mustExistLocally && !(storage.Backend == StorageBackend.Local ? StorageRoot.IsThere(storage.LocalRoot) : File.Exists(storage.SqlitePath)))
         {
             throw EmptyStorage();
         }
@@ -122,7 +130,8 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
 
         if (access == DiskAccess.Serve && options.Storage.Pool.Code is { Width: > 1 } code)
         {
-            throw new StartException(ExitCodes.Usage, $"storage.code {code} needs {code.Width} disks. List their directories on the command line or in storage.disks.");
+            throw new StartException(
+                ExitCodes.Usage, $"storage.code {code} needs {code.Width} disks. List their directories on the command line or in storage.disks.");
         }
     }
 

@@ -114,7 +114,10 @@ internal static partial class StoreOpener
             await using var storageFactory = await pairing.OpenAsync(mayRepair ? DiskAccess.Repair : DiskAccess.ReadOnly, cancellationToken);
             var ownership = await pairing.CreateOwnershipAsync(storageFactory, cancellationToken);
             await ownership.VerifyAsync(cancellationToken);
-            return new OfflineStore(metadata, await storageFactory.OpenAsync(cancellationToken), NoBoot, ownership) { Disks = (storageFactory as PoolStorageFactory)?.Disks };
+            return new OfflineStore(metadata, await storageFactory.OpenAsync(cancellationToken), NoBoot, ownership)
+            {
+                Disks = (storageFactory as PoolStorageFactory)?.Disks,
+            };
         }
         catch
         {
@@ -132,7 +135,11 @@ internal static partial class StoreOpener
         try
         {
             var rootKey = await OpenRootKeyAsync(options, environment, store.Metadata, cancellationToken);
-            return new OpenedStore(store.Metadata, store.Storage, store.Metadata.StoreId, store.Boot, rootKey) { Ownership = store.Ownership, Disks = store.Disks };
+            return new OpenedStore(store.Metadata, store.Storage, store.Metadata.StoreId, store.Boot, rootKey)
+            {
+                Ownership = store.Ownership,
+                Disks = store.Disks,
+            };
         }
         catch
         {
@@ -147,8 +154,12 @@ internal static partial class StoreOpener
     {
         RequireRestored(options.Metadata);
         MetadataRecovery.RequireMetadata(options);
-        await using var conversion = options.Cluster is null ? null : await ClusterConversion.BeginAsync(options.Cluster, options.Metadata, options.Storage.IsRemote);
-        var cluster = options.Cluster is null ? null : await JoinAsync(options.Cluster, hasExistingStore: conversion is not null, options, environment, cancellationToken);
+        await using var conversion = options.Cluster is null
+            ? null
+            : await ClusterConversion.BeginAsync(options.Cluster, options.Metadata, options.Storage.IsRemote);
+        var cluster = options.Cluster is null
+            ? null
+            : await JoinAsync(options.Cluster, hasExistingStore: conversion is not null, options, environment, cancellationToken);
         IMetadataStore? metadata = null;
         StorageFactory? storageFactory = null;
         IObjectStorage? storage = null;
@@ -156,7 +167,8 @@ internal static partial class StoreOpener
         try
         {
             metadata = await MetadataStoreFactory.OpenAsync(
-                options.Metadata, environment, isReadOnly: false, cancellationToken, conversion?.StoreId, cluster, (level, message) => LogMigration(options, environment, level, message));
+                options.Metadata, environment, isReadOnly: false, cancellationToken, conversion?.StoreId, cluster,
+                (level, message) => LogMigration(options, environment, level, message));
             if (conversion is not null)
             {
                 await conversion.CopyRowsAsync(metadata, options, environment, cancellationToken);
@@ -185,11 +197,7 @@ internal static partial class StoreOpener
                 await conversion.FinishAsync();
             }
 
-            using (var rotation = RootKeyRotation.Of(options, environment, metadata, rootKey))
-            {
-                await rotation.FinishAsync(cancellationToken);
-            }
-
+            await FinishRotationAsync(options, environment, metadata, rootKey, cancellationToken);
             await new StoreSeeding(metadata, rootKey, options, environment).SeedAsync(cancellationToken);
             await RenewOwnershipAsync(ownership, cancellationToken);
             return new OpenedStore(metadata, storage, storeId, boot, rootKey)
@@ -213,8 +221,16 @@ internal static partial class StoreOpener
         }
     }
 
+    private static async Task FinishRotationAsync(
+        BleepStoreOptions options, HostEnvironmentValues environment, IMetadataStore metadata, RootKey rootKey, CancellationToken cancellationToken)
+    {
+        using var rotation = RootKeyRotation.Of(options, environment, metadata, rootKey);
+        await rotation.FinishAsync(cancellationToken);
+    }
+
     [SuppressMessage("Reliability", "CA2000", Justification = "The node owns the logger factory.")]
-    private static async Task<ClusterNode> JoinAsync(ClusterSettings cluster, bool hasExistingStore, BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    private static async Task<ClusterNode> JoinAsync(
+        ClusterSettings cluster, bool hasExistingStore, BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         if (options.Storage.Backend is StorageBackend.Memory or StorageBackend.Sqlite)
         {
@@ -224,7 +240,8 @@ internal static partial class StoreOpener
         // The cluster node gets its own loggers, because it starts before the server's loggers exist and stops after they are disposed.
         var hasBlobs = await new DiskLocations(options).HasStoreAsync(cancellationToken);
         var loggers = CreateLoggers(options, environment);
-        return await ClusterNode.StartAsync(cluster, hasBlobs, hasExistingStore, environment.Time, loggers, ProcessFatalErrors.Instance.Leave, cancellationToken);
+        return await ClusterNode.StartAsync(
+            cluster, hasBlobs, hasExistingStore, environment.Time, loggers, ProcessFatalErrors.Instance.Leave, cancellationToken);
     }
 
     private static ILoggerFactory CreateLoggers(BleepStoreOptions options, HostEnvironmentValues environment)
@@ -262,7 +279,8 @@ internal static partial class StoreOpener
     // restore from being run again.
     private static void RequireRestored(MetadataOptions options)
     {
-        if ((options.Engine == MetadataEngine.Sqlite || options.Etcd.Cluster is not null) && !File.Exists(options.SqlitePath) && File.Exists(options.SqlitePath + LocalRestoreTarget.UnfinishedSuffix))
+        var usesSqliteFile = options.Engine == MetadataEngine.Sqlite || options.Etcd.Cluster is not null;
+        if (usesSqliteFile && !File.Exists(options.SqlitePath) && File.Exists(options.SqlitePath + LocalRestoreTarget.UnfinishedSuffix))
         {
             throw new StartException(
                 ExitCodes.StoreUnavailable, $"The restore to {Path.GetFullPath(options.SqlitePath)} is incomplete. Run 'bleepstore restore' again.");
@@ -332,7 +350,8 @@ internal static partial class StoreOpener
             if (options.Cluster is not null && RootKey.IdOf(credential.WrappedSecret.Span) is var needed && !rootKey.Includes(needed))
             {
                 throw new RootKeyException(
-                    $"The cluster needs root key {needed}, but the root key in use is {rootKey.Id}. If you changed cluster.secret, set cluster.previous_secret to its old value.");
+                    $"The cluster needs root key {needed}, but the root key in use is {rootKey.Id}. "
+                    + "If you changed cluster.secret, set cluster.previous_secret to its old value.");
             }
 
             // Detect a wrong root key before it encrypts anything.
@@ -356,7 +375,9 @@ internal static partial class StoreOpener
             Time = now,
             Node = Node,
             RootHighestBoot = storageFactory.HighestBoot,
-            Server = registerServer ? new ServerRecord { Boot = 0, Name = Environment.MachineName, ProcessId = Environment.ProcessId, StartedAt = now, Beat = 1 } : null,
+            Server = registerServer
+                ? new ServerRecord { Boot = 0, Name = Environment.MachineName, ProcessId = Environment.ProcessId, StartedAt = now, Beat = 1 }
+                : null,
         };
         var boot = NodeBoot.WithRandomBase(Node, await metadata.ExecuteAsync(command, cancellationToken));
         await boot.SaveAsync(metadata, now, cancellationToken);

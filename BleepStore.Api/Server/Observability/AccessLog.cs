@@ -45,7 +45,8 @@ internal sealed partial class AccessLog(ILoggerFactory loggers) : IRequestObserv
         [LoggerMessage(
             3001,
             LogLevel.Information,
-            "request_id={RequestId} trace_id={TraceId} remote={Remote} access_key=\"{AccessKey}\" method={Method} operation={Operation} bucket=\"{Bucket}\" key=\"{Key}\" "
+            "request_id={RequestId} trace_id={TraceId} remote={Remote} access_key=\"{AccessKey}\" method={Method} "
+            + "operation={Operation} bucket=\"{Bucket}\" key=\"{Key}\" "
             + "status={Status} error={Error} bytes_in={BytesIn} bytes_out={BytesOut} duration_ms={DurationMs} user_agent=\"{UserAgent}\"",
             SkipEnabledCheck = true)]
         public static partial void Request(

@@ -22,7 +22,8 @@ internal sealed class ClockCheck(IMetadataStore metadata, TimeProvider time) : I
             var (earliest, latest) = await metadata.CheckTimeAsync(now, limit.Token);
             return earliest == latest ? HealthCheckResult.Healthy() : HealthCheckResult.Degraded(string.Create(
                 CultureInfo.InvariantCulture,
-                $"This server's clock is {(latest - earliest).TotalSeconds:0} seconds {(now == latest ? "ahead of" : "behind")} the database or cluster. Synchronize all clocks with NTP."));
+                $"This server's clock is {(latest - earliest).TotalSeconds:0} seconds {(now == latest ? "ahead of" : "behind")} "
+                + $"the database or cluster. Synchronize all clocks with NTP."));
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {

@@ -40,7 +40,8 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
         if (Path is null)
         {
             throw new RootKeyException(
-                $"The root key was not rotated because it is not stored in a file. Either the key comes from {RootKeyFile.EnvironmentVariable} or cluster.secret, or the store is in memory.");
+                $"The root key was not rotated because it is not stored in a file. "
+                + $"Either the key comes from {RootKeyFile.EnvironmentVariable} or cluster.secret, or the store is in memory.");
         }
 
         await _rotationLock.WaitAsync(cancellationToken);

@@ -28,7 +28,8 @@ internal sealed class SharedKeyGuard(IMetadataStore metadata, TimeProvider time)
         if (metadata.IsShared && await metadata.FindPropertyAsync(NextKeyProperty, cancellationToken) is { } next && next != key.Id)
         {
             throw new RootKeyException(
-                $"Another server is rotating the root key (new key ID: {next}). Wait for the rotation to finish. If that server has stopped, restart it. Then copy its root key file to this server.");
+                $"Another server is rotating the root key (new key ID: {next}). Wait for the rotation to finish. "
+                + "If that server has stopped, restart it. Then copy its root key file to this server.");
         }
 
         var location = $"{Environment.MachineName}:{(path is null ? "" : Path.GetFullPath(path))}";
@@ -46,7 +47,8 @@ internal sealed class SharedKeyGuard(IMetadataStore metadata, TimeProvider time)
         {
             throw new RootKeyException(
                 $"The root key was not rotated: {servers.Length} servers are using this store, and only this one would have the new key. "
-                + "Stop the other servers, run 'bleepstore key rotate --force', and copy the new key file to them. These steps do not apply to a cluster with several nodes, which does not support 'key rotate'.");
+                + "Stop the other servers, run 'bleepstore key rotate --force', and copy the new key file to them. "
+                + "These steps do not apply to a cluster with several nodes, which does not support 'key rotate'.");
         }
 
         if (!force && await metadata.FindPropertyAsync(LocationProperty, cancellationToken) == MultipleLocations)

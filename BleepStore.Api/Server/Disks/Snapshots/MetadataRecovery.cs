@@ -26,11 +26,13 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
     /// <exception cref="StartException">The metadata is missing.</exception>
     public static void RequireMetadata(BleepStoreOptions options)
     {
-        if (options is { Cluster: null, Metadata.IsOnDisk: true } && !HasMetadata(options.Metadata) && Array.Find(DisksOf(options), StorageRoot.IsThere) is { } disk)
+        var lacksLocalMetadata = options is { Cluster: null, Metadata.IsOnDisk: true } && !HasMetadata(options.Metadata);
+        if (lacksLocalMetadata && Array.Find(DisksOf(options), StorageRoot.IsThere) is { } disk)
         {
             throw new StartException(
                 ExitCodes.StoreUnavailable,
-                $"{disk} belongs to an existing store, but the metadata {StagedSnapshot.DatabaseOf(options.Metadata)} is missing. Check that the metadata disk is mounted and that the 'data' setting is correct. "
+                $"{disk} belongs to an existing store, but the metadata {StagedSnapshot.DatabaseOf(options.Metadata)} is missing. "
+                + "Check that the metadata disk is mounted and that the 'data' setting is correct. "
                 + "If the metadata is lost, run 'bleepstore disk restore-metadata' with the same configuration and disks as the server.");
         }
     }
@@ -42,7 +44,9 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
         var roots = new List<StorageRoot>();
         try
         {
-            var listed = DisksOf(options) is [_, ..] disks ? disks : throw new ConfigurationException("No disks are listed. Pass the server's configuration, or its disks as arguments.");
+            var listed = DisksOf(options) is [_, ..] disks
+                ? disks
+                : throw new ConfigurationException("No disks are listed. Pass the server's configuration, or its disks as arguments.");
             RequireNoMetadata();
             var snapshots = FindSnapshots(LockDisks(listed, roots));
 
@@ -52,7 +56,8 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
             snapshots.AddRange(FindSnapshots(LockDisks([.. remembered.Except(listed, StringComparer.Ordinal)], roots)));
             if (snapshots.Count == 0)
             {
-                throw new StartException(ExitCodes.StoreUnavailable, "The disks hold no metadata snapshot. Check that all disks are mounted, or restore a backup.");
+                throw new StartException(
+                    ExitCodes.StoreUnavailable, "The disks hold no metadata snapshot. Check that all disks are mounted, or restore a backup.");
             }
 
             using var metadataLock = MetadataFiles.LockDirectory(options.Metadata.Directory!);
@@ -65,7 +70,8 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
                 }
             }
 
-            throw new StartException(ExitCodes.DamageFound, "None of the metadata snapshots could be restored. Attach any missing disks and try again, or restore a backup.");
+            throw new StartException(
+                ExitCodes.DamageFound, "None of the metadata snapshots could be restored. Attach any missing disks and try again, or restore a backup.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or RootKeyException)
         {
@@ -91,7 +97,9 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
         if (HasMetadata(options.Metadata))
         {
             throw new StartException(
-                ExitCodes.StoreUnavailable, $"Metadata already exists at {_database}. If it is corrupt, stop the server and move the database and its -wal file to another directory. Then run this command again.");
+                ExitCodes.StoreUnavailable,
+                $"Metadata already exists at {_database}. "
+                + "If it is corrupt, stop the server and move the database and its -wal file to another directory. Then run this command again.");
         }
     }
 
@@ -103,7 +111,9 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
         {
             try
             {
-                roots.Add(StorageRoot.IsThere(disk) ? StorageRoot.Inspect(new PhysicalFileSystem(), disk) : throw new IOException("It is empty or not mounted."));
+                roots.Add(StorageRoot.IsThere(disk)
+                    ? StorageRoot.Inspect(new PhysicalFileSystem(), disk)
+                    : throw new IOException("It is empty or not mounted."));
             }
             catch (Exception e) when (e is IOException and not StoreLockedException or UnauthorizedAccessException or InvalidDataException)
             {
@@ -112,7 +122,9 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
         }
 
         return roots.Find(root => root.StoreId != roots[0].StoreId) is { } foreign
-            ? throw new StartException(ExitCodes.StoreUnavailable, $"{roots[0].Path} and {foreign.Path} belong to different stores. Unmount the disk that does not belong to the store you are restoring.")
+            ? throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"{roots[0].Path} and {foreign.Path} belong to different stores. Unmount the disk that does not belong to the store you are restoring.")
             : roots[first..];
     }
 
@@ -183,7 +195,8 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
         {
             // Delete files left by an interrupted restore. Otherwise, SQLite would replay a leftover WAL into the new copy.
             Array.ForEach(Directory.GetFiles(_workspace), File.Delete);
-            foreach (var name in RootKeyFile.Suffixes.Select(suffix => StagedSnapshot.KeyFile + suffix).Append(Path.GetFileName(RestoredFile)).Where(info.Files.ContainsKey))
+            var names = RootKeyFile.Suffixes.Select(suffix => StagedSnapshot.KeyFile + suffix).Append(Path.GetFileName(RestoredFile));
+            foreach (var name in names.Where(info.Files.ContainsKey))
             {
 #pragma warning disable CA2000 // The using declaration disposes it.
                 await using var source = File.OpenRead(Path.Join(directory, name));
@@ -192,7 +205,10 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
             }
 
             await using var metadata = await MetadataStoreFactory.OpenAsync(
-                options.Metadata with { SqlitePath = RestoredFile, LocalRoot = _workspace }, environment with { MetadataReserveBytes = 0 }, isReadOnly: false, cancellationToken);
+                options.Metadata with { SqlitePath = RestoredFile, LocalRoot = _workspace },
+                environment with { MetadataReserveBytes = 0 },
+                isReadOnly: false,
+                cancellationToken);
             await metadata.VerifyAsync(cancellationToken);
 
             // At startup, crash recovery deletes the unreferenced blobs of earlier boots (server runs). That would include all blobs
@@ -204,7 +220,8 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
 
             return true;
         }
-        catch (Exception e) when (e is InvalidDataException or MetadataFormatException or UnauthorizedAccessException || (e is IOException error && !FileCalls.IsFull(error)))
+        catch (Exception e) when (e is InvalidDataException or MetadataFormatException or UnauthorizedAccessException
+            || (e is IOException error && !FileCalls.IsFull(error)))
         {
             warn($"Skipped the snapshot {directory}. {e.Message}");
             return false;
@@ -219,7 +236,8 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
         }
 
         var missing = new List<(string Name, string Target)>();
-        foreach (var (name, target) in RootKeyFile.Suffixes.Select(suffix => (StagedSnapshot.KeyFile + suffix, options.RootKeyPath + suffix)).Where(key => info.Files.ContainsKey(key.Item1)))
+        var keyFiles = RootKeyFile.Suffixes.Select(suffix => (StagedSnapshot.KeyFile + suffix, options.RootKeyPath + suffix));
+        foreach (var (name, target) in keyFiles.Where(key => info.Files.ContainsKey(key.Item1)))
         {
             if (!File.Exists(target))
             {
@@ -227,7 +245,8 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
             }
             else if (!File.ReadAllText(target).Trim().Equals(File.ReadAllText(Path.Join(_workspace, name)).Trim(), StringComparison.OrdinalIgnoreCase))
             {
-                throw new StartException(ExitCodes.StoreUnavailable, $"{target} is not the root key of the snapshot. Move the file away, and run this command again.");
+                throw new StartException(
+                    ExitCodes.StoreUnavailable, $"{target} is not the root key of the snapshot. Move the file away, and run this command again.");
             }
         }
 

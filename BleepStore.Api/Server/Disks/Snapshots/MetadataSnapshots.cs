@@ -54,7 +54,8 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
     private long _changes;
     private long _durationTicks;
 
-    public MetadataSnapshots(OpenedStore store, BleepStoreOptions options, HostEnvironmentValues environment, ReaderRegistry readers, ILogger<MetadataSnapshots> logger)
+    public MetadataSnapshots(
+        OpenedStore store, BleepStoreOptions options, HostEnvironmentValues environment, ReaderRegistry readers, ILogger<MetadataSnapshots> logger)
     {
         (_store, _pool, _options, _readers, _time, _logger) = (store, store.Pool!, options, readers, environment.Time, logger);
         _keyPath = RootKeyFile.PathOf(options, environment, store.Metadata);
@@ -88,7 +89,8 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
 
     public string? FindProblem()
         => _error is not null ? "The last metadata snapshot failed. Run 'bleepstore disk list' for details."
-            : _latest?.Disks.Length < SnapshotDistributor.CountWanted(_pool.Status) ? "The metadata snapshot has too few copies. Run 'bleepstore disk list' for details."
+            : _latest?.Disks.Length < SnapshotDistributor.CountWanted(_pool.Status)
+                ? "The metadata snapshot has too few copies. Run 'bleepstore disk list' for details."
             : null;
 
     /// <summary>
@@ -111,7 +113,8 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         {
             circumstances = DescribeCircumstances(status);
             var changes = (await _store.Metadata.ReadActivityAsync(cancellationToken)).Changes;
-            if (_latest is { } latest && changes == _changes && circumstances == _attempt?.Circumstances && FindProblem() is null && now - latest.Info.Time < MaxAge)
+            if (_latest is { } latest && changes == _changes && circumstances == _attempt?.Circumstances
+                && FindProblem() is null && now - latest.Info.Time < MaxAge)
             {
                 _latest = latest with { CurrentAt = now };
             }
@@ -205,7 +208,8 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
 
         // The space of deleted objects is not freed until the next snapshot, so take a snapshot early if objects have been deleted.
         return _error is null && _latest is { } latest && pause >= Max(MinPause, IsNearlyFull(status) ? Duration : DeletionFactor * Duration)
-            && !(await _store.Metadata.ReadGarbageAsync((latest.Info.Sequence, int.MaxValue), _store.Metadata.PublishedSequence, limit: 1, cancellationToken)).IsEmpty;
+            && !(await _store.Metadata.ReadGarbageAsync(
+                (latest.Info.Sequence, int.MaxValue), _store.Metadata.PublishedSequence, limit: 1, cancellationToken)).IsEmpty;
     }
 
     private async Task TakeAsync(PoolStatus status, DateTimeOffset now, CancellationToken cancellationToken)
@@ -233,14 +237,16 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         // Cap the duration, because time spent waiting for a hung disk does not predict the cost of the next snapshot.
         Volatile.Write(ref _durationTicks, Math.Min(_time.GetElapsedTime(started).Ticks, 10 * staging.Ticks));
         Log.Saved(_logger, _latest is null || _error is not null ? LogLevel.Information : LogLevel.Debug, staged.Bytes, disks.Length);
-        _latest = new SavedSnapshot(staged.Info, staged.Bytes, disks, [.. status.Disks.Where(disk => disk.State == DiskState.Drained).Select(disk => disk.Id)], now);
+        _latest = new SavedSnapshot(
+            staged.Info, staged.Bytes, disks, [.. status.Disks.Where(disk => disk.State == DiskState.Drained).Select(disk => disk.Id)], now);
     }
 
     private void RequireStagingSpace()
     {
         var directory = _options.Metadata.Directory!;
         var space = DiskSpace.Measure(directory, new DriveInfo(directory).AvailableFreeSpace);
-        if (!new FreeSpaceGuard(() => space, () => space, _options.Storage.MinFree, _time).CanAddBytes(new FileInfo(StagedSnapshot.DatabaseOf(_options.Metadata)).Length))
+        if (!new FreeSpaceGuard(() => space, () => space, _options.Storage.MinFree, _time)
+            .CanAddBytes(new FileInfo(StagedSnapshot.DatabaseOf(_options.Metadata)).Length))
         {
             throw new StorageFullException($"{directory} has too little free space for a temporary copy of the metadata.");
         }
@@ -248,7 +254,9 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
 
     private void Fail(Exception error, bool isFull)
     {
-        var reason = isFull ? $"{error.Message} To free space, the data of deleted objects is being removed, even if the previous snapshot refers to it." : error.Message;
+        var reason = isFull
+            ? $"{error.Message} To free space, the data of deleted objects is being removed, even if the previous snapshot refers to it."
+            : error.Message;
         if (reason != _error)
         {
             Log.Failed(_logger, reason);
@@ -280,7 +288,8 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         [LoggerMessage(4951, LogLevel.Warning, "Failed to save a metadata snapshot; retrying: {Reason}")]
         public static partial void Failed(ILogger logger, string reason);
 
-        [LoggerMessage(4952, LogLevel.Warning, "Stopped without a final metadata snapshot, because server.shutdown_timeout expired. Increase it to allow more time")]
+        [LoggerMessage(
+            4952, LogLevel.Warning, "Stopped without a final metadata snapshot, because server.shutdown_timeout expired. Increase it to allow more time")]
         public static partial void Skipped(ILogger logger);
     }
 }

@@ -33,7 +33,8 @@ internal sealed partial class SnapshotDistributor(string metadataDevice, TimePro
     /// <param name="previous">The disks that hold the previous snapshot.</param>
     /// <exception cref="StorageFullException">No disk has enough free space.</exception>
     /// <exception cref="IOException">No copy could be written.</exception>
-    public async Task<ImmutableArray<DiskId>> WriteAsync(StagedSnapshot snapshot, PoolStatus status, ImmutableArray<DiskId> previous, CancellationToken cancellationToken)
+    public async Task<ImmutableArray<DiskId>> WriteAsync(
+        StagedSnapshot snapshot, PoolStatus status, ImmutableArray<DiskId> previous, CancellationToken cancellationToken)
     {
         var (candidates, wanted, written, errors) = (FindUsable(status), CountWanted(status), new List<DiskReport>(), new List<Exception>());
         while (written.Count < wanted && candidates.Count > 0)
@@ -52,7 +53,8 @@ internal sealed partial class SnapshotDistributor(string metadataDevice, TimePro
 
         // If too few copies were written, keep the older snapshots on the other disks. An old snapshot is better than none.
         var outdated = written.Count > status.Code.Parity ? status.Disks.Where(disk => disk.Status.IsOnline) : written;
-        await Task.WhenAll(outdated.Select(disk => TryRunAsync(disk, onProgress => new SnapshotFolder(disk.Status.Path).KeepOnly(snapshot.Info, onProgress), cancellationToken)));
+        await Task.WhenAll(outdated.Select(
+            disk => TryRunAsync(disk, onProgress => new SnapshotFolder(disk.Status.Path).KeepOnly(snapshot.Info, onProgress), cancellationToken)));
         return [.. written.Select(disk => disk.Id)];
     }
 

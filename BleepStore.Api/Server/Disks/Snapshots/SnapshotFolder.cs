@@ -77,7 +77,8 @@ internal sealed partial class SnapshotFolder(string disk)
     public string[] List() => Directory.Exists(_path) ? [.. Directory.GetDirectories(_path).Where(path => Path.GetFileName(path) != UnfinishedName)] : [];
 
     /// <summary>Returns the space that the snapshots use.</summary>
-    public long MeasureBytes() => Directory.Exists(_path) ? new DirectoryInfo(_path).EnumerateFiles("*", SearchOption.AllDirectories).Sum(file => file.Length) : 0;
+    public long MeasureBytes()
+        => Directory.Exists(_path) ? new DirectoryInfo(_path).EnumerateFiles("*", SearchOption.AllDirectories).Sum(file => file.Length) : 0;
 
     /// <summary>Durably adds a snapshot, and keeps the older ones.</summary>
     /// <param name="open">Opens one of the snapshot's files by name.</param>
@@ -125,7 +126,8 @@ internal sealed partial class SnapshotFolder(string disk)
     }
 
     // The time makes the name unique if unchanged metadata is copied again.
-    private static string NameOf(SnapshotInfo info) => string.Create(CultureInfo.InvariantCulture, $"{info.Time.UtcDateTime:yyyyMMdd'T'HHmmss.fffffff'Z'}-{info.Boot}-{info.Sequence}");
+    private static string NameOf(SnapshotInfo info)
+        => string.Create(CultureInfo.InvariantCulture, $"{info.Time.UtcDateTime:yyyyMMdd'T'HHmmss.fffffff'Z'}-{info.Boot}-{info.Sequence}");
 
     private static string Copy(Stream source, FileStream? target, Action onProgress)
     {
@@ -147,7 +149,9 @@ internal sealed partial class SnapshotFolder(string disk)
     }
 
     private static void CreatePrivateDirectory(string path)
-        => _ = OperatingSystem.IsWindows() ? Directory.CreateDirectory(path) : Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        => _ = OperatingSystem.IsWindows()
+            ? Directory.CreateDirectory(path)
+            : Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
 
     private static void Delete(string directory)
     {

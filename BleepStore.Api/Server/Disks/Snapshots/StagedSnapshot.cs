@@ -40,12 +40,14 @@ internal sealed class StagedSnapshot : IDisposable
 
     /// <summary>Copies the metadata and the root key file to a directory beside the database.</summary>
     /// <param name="keyPath">The root key file, or null if the key comes from the environment.</param>
-    public static async Task<StagedSnapshot> CreateAsync(OpenedStore store, MetadataOptions options, string? keyPath, DateTimeOffset now, CancellationToken cancellationToken)
+    public static async Task<StagedSnapshot> CreateAsync(
+        OpenedStore store, MetadataOptions options, string? keyPath, DateTimeOffset now, CancellationToken cancellationToken)
     {
         var (database, files) = (DatabaseOf(options), new Dictionary<string, string>(StringComparer.Ordinal));
         var path = database + ".snapshot";
         var drained = store.Pool!.Status.Disks.Where(disk => disk.State == DiskState.Drained).Select(disk => disk.Id);
-        KnownDisk[] disks = [.. store.Disks!.Disks.ExceptBy(drained, disk => disk.Id).Select(disk => new KnownDisk(disk.Id, disk.Status.Path, disk.Status.HasLegacyBlobs))];
+        KnownDisk[] disks =
+            [.. store.Disks!.Disks.ExceptBy(drained, disk => disk.Id).Select(disk => new KnownDisk(disk.Id, disk.Status.Path, disk.Status.HasLegacyBlobs))];
         try
         {
             while (true)
@@ -65,7 +67,10 @@ internal sealed class StagedSnapshot : IDisposable
                         files[name] = Convert.ToHexStringLower(SHA256.HashData(content));
                     }
 
-                    return new StagedSnapshot(path, keys, new SnapshotInfo(SnapshotInfo.CurrentFormat, store.StoreId, now, store.Boot.Boot, before.PublishedSequence, keyId, files, disks));
+                    return new StagedSnapshot(
+                        path,
+                        keys,
+                        new SnapshotInfo(SnapshotInfo.CurrentFormat, store.StoreId, now, store.Boot.Boot, before.PublishedSequence, keyId, files, disks));
                 }
             }
         }
@@ -77,7 +82,9 @@ internal sealed class StagedSnapshot : IDisposable
     }
 
     public Stream Open(string name)
-        => _keys.TryGetValue(name, out var content) ? new MemoryStream(content) : new FileStream(_path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete);
+        => _keys.TryGetValue(name, out var content)
+            ? new MemoryStream(content)
+            : new FileStream(_path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete);
 
     public void Dispose() => File.Delete(_path);
 

@@ -30,7 +30,11 @@ internal sealed partial class BadRequestEvents(ILogger<BadRequestEvents> logger)
         }
         else
         {
-            Log.Rejected(logger, features.Get<IHttpConnectionFeature>()?.RemoteIpAddress?.ToString() ?? "-", error.StatusCode, RequestRejection.ToS3Error(error).Message);
+            Log.Rejected(
+                logger,
+                features.Get<IHttpConnectionFeature>()?.RemoteIpAddress?.ToString() ?? "-",
+                error.StatusCode,
+                RequestRejection.ToS3Error(error).Message);
         }
     }
 

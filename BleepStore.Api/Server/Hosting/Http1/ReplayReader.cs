@@ -39,7 +39,9 @@ internal sealed class ReplayReader(PipeReader inner, ListenerFeature listener) :
     {
         if (!_replay.IsEmpty)
         {
-            return _needsMoreData ? ReadMoreAsync(cancellationToken) : new ValueTask<ReadResult>(new ReadResult(_replay, isCanceled: false, isCompleted: false));
+            return _needsMoreData
+                ? ReadMoreAsync(cancellationToken)
+                : new ValueTask<ReadResult>(new ReadResult(_replay, isCanceled: false, isCompleted: false));
         }
 
         Release();

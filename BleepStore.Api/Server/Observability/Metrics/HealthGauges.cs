@@ -13,7 +13,8 @@ internal sealed class HealthGauges
     public HealthGauges(StoreInstruments instruments, HealthMonitor monitor)
     {
         _monitor = monitor;
-        instruments.Meter.CreateObservableGauge("bleepstore_health_check_status", Read, description: "Result of a health check: 0 is ok, 1 is degraded, and 2 is an error.");
+        instruments.Meter.CreateObservableGauge(
+            "bleepstore_health_check_status", Read, description: "Result of a health check: 0 is ok, 1 is degraded, and 2 is an error.");
     }
 
     public async Task RefreshAsync(CancellationToken cancellationToken) => _report = await _monitor.CheckAsync(cancellationToken);

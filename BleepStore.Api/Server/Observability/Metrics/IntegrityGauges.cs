@@ -14,7 +14,8 @@ internal sealed class IntegrityGauges
     {
         instruments.Meter.CreateObservableCounter(
             "bleepstore_corrupt_blobs_total",
-            () => Sources.Select(source => new Measurement<long>(corruption.GetCount(source.Source), new KeyValuePair<string, object?>("source", source.Label))),
+            () => Sources.Select(
+                source => new Measurement<long>(corruption.GetCount(source.Source), new KeyValuePair<string, object?>("source", source.Label))),
             description: "Corrupt or missing blobs detected, by source.");
         instruments.Meter.CreateObservableGauge(
             "bleepstore_scrub_running",

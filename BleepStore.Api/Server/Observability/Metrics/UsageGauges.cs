@@ -24,7 +24,13 @@ internal sealed partial class UsageGauges
     private readonly GaugeCache<UsageReport> _cache;
 
     public UsageGauges(
-        StoreInstruments instruments, IMetadataStore metadata, ReaderRegistry readers, BucketQuotas quotas, int limit, TimeProvider time, ILogger<UsageGauges> logger)
+        StoreInstruments instruments,
+        IMetadataStore metadata,
+        ReaderRegistry readers,
+        BucketQuotas quotas,
+        int limit,
+        TimeProvider time,
+        ILogger<UsageGauges> logger)
     {
         (_metadata, _scanner, _quotas, _time) = (metadata, new StoreScanner(metadata, readers), quotas, time);
         _cache = new(async token => UsageReport.Create(await ReadAsync(token), limit), error => Log.ReadFailed(logger, error), time);
@@ -32,8 +38,16 @@ internal sealed partial class UsageGauges
         Add("bucket_usage_objects", "Number of object versions and open multipart uploads in a bucket.", report => report.Buckets, series => series.Objects);
         Add("bucket_quota_bytes", "A bucket's size limit.", report => report.Buckets, series => series.Quota.MaxBytes);
         Add("bucket_quota_objects", "A bucket's object limit.", report => report.Buckets, series => series.Quota.MaxObjects);
-        Add("account_usage_bytes", "Size of the object versions and open multipart uploads in an account's buckets.", report => report.Accounts, series => series.Bytes);
-        Add("account_usage_objects", "Number of object versions and open multipart uploads in an account's buckets.", report => report.Accounts, series => series.Objects);
+        Add(
+            "account_usage_bytes",
+            "Size of the object versions and open multipart uploads in an account's buckets.",
+            report => report.Accounts,
+            series => series.Bytes);
+        Add(
+            "account_usage_objects",
+            "Number of object versions and open multipart uploads in an account's buckets.",
+            report => report.Accounts,
+            series => series.Objects);
 
         void Add(string name, string description, Func<UsageReport, IReadOnlyList<UsageSeries>> rows, Func<UsageSeries, long?> value)
             => instruments.Meter.CreateObservableGauge(

@@ -21,7 +21,8 @@ internal sealed record UsageReport(IReadOnlyList<UsageSeries> Buckets, IReadOnly
     /// </summary>
     public static UsageReport Create(IReadOnlyList<QuotaStatus> buckets, int limit)
     {
-        var byBucket = buckets.Select(row => new UsageSeries([new("bucket", row.Bucket.Name), new("account", row.Bucket.OwnerId)], row.Usage.Bytes, row.Usage.Objects, row.Quota));
+        var byBucket = buckets.Select(
+            row => new UsageSeries([new("bucket", row.Bucket.Name), new("account", row.Bucket.OwnerId)], row.Usage.Bytes, row.Usage.Objects, row.Quota));
         var byAccount = buckets.GroupBy(row => row.Bucket.OwnerId, StringComparer.Ordinal)
             .Select(account => new UsageSeries([new("account", account.Key)], account.Sum(row => row.Usage.Bytes), account.Sum(row => row.Usage.Objects)));
         return new UsageReport(Limit(byBucket, limit), Limit(byAccount, limit));

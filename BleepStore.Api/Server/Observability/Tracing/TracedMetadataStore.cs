@@ -27,7 +27,8 @@ internal sealed class TracedMetadataStore(IMetadataStore inner) : IMetadataStore
 
     public int MaxInlineBytes => inner.MaxInlineBytes;
 
-    public ValueTask<(long AsOf, ImmutableArray<ServerRecord> Servers)> ListServersAsync(CancellationToken cancellationToken) => inner.ListServersAsync(cancellationToken);
+    public ValueTask<(long AsOf, ImmutableArray<ServerRecord> Servers)> ListServersAsync(CancellationToken cancellationToken)
+        => inner.ListServersAsync(cancellationToken);
 
     public ValueTask<StoreActivity> ReadActivityAsync(CancellationToken cancellationToken) => inner.ReadActivityAsync(cancellationToken);
 
@@ -36,7 +37,8 @@ internal sealed class TracedMetadataStore(IMetadataStore inner) : IMetadataStore
     public ValueTask<BucketRecord?> FindBucketAsync(string bucket, CancellationToken cancellationToken)
         => Span.EndAsync(Start("FindBucket"), inner.FindBucketAsync(bucket, cancellationToken));
 
-    public ValueTask<ImmutableArray<BucketRecord>> ListBucketsAsync(string? ownerId, string prefix, string? after, int limit, CancellationToken cancellationToken)
+    public ValueTask<ImmutableArray<BucketRecord>> ListBucketsAsync(
+        string? ownerId, string prefix, string? after, int limit, CancellationToken cancellationToken)
         => Span.EndAsync(Start("ListBuckets"), inner.ListBucketsAsync(ownerId, prefix, after, limit, cancellationToken));
 
     public ValueTask<BucketCounters> CountAsync(long bucketId, CancellationToken cancellationToken)
@@ -117,7 +119,8 @@ internal sealed class TracedMetadataStore(IMetadataStore inner) : IMetadataStore
     public ValueTask<string?> FindPropertyAsync(string name, CancellationToken cancellationToken)
         => Span.EndAsync(Start("FindProperty"), inner.FindPropertyAsync(name, cancellationToken));
 
-    public ValueTask<ImmutableArray<KeyValuePair<string, string>>> ListPropertiesAsync(string prefix, string? after, int limit, CancellationToken cancellationToken)
+    public ValueTask<ImmutableArray<KeyValuePair<string, string>>> ListPropertiesAsync(
+        string prefix, string? after, int limit, CancellationToken cancellationToken)
         => Span.EndAsync(Start("ListProperties"), inner.ListPropertiesAsync(prefix, after, limit, cancellationToken));
 
     public ValueTask<LifecyclePlace?> FindLifecyclePlaceAsync(CancellationToken cancellationToken)

@@ -30,7 +30,8 @@ internal sealed class TracedObjectStorage(IObjectStorage inner) : IObjectStorage
 
     public IAsyncEnumerable<StoredBlob> ListAsync(CancellationToken cancellationToken) => inner.ListAsync(cancellationToken);
 
-    public ValueTask RemoveUnfinishedAsync(uint node, uint boot, CancellationToken cancellationToken) => inner.RemoveUnfinishedAsync(node, boot, cancellationToken);
+    public ValueTask RemoveUnfinishedAsync(uint node, uint boot, CancellationToken cancellationToken)
+        => inner.RemoveUnfinishedAsync(node, boot, cancellationToken);
 
     public ValueTask CheckHealthAsync(CancellationToken cancellationToken) => inner.CheckHealthAsync(cancellationToken);
 
