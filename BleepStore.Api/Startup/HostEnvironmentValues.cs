@@ -41,5 +41,8 @@ internal sealed record HostEnvironmentValues
     public HostEnvironmentValues WithClusterRootKey(BleepStoreOptions options)
         => options.Cluster is not { } cluster || options.Encryption.RootKeyFile is not null || Variables.ContainsKey(EncryptionOptions.RootKeyVariable)
             ? this
-            : this with { Variables = new Dictionary<string, string>(Variables) { [EncryptionOptions.RootKeyVariable] = ClusterNode.DeriveRootKey(cluster.Secret) } };
+            : this with
+            {
+                Variables = new Dictionary<string, string>(Variables) { [EncryptionOptions.RootKeyVariable] = ClusterNode.DeriveRootKey(cluster.Secret) },
+            };
 }

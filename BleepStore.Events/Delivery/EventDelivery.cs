@@ -94,7 +94,9 @@ internal sealed class EventDelivery : BackgroundService
     /// </summary>
     public string? FindPauseReason() => GetTargets().FirstOrDefault(target => target.PauseReason is not null) is { } paused
         ? $"{paused.Name}: {paused.PauseReason}"
-        : FullTargets is [var full, ..] ? $"{full}: The backlog has reached queue.max_pending, so writes that produce events for this target are rejected." : null;
+        : FullTargets is [var full, ..]
+            ? $"{full}: The backlog has reached queue.max_pending, so writes that produce events for this target are rejected."
+            : null;
 
     /// <summary>Signals that an event may have been added to the outbox.</summary>
     public void OnCommitted(EventIntent intent)

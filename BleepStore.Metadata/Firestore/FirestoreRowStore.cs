@@ -87,7 +87,8 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
         => ReadAsync(keys, readTime: null, cancellationToken);
 
     /// <inheritdoc/>
-    public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken) => ScanAsync(from, to, limit, readTime: null, cancellationToken);
+    public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
+        => ScanAsync(from, to, limit, readTime: null, cancellationToken);
 
     /// <inheritdoc/>
     public async ValueTask<IRowReader> OpenSnapshotAsync(CancellationToken cancellationToken)
@@ -157,7 +158,8 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
         return new() { BytesValue = UnsafeByteOperations.UnsafeWrap(bytes) };
     }
 
-    private static Precondition PreconditionOf(long version) => version == 0 ? new Precondition { Exists = false } : new Precondition { UpdateTime = TimeOf(version) };
+    private static Precondition PreconditionOf(long version)
+        => version == 0 ? new Precondition { Exists = false } : new Precondition { UpdateTime = TimeOf(version) };
 
     // Firestore timestamps have microsecond precision.
     private static long VersionOf(Timestamp time) => (time.Seconds * 1_000_000) + (time.Nanos / 1000);
@@ -173,7 +175,8 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
     {
         try
         {
-            return await _client.CommitAsync(new CommitRequest { Database = _database, Writes = { writes } }, await HeadersAsync(cancellationToken), Deadline(), cancellationToken);
+            return await _client.CommitAsync(
+                new CommitRequest { Database = _database, Writes = { writes } }, await HeadersAsync(cancellationToken), Deadline(), cancellationToken);
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.FailedPrecondition or StatusCode.AlreadyExists or StatusCode.NotFound)
         {
@@ -244,12 +247,16 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
     }
 
     /// <summary>Reads documents at a single consistent timestamp.</summary>
-    private async ValueTask GetAsync(IReadOnlyList<string> names, Timestamp? readTime, Action<BatchGetDocumentsResponse> onResponse, CancellationToken cancellationToken)
+    private async ValueTask GetAsync(
+        IReadOnlyList<string> names, Timestamp? readTime, Action<BatchGetDocumentsResponse> onResponse, CancellationToken cancellationToken)
     {
         try
         {
             using var call = _client.BatchGetDocuments(
-                new BatchGetDocumentsRequest { Database = _database, Documents = { names }, ReadTime = readTime }, await HeadersAsync(cancellationToken), Deadline(), cancellationToken);
+                new BatchGetDocumentsRequest { Database = _database, Documents = { names }, ReadTime = readTime },
+                await HeadersAsync(cancellationToken),
+                Deadline(),
+                cancellationToken);
             await foreach (var response in call.ResponseStream.ReadAllAsync(cancellationToken))
             {
                 onResponse(response);
@@ -262,7 +269,10 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
     }
 
     private async ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, Timestamp? readTime, CancellationToken cancellationToken)
-        => await MergedScan.ScanAsync(await GetLayoutAsync(cancellationToken), new RowRange(from, to, limit), (prefix, range) => QueryAsync(prefix, range, readTime, cancellationToken));
+        => await MergedScan.ScanAsync(
+            await GetLayoutAsync(cancellationToken),
+            new RowRange(from, to, limit),
+            (prefix, range) => QueryAsync(prefix, range, readTime, cancellationToken));
 
     private async Task<RowPage> QueryAsync(byte[] prefix, RowRange range, Timestamp? readTime, CancellationToken cancellationToken)
     {
@@ -289,7 +299,11 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
         var rows = new List<StoredRow>();
         try
         {
-            using var call = _client.RunQuery(new RunQueryRequest { Parent = Documents, StructuredQuery = query, ReadTime = readTime }, await HeadersAsync(cancellationToken), Deadline(), cancellationToken);
+            using var call = _client.RunQuery(
+                new RunQueryRequest { Parent = Documents, StructuredQuery = query, ReadTime = readTime },
+                await HeadersAsync(cancellationToken),
+                Deadline(),
+                cancellationToken);
             await foreach (var response in call.ResponseStream.ReadAllAsync(cancellationToken))
             {
                 if (response.Document is { } document)
@@ -326,7 +340,8 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
         public ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
             => store.ReadAsync(keys, readTime, cancellationToken);
 
-        public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken) => store.ScanAsync(from, to, limit, readTime, cancellationToken);
+        public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
+            => store.ScanAsync(from, to, limit, readTime, cancellationToken);
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }
