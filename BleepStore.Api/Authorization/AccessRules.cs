@@ -88,7 +88,8 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
             // The caller will own the new object, so an allow from either the identity policy or the bucket policy is enough. An anonymous
             // caller has no identity policy and needs an allow from the bucket policy or a WRITE grant in the ACL.
             return identityDecision == PolicyDecision.Allow || bucketDecision == PolicyDecision.Allow
-                || (request.Caller is Caller.Anonymous && IsGrantedByAcl(request.WithRequirement(request.Requirement with { Permission = AclPermission.Write }), bucket, access));
+                || (request.Caller is Caller.Anonymous
+                    && IsGrantedByAcl(request.WithRequirement(request.Requirement with { Permission = AclPermission.Write }), bucket, access));
         }
 
         // A bucket policy can grant access only to objects that the bucket owner owns. It can deny access to any object.

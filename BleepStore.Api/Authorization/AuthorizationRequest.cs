@@ -14,7 +14,10 @@ internal readonly record struct AuthorizationRequest(
     /// <summary>The request body. Empty unless it was read to evaluate policy conditions.</summary>
     public ReadOnlyMemory<byte> Document { get; init; }
 
-    /// <summary>True to check whether the caller may also overwrite or delete objects that other accounts own. A bucket ACL cannot grant that permission.</summary>
+    /// <summary>
+    /// True to check whether the caller may also overwrite or delete objects that other accounts own. A bucket ACL cannot grant that
+    /// permission.
+    /// </summary>
     public bool IncludesOtherOwners { get; init; }
 
     public Caller Caller => Request.Caller;

@@ -113,7 +113,8 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
     /// <summary>Checks an additional permission on the bucket being created.</summary>
     public ValueTask<bool> IsAllowedOnNewBucketAsync(S3Request request, string action, ReadOnlyMemory<byte> document, CancellationToken cancellationToken)
         => rules.IsAllowedAsync(
-            new AuthorizationRequest(request.Verified, request.Definition, AccessRequirement.OnService(action, request.Incoming.Bucket), Bucket: null, Object: null)
+            new AuthorizationRequest(
+                request.Verified, request.Definition, AccessRequirement.OnService(action, request.Incoming.Bucket), Bucket: null, Object: null)
             {
                 Document = document,
             },
@@ -121,7 +122,8 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
 
     /// <summary>Checks an additional permission on the copy source.</summary>
     public ValueTask<bool> IsAllowedOnSourceAsync(S3Request request, AccessRequirement requirement, CancellationToken cancellationToken)
-        => rules.IsAllowedAsync(new AuthorizationRequest(request.Verified, request.Definition, requirement, request.SourceBucket, request.SourceObject), cancellationToken);
+        => rules.IsAllowedAsync(
+            new AuthorizationRequest(request.Verified, request.Definition, requirement, request.SourceBucket, request.SourceObject), cancellationToken);
 
     /// <summary>Returns NoSuchBucket, or InvalidBucketName if the name is invalid.</summary>
     public static S3Error MissingBucket(string bucket)
@@ -162,13 +164,15 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
     private async ValueTask<string?> FindRequiredOwnerAsync(AuthorizationRequest check, CancellationToken cancellationToken)
     {
         var id = S3Request.IdOf(check.Caller);
-        return check.Requirement is { Action: "s3:PutObject" or "s3:DeleteObject", Permission: AclPermission.Write, Key: not null } && check.Bucket?.OwnerId != id
+        return check.Requirement is { Action: "s3:PutObject" or "s3:DeleteObject", Permission: AclPermission.Write, Key: not null }
+            && check.Bucket?.OwnerId != id
             && !await rules.IsAllowedAsync(check with { IncludesOtherOwners = true }, cancellationToken)
                 ? id
                 : null;
     }
 
-    private async ValueTask<bool> IsOwnedByOtherAccountAsync(BucketRecord bucket, AccessRequirement requirement, string accountId, CancellationToken cancellationToken)
+    private async ValueTask<bool> IsOwnedByOtherAccountAsync(
+        BucketRecord bucket, AccessRequirement requirement, string accountId, CancellationToken cancellationToken)
         => await metadata.FindObjectAsync(bucket.BucketId, requirement.Key ?? "", cancellationToken) is { } replaced && replaced.Acl.OwnerId != accountId;
 
     private static bool IsOtherOwnerExpected(VerifiedRequest request, AccessRequirement requirement, BucketRecord bucket)

@@ -15,13 +15,22 @@ internal sealed record ManagedPolicy(string Arn, string Name, string Id, string 
     /// <summary>The AWS managed policies relevant to this server: https://docs.aws.amazon.com/aws-managed-policy/latest/reference/policy-list.html</summary>
     public static readonly ImmutableArray<ManagedPolicy> AwsManaged =
     [
-        CreateAwsManaged("AdministratorAccess", "ANPAIWMBCKSKIEE64ZLYK", """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}"""),
-        CreateAwsManaged("AmazonS3FullAccess", "ANPAIFIR6V6BVTRAHWINE", """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"s3:*","Resource":"*"}]}"""),
+        CreateAwsManaged(
+            "AdministratorAccess",
+            "ANPAIWMBCKSKIEE64ZLYK",
+            """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}"""),
+        CreateAwsManaged(
+            "AmazonS3FullAccess",
+            "ANPAIFIR6V6BVTRAHWINE",
+            """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"s3:*","Resource":"*"}]}"""),
         CreateAwsManaged(
             "AmazonS3ReadOnlyAccess",
             "ANPAIZTJ4DXE7G6AGAE6M",
             """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":["s3:Get*","s3:List*","s3:Describe*"],"Resource":"*"}]}"""),
-        CreateAwsManaged("IAMFullAccess", "ANPAI7XKCFMBPM3QQRRVQ", """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"iam:*","Resource":"*"}]}"""),
+        CreateAwsManaged(
+            "IAMFullAccess",
+            "ANPAI7XKCFMBPM3QQRRVQ",
+            """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"iam:*","Resource":"*"}]}"""),
         CreateAwsManaged(
             "IAMReadOnlyAccess",
             "ANPAJKSO7NDY4T57MWDSQ",

@@ -80,7 +80,8 @@ internal sealed class RequestConditionKeys(AuthorizationRequest authorization, S
         "s3:signatureversion" => SignatureConditionKeys.Version(_request),
         "s3:signatureage" => SignatureConditionKeys.Age(_request, now)?.TotalMilliseconds.ToString("F0", CultureInfo.InvariantCulture),
         _ when authorization.Requirement.IsCopySource => null,
-        "s3:x-amz-copy-source" => _request.Header(CopySource.Header) is null ? null : CopySource.Parse(_request.Incoming) is var source ? $"{source.Bucket}/{source.Key}" : null,
+        "s3:x-amz-copy-source" => _request.Header(CopySource.Header) is null ? null
+            : CopySource.Parse(_request.Incoming) is var source ? $"{source.Bucket}/{source.Key}" : null,
         "s3:if-match" or "s3:if-none-match" => _request.Incoming.Header(key[3..]),
         "s3:locationconstraint" => _document.LocationConstraint,
         "s3:object-lock-mode" or "s3:object-lock-legal-hold" or "s3:object-lock-retain-until-date" or "s3:object-lock-remaining-retention-days"

@@ -87,8 +87,10 @@ internal static class AccessLogLine
         }
 
         return request.Method is "GET" or "HEAD" ? Number(response.ContentLength ?? 0)
-            : request.Method == "PUT" ? request.Header("x-amz-decoded-content-length") is { } decoded && S3Number.TryParse(decoded, out long size) ? Number(size)
-            : Number(request.ContentLength ?? 0)
+            : request.Method == "PUT"
+                ? request.Header("x-amz-decoded-content-length") is { } decoded && S3Number.TryParse(decoded, out long size)
+                    ? Number(size)
+                    : Number(request.ContentLength ?? 0)
             : "-";
     }
 
@@ -116,7 +118,9 @@ internal static class AccessLogLine
             {
                 var equals = pair.IndexOf('=', StringComparison.Ordinal);
                 // Decode the name so that percent-encoding cannot bypass redaction.
-                return equals >= 0 && Secrets.Contains(Uri.UnescapeDataString(pair[..equals]), StringComparer.OrdinalIgnoreCase) ? pair[..equals] + "=REDACTED" : pair;
+                return equals >= 0 && Secrets.Contains(Uri.UnescapeDataString(pair[..equals]), StringComparer.OrdinalIgnoreCase)
+                    ? pair[..equals] + "=REDACTED"
+                    : pair;
             }));
     }
 

@@ -134,7 +134,8 @@ internal sealed partial class S3Pipeline(
             if (definition is null || handler is null)
             {
                 var error = routingError ?? S3Errors.NotImplemented;
-                return S3Response.FromError(error).With("Allow", error.Status == StatusCodes.Status405MethodNotAllowed ? router.AllowedMethods(incoming) : null);
+                return S3Response.FromError(error)
+                    .With("Allow", error.Status == StatusCodes.Status405MethodNotAllowed ? router.AllowedMethods(incoming) : null);
             }
 
             if (definition.Validate?.Invoke(verified) is { } validationError)
@@ -198,7 +199,11 @@ internal sealed partial class S3Pipeline(
             return overload;
         }
 
-        var request = new S3Request(verified, definition, authorization) { Event = events.ForRequest(verified, definition, authorization.Bucket), Body = exchange.GuardedBody };
+        var request = new S3Request(verified, definition, authorization)
+        {
+            Event = events.ForRequest(verified, definition, authorization.Bucket),
+            Body = exchange.GuardedBody,
+        };
         if (readOnly.Rejects(definition.Method))
         {
             return ReadOnlyMode.Error;

@@ -16,9 +16,10 @@ internal sealed class S3Router
     // https://docs.aws.amazon.com/AmazonS3/latest/API/API_Operations_Amazon_Simple_Storage_Service.html
     private static readonly FrozenSet<string> Subresources = FrozenSet.ToFrozenSet(
         [
-            "abac", "accelerate", "acl", "analytics", "annotation", "append", "attributes", "cors", "default-storage-class", "delete", "encryption", "intelligent-tiering",
-            "inventory", "legal-hold", "lifecycle", "list-type", "location", "logging", "metadataAnnotationTable", "metadataConfiguration", "metadataInventoryTable",
-            "metadataJournalTable", "metadataTable", "metrics", "notification", "object-lock", "ownershipControls", "part", "partNumber", "policy",
+            "abac", "accelerate", "acl", "analytics", "annotation", "append", "attributes", "cors", "default-storage-class", "delete",
+            "encryption", "intelligent-tiering", "inventory", "legal-hold", "lifecycle", "list-type", "location", "logging",
+            "metadataAnnotationTable", "metadataConfiguration", "metadataInventoryTable", "metadataJournalTable", "metadataTable", "metrics",
+            "notification", "object-lock", "ownershipControls", "part", "partNumber", "policy",
             "policyStatus", "publicAccessBlock", "renameObject", "replication", "requestPayment", "restore", "retention", "select",
             "select-type", "session", "tagging", "torrent", "uploadId", "uploads", "versionId", "versioning", "versions", "website", "encryption-update",
         ],
@@ -30,7 +31,8 @@ internal sealed class S3Router
         ["AWSAccessKeyId", "Expires", "Signature", "x-id"], StringComparer.Ordinal);
 
     // As in S3, a request whose method is not in this list is rejected as malformed.
-    private static readonly FrozenSet<string> Methods = FrozenSet.ToFrozenSet(["GET", "HEAD", "PUT", "POST", "DELETE", "OPTIONS", "PATCH"], StringComparer.Ordinal);
+    private static readonly FrozenSet<string> Methods = FrozenSet.ToFrozenSet(
+        ["GET", "HEAD", "PUT", "POST", "DELETE", "OPTIONS", "PATCH"], StringComparer.Ordinal);
 
     private readonly FrozenDictionary<(string Method, S3Resource Resource), ImmutableArray<Candidate>> _candidates;
 
@@ -41,7 +43,9 @@ internal sealed class S3Router
             .GroupBy(candidate => (candidate.Definition.Method, candidate.Definition.Resource))
             .ToFrozenDictionary(
                 group => group.Key,
-                group => group.OrderByDescending(candidate => candidate.Definition.Query.Length + (candidate.Definition.Header is null ? 0 : 1)).ToImmutableArray());
+                group => group
+                    .OrderByDescending(candidate => candidate.Definition.Query.Length + (candidate.Definition.Header is null ? 0 : 1))
+                    .ToImmutableArray());
     }
 
     /// <summary>Returns the matching operation or an error.</summary>

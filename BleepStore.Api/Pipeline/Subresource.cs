@@ -79,8 +79,11 @@ internal sealed record Subresource(string Name, string Type, params ImmutableArr
         new("uploads", "UPLOADS", "GET", "POST"),
 
         // Bucket subresources that AWS also recognizes on object paths.
-        .. new[] { "accelerate", "cors", "inventory", "lifecycle", "location", "logging", "notification", "policy", "replication", "requestPayment", "versioning", "versions", "website" }
-            .Select(name => BucketSubresources[name]),
+        .. new[]
+        {
+            "accelerate", "cors", "inventory", "lifecycle", "location", "logging", "notification", "policy", "replication", "requestPayment",
+            "versioning", "versions", "website",
+        }.Select(name => BucketSubresources[name]),
     ]);
 
     /// <summary>Returns the request's subresource, or null if it addresses the bucket or object itself.</summary>
@@ -152,7 +155,9 @@ internal sealed record Subresource(string Name, string Type, params ImmutableArr
                 subresource?.Name == "acl" && request.Method != "DELETE" ? "Invalid version id specified" : NoVersions);
         }
 
-        return subresource?.Name == "uploadId" && subresource.Methods.Contains(request.Method) ? S3Errors.InvalidRequest.WithMessage("A key must be specified") : null;
+        return subresource?.Name == "uploadId" && subresource.Methods.Contains(request.Method)
+            ? S3Errors.InvalidRequest.WithMessage("A key must be specified")
+            : null;
     }
 
     private static S3Error? ValidateForObject(IncomingRequest request, Subresource? subresource)

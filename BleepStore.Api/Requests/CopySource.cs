@@ -61,13 +61,19 @@ internal sealed record CopySource(string Bucket, string Key, string? VersionId)
     {
         var source = Parse(request);
         var action = source.VersionId is null ? "s3:GetObject" : "s3:GetObjectVersion";
-        return new AccessRequirement(action, S3Resource.Object, AclPermission.Read, source.Bucket, source.Key) { IsCopySource = true, VersionId = source.VersionId };
+        return new AccessRequirement(action, S3Resource.Object, AclPermission.Read, source.Bucket, source.Key)
+        {
+            IsCopySource = true,
+            VersionId = source.VersionId,
+        };
     }
 
     /// <summary>Returns the source version ID for the response: the requested version or the current one.</summary>
     public static string? VersionOf(S3Request request)
         => Parse(request.Incoming).VersionId
-            ?? (request.SourceBucket.Versioning == VersioningState.Unversioned || request.SourceObject is not { IsNull: false } source ? null : source.VersionId);
+            ?? (request.SourceBucket.Versioning == VersioningState.Unversioned || request.SourceObject is not { IsNull: false } source
+                ? null
+                : source.VersionId);
 
     // PercentEncoding.Decode expects one character per byte, but the server has already decoded the header as UTF-8. Undo that decoding.
     private static string ToLatin1(string text) => Ascii.IsValid(text) ? text : Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));

@@ -22,7 +22,8 @@ internal static class OutcomeErrors
         WriteStatus.VersioningLocked => S3Errors.InvalidBucketState,
         WriteStatus.ObjectLocked => S3Errors.AccessDenied.WithMessage("Access Denied because object protected by object lock."),
         WriteStatus.BucketNotLocked => S3Errors.InvalidRequest.WithMessage("Bucket is missing Object Lock Configuration"),
-        WriteStatus.VersioningRequired => S3Errors.InvalidBucketState.WithMessage("Versioning must be 'Enabled' on the bucket to apply a Object Lock configuration"),
+        WriteStatus.VersioningRequired => S3Errors.InvalidBucketState.WithMessage(
+            "Versioning must be 'Enabled' on the bucket to apply a Object Lock configuration"),
         WriteStatus.ObjectChanged => S3Errors.OperationAborted,
         WriteStatus.ChangedDuringUpload => S3Errors.ConditionalRequestConflict.With("Key", name),
         WriteStatus.NotOwner => S3Errors.AccessDenied,
@@ -34,5 +35,9 @@ internal static class OutcomeErrors
 
     /// <summary>Returns an error that includes the request's key or bucket, or null on success.</summary>
     public static S3Error? Map(WriteOutcome outcome, S3Request request)
-        => Map(outcome.Status, outcome.Status is WriteStatus.KeyMissing or WriteStatus.VersionMissing or WriteStatus.ChangedDuringUpload ? request.Key : request.Incoming.Bucket ?? "");
+        => Map(
+            outcome.Status,
+            outcome.Status is WriteStatus.KeyMissing or WriteStatus.VersionMissing or WriteStatus.ChangedDuringUpload
+                ? request.Key
+                : request.Incoming.Bucket ?? "");
 }

@@ -38,5 +38,7 @@ internal sealed record PolicyCondition(string Field, bool IsPrefix, string Value
 
     /// <summary>Formats the condition as it appears in S3 error messages.</summary>
     public override string ToString()
-        => Text ?? $"[\"{(IsPrefix ? "starts-with" : "eq")}\", \"{(ReferencesField ? "$" : "")}{JsonEncodedText.Encode(Field)}\", \"{JsonEncodedText.Encode(Value)}\"]";
+        => Text
+            ?? $"[\"{(IsPrefix ? "starts-with" : "eq")}\", "
+                + $"\"{(ReferencesField ? "$" : "")}{JsonEncodedText.Encode(Field)}\", \"{JsonEncodedText.Encode(Value)}\"]";
 }

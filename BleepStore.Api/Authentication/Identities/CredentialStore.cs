@@ -41,7 +41,9 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
 
         if (request.Account is null == existing is not null)
         {
-            return (null, "", existing is null ? $"The account {account} does not exist." : $"The account {account} already exists. Set the account field to add a key to it.");
+            return (null, "", existing is null
+                ? $"The account {account} does not exist."
+                : $"The account {account} already exists. Set the account field to add a key to it.");
         }
 
         var credential = new CredentialRecord

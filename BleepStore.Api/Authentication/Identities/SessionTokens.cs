@@ -125,7 +125,10 @@ internal sealed class SessionTokens(RootKey rootKey)
                 Tags = [.. Tags.Chunk(2).Select(pair => KeyValuePair.Create(pair[0], pair[1]))],
                 SourceIdentity = Source,
                 Identity = Provider is null || ProviderName is null || Claims is null ? null
-                    : new WebIdentity(Provider, ProviderName, WebIdentity.ToClaims(Claims.Select(claim => KeyValuePair.Create(claim.Key, claim.Value.ToImmutableArray())))),
+                    : new WebIdentity(
+                        Provider,
+                        ProviderName,
+                        WebIdentity.ToClaims(Claims.Select(claim => KeyValuePair.Create(claim.Key, claim.Value.ToImmutableArray())))),
             })
         {
             PrincipalKind = (IdentityKind)Whose,

@@ -29,7 +29,8 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
 
     public async ValueTask<Credential?> FindAsync(string accessKey, CancellationToken cancellationToken)
     {
-        if (await metadata.FindCredentialAsync(accessKey, cancellationToken) is not { } record || (record.ExpiresAt is { } expiry && expiry <= time.GetUtcNow()))
+        if (await metadata.FindCredentialAsync(accessKey, cancellationToken) is not { } record
+            || (record.ExpiresAt is { } expiry && expiry <= time.GetUtcNow()))
         {
             _credentialCache.TryRemove(accessKey, out _);
             return null;
@@ -127,7 +128,11 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
             User = grant.PrincipalKind == IdentityKind.User ? grant.Principal : null,
             IdentityId = principal?.Id,
             IssuerArn = principal is null || session.Kind == SessionKind.Own ? null : IdentityArn.Of(principal),
-            Tags = [.. session.Tags, .. (principal?.Tags ?? []).Where(tag => !session.Tags.Any(sessionTag => sessionTag.Key.Equals(tag.Key, StringComparison.OrdinalIgnoreCase)))],
+            Tags =
+            [
+                .. session.Tags,
+                .. (principal?.Tags ?? []).Where(tag => !session.Tags.Any(sessionTag => sessionTag.Key.Equals(tag.Key, StringComparison.OrdinalIgnoreCase))),
+            ],
             Session = session,
             SourceKey = parent?.SourceKey,
             HasDefaultSecret = parent is { HasDefaultSecret: true },

@@ -17,7 +17,8 @@ internal static class CanonicalRequest
     /// <param name="payloadHash">The body hash, or a placeholder such as UNSIGNED-PAYLOAD.</param>
     /// <param name="host">An alternate host that the client may have signed, or null to use the request's host.</param>
     /// <param name="sortsValues">False to keep the values of a repeated query parameter in request order.</param>
-    public static Utf8Writer Write(IncomingRequest request, in SignatureV4Claim claim, ReadOnlySpan<char> payloadHash, string? host = null, bool sortsValues = true)
+    public static Utf8Writer Write(
+        IncomingRequest request, in SignatureV4Claim claim, ReadOnlySpan<char> payloadHash, string? host = null, bool sortsValues = true)
     {
         var writer = new Utf8Writer(1024);
         writer.Append(request.Method);

@@ -27,8 +27,8 @@ internal static class SignatureV2
         "inventory", "legal-hold", "lifecycle", "location", "logging", "metadataConfiguration", "metadataTable", "metrics", "notification",
         "object-lock", "ownershipControls", "partNumber", "policy", "policyStatus", "publicAccessBlock", "renameObject", "replication",
         "requestPayment", "response-cache-control", "response-content-disposition", "response-content-encoding",
-        "response-content-language", "response-content-type", "response-expires", "restore", "retention", "select", "select-type", "session", "storageClass", "tagging",
-        "torrent", "uploadId", "uploads", "versionId", "versioning", "versions", "website",
+        "response-content-language", "response-content-type", "response-expires", "restore", "retention", "select", "select-type", "session",
+        "storageClass", "tagging", "torrent", "uploadId", "uploads", "versionId", "versioning", "versions", "website",
     ]);
 
     /// <summary>Reads <c>Authorization: AWS AKID:signature</c>.</summary>

@@ -106,7 +106,9 @@ internal readonly record struct CredentialScope
         if (!amzDate[..8].SequenceEqual(Date))
         {
             var message = $"Invalid credential date \"{Date}\". This date is not the same as X-Amz-Date: \"{amzDate[..8]}\".";
-            throw location == SignatureLocation.Query ? new S3Exception(S3Errors.AuthorizationQueryParametersError.WithMessage(message)) : Malformed(message, location);
+            throw location == SignatureLocation.Query
+                ? new S3Exception(S3Errors.AuthorizationQueryParametersError.WithMessage(message))
+                : Malformed(message, location);
         }
     }
 

@@ -138,7 +138,15 @@ internal sealed partial class VerifiedRequest
         /// </summary>
         /// <param name="request">The original, authenticated request.</param>
         public static VerifiedRequest ForObject(VerifiedRequest request, string? bucket, string? key, S3Query? query = null) => new(
-            request.Incoming with { Method = HttpMethods.Get, Query = query ?? S3Query.Empty, Bucket = bucket, Key = key, Body = Stream.Null, ContentLength = 0 },
+            request.Incoming with
+            {
+                Method = HttpMethods.Get,
+                Query = query ?? S3Query.Empty,
+                Bucket = bucket,
+                Key = key,
+                Body = Stream.Null,
+                ContentLength = 0,
+            },
             request.Caller,
             FormPayload,
             request.IsPresigned);
@@ -189,7 +197,7 @@ internal sealed partial class VerifiedRequest
 
             // The default secret is publicly known, so check the client address on every request. Checking the listen address at startup is
             // not enough, because a reverse proxy can expose a loopback listener to remote clients.
-            if (credential.HasDefaultSecret && !options.AllowDefaultCredentials && (request.RemoteAddress is null || !IPAddress.IsLoopback(request.RemoteAddress)))
+            if (credential.HasDefaultSecret && !options.AllowDefaultCredentials && !IsFromLoopback(request))
             {
                 throw new S3Exception(S3Errors.AccessDenied.WithMessage(
                     "The default credentials are accepted only from loopback addresses. Set auth.access_key and auth.secret_key on the server."));
@@ -197,6 +205,8 @@ internal sealed partial class VerifiedRequest
 
             return credential;
         }
+
+        private static bool IsFromLoopback(IncomingRequest request) => request.RemoteAddress is not null && IPAddress.IsLoopback(request.RemoteAddress);
 
         private static VerifiedRequest Anonymous(IncomingRequest request)
         {

@@ -19,5 +19,7 @@ internal sealed class DeleteBucketPolicy(BucketConfigurations configurations) : 
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
-        => BucketPolicyAccess.CheckOwner(request) is { } rejection ? rejection : await configurations.DeleteAsync(request, BucketAccess.PolicyName, cancellationToken);
+        => BucketPolicyAccess.CheckOwner(request) is { } rejection
+            ? rejection
+            : await configurations.DeleteAsync(request, BucketAccess.PolicyName, cancellationToken);
 }

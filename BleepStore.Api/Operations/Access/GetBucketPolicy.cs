@@ -32,6 +32,7 @@ internal sealed class GetBucketPolicy(PrincipalBinding binding) : IS3Operation
         }
 
         var bytes = Encoding.UTF8.GetBytes(await binding.UnbindAsync(policy, cancellationToken));
-        return S3Response.FromContent(StatusCodes.Status200OK, new MemoryStream(bytes), bytes.Length, HeldContent.None).With("Content-Type", "application/json");
+        return S3Response.FromContent(StatusCodes.Status200OK, new MemoryStream(bytes), bytes.Length, HeldContent.None)
+            .With("Content-Type", "application/json");
     }
 }

@@ -63,7 +63,8 @@ internal sealed class PutBucketPolicy(BucketConfigurations configurations, Princ
 
         if (LocksOutCaller(request, policy))
         {
-            return S3Errors.AccessDenied.WithMessage($"This policy would prevent you from changing the bucket policy again. To apply it anyway, set {ConfirmHeader} to true.");
+            return S3Errors.AccessDenied.WithMessage(
+                $"This policy would prevent you from changing the bucket policy again. To apply it anyway, set {ConfirmHeader} to true.");
         }
 
         return await configurations.SetAsync(request, BucketAccess.PolicyName, storedPolicy, cancellationToken) is { } failed ? failed : S3Response.NoContent();
@@ -73,7 +74,8 @@ internal sealed class PutBucketPolicy(BucketConfigurations configurations, Princ
     // can never be locked out.
     private static bool LocksOutCaller(S3Request request, PolicyDocument policy)
     {
-        if (request.Caller is Caller.Account { HasFullAccountAccess: true } || string.Equals(request.Header(ConfirmHeader), "true", StringComparison.OrdinalIgnoreCase))
+        if (request.Caller is Caller.Account { HasFullAccountAccess: true }
+            || string.Equals(request.Header(ConfirmHeader), "true", StringComparison.OrdinalIgnoreCase))
         {
             return false;
         }

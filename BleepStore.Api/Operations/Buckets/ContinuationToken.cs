@@ -31,5 +31,6 @@ internal static class ContinuationToken
     }
 
     /// <summary>The error for a malformed token. S3 includes the argument name but omits its value.</summary>
-    private static S3Error InvalidTokenError { get; } = S3Errors.InvalidArgument.WithMessage("The continuation token provided is incorrect").With("ArgumentName", "continuation-token");
+    private static S3Error InvalidTokenError { get; }
+        = S3Errors.InvalidArgument.WithMessage("The continuation token provided is incorrect").With("ArgumentName", "continuation-token");
 }

@@ -30,8 +30,9 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
         Event = EventTypes.BucketCreated,
         Errors =
         [
-            S3Errors.BadRequest, S3Errors.BucketAlreadyExists, S3Errors.BucketAlreadyOwnedByYou, S3Errors.IllegalLocationConstraintException, S3Errors.InvalidBucketName,
-            S3Errors.InvalidBucketAclWithObjectOwnership, S3Errors.InvalidLocationConstraint, S3Errors.InvalidTag, S3Errors.MalformedXML,
+            S3Errors.BadRequest, S3Errors.BucketAlreadyExists, S3Errors.BucketAlreadyOwnedByYou, S3Errors.IllegalLocationConstraintException,
+            S3Errors.InvalidBucketName, S3Errors.InvalidBucketAclWithObjectOwnership, S3Errors.InvalidLocationConstraint, S3Errors.InvalidTag,
+            S3Errors.MalformedXML,
         ],
         Requirements = request => [AccessRequirement.OnService("s3:CreateBucket", request.Bucket)],
         HasConditionsOnDocument = true,
@@ -76,15 +77,22 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
                 return S3Errors.InvalidBucketAclWithObjectOwnership.With("BucketName", name);
             }
 
-            bucket = bucket with { Configurations = bucket.Configurations.SetItem(OwnershipControls.Document.Name, OwnershipControls.Document.Format(controls)) };
+            bucket = bucket with
+            {
+                Configurations = bucket.Configurations.SetItem(OwnershipControls.Document.Name, OwnershipControls.Document.Format(controls)),
+            };
         }
 
         if (!tags.IsEmpty)
         {
-            bucket = bucket with { Configurations = bucket.Configurations.SetItem(BucketTagging.Document.Name, BucketTagging.Document.Format(new BucketTagging(tags))) };
+            bucket = bucket with
+            {
+                Configurations = bucket.Configurations.SetItem(BucketTagging.Document.Name, BucketTagging.Document.Format(new BucketTagging(tags))),
+            };
         }
 
-        var outcome = await metadata.ExecuteAsync(new Commands.CreateBucket { Time = time.GetUtcNow(), Bucket = bucket, Event = request.Event }, cancellationToken);
+        var outcome = await metadata.ExecuteAsync(
+            new Commands.CreateBucket { Time = time.GetUtcNow(), Bucket = bucket, Event = request.Event }, cancellationToken);
         if (outcome.Status == Commands.WriteStatus.BucketExists && outcome.OwnerId == request.CallerId)
         {
             // Re-creating a bucket that the caller already owns succeeds only in us-east-1.
@@ -115,7 +123,11 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
 
             // Re-creating a bucket must not bypass the PutBucketAcl permission or the bucket's ACL restrictions.
             if (hasRequestedAcl && !await authorizer.IsAllowedAsync(
-                request.Verified, Definition, AccessRequirement.OnBucket("s3:PutBucketAcl", AclPermission.WriteAcp, request.Incoming), existing, cancellationToken))
+                request.Verified,
+                Definition,
+                AccessRequirement.OnBucket("s3:PutBucketAcl", AclPermission.WriteAcp, request.Incoming),
+                existing,
+                cancellationToken))
             {
                 return S3Errors.AccessDenied;
             }

@@ -22,7 +22,8 @@ internal sealed class DeleteBucket(IMetadataStore metadata, TimeProvider time) :
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
         var outcome = await metadata.ExecuteAsync(
-            new Commands.DeleteBucket { Time = time.GetUtcNow(), Bucket = request.Bucket.Name, BucketId = request.Bucket.BucketId, Event = request.Event }, cancellationToken);
+            new Commands.DeleteBucket { Time = time.GetUtcNow(), Bucket = request.Bucket.Name, BucketId = request.Bucket.BucketId, Event = request.Event },
+            cancellationToken);
         return OutcomeErrors.Map(outcome, request) is not { } error ? S3Response.NoContent()
             : outcome.Status == Commands.WriteStatus.BucketNotEmpty && request.Bucket.Versioning != VersioningState.Unversioned
                 ? error.WithMessage($"{error.Message}. You must delete all versions in the bucket.")

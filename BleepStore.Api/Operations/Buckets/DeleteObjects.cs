@@ -32,7 +32,8 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
         ObjectHeaders.RejectUnsupported(request);
-        using var body = request.OpenBody(BodyRequirements.Document(S3Limits.MaxDeleteXmlBytes) with { RequiresChecksum = true, TooLarge = S3Errors.MalformedXML });
+        using var body = request.OpenBody(
+            BodyRequirements.Document(S3Limits.MaxDeleteXmlBytes) with { RequiresChecksum = true, TooLarge = S3Errors.MalformedXML });
         var bytes = await body.ReadAllAsync(cancellationToken);
         if (bytes.Length == 0)
         {
@@ -57,7 +58,15 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
                 Time = time.GetUtcNow(),
                 Bucket = request.Bucket.Name,
                 BucketId = request.Bucket.BucketId,
-                Keys = [.. accepted.Select(entry => new Commands.ObjectToDelete(entry.Key, entry.IfMatch, entry.VersionId) { IfSize = entry.IfSize, IfLastModified = entry.IfLastModified, OnlyOf = entry.RequiredOwnerId })],
+                Keys =
+                [
+                    .. accepted.Select(entry => new Commands.ObjectToDelete(entry.Key, entry.IfMatch, entry.VersionId)
+                    {
+                        IfSize = entry.IfSize,
+                        IfLastModified = entry.IfLastModified,
+                        OnlyOf = entry.RequiredOwnerId,
+                    }),
+                ],
                 OwnerId = request.CallerId,
                 VersionSalt = ObjectVersions.NewSalt(request.Bucket),
                 AddsMarkers = request.Bucket.Versioning != VersioningState.Unversioned,
@@ -114,7 +123,9 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
             key, string.IsNullOrEmpty(versionId) ? null : versionId, eTag is null ? null : ReadConditions.Unquote(eTag.Trim()).ToString(), rejection)
         {
             IfSize = node.ChildText("Size") is { } size ? WriteConditions.ParseSize(size) ?? throw new S3Exception(S3Errors.MalformedXML) : null,
-            IfLastModified = node.ChildText("LastModifiedTime") is { } time ? WriteConditions.ParseTime(time) ?? throw new S3Exception(S3Errors.MalformedXML) : null,
+            IfLastModified = node.ChildText("LastModifiedTime") is { } time
+                ? WriteConditions.ParseTime(time) ?? throw new S3Exception(S3Errors.MalformedXML)
+                : null,
         };
     }
 

@@ -61,7 +61,8 @@ internal sealed class ListObjectVersions(IMetadataStore metadata, ListingLimiter
         });
     }
 
-    private static void WriteVersion(S3XmlWriter writer, ObjectListing listing, ListedVersion row, string ownerName, Action<S3XmlWriter, ObjectRecord>? writeExtension)
+    private static void WriteVersion(
+        S3XmlWriter writer, ObjectListing listing, ListedVersion row, string ownerName, Action<S3XmlWriter, ObjectRecord>? writeExtension)
     {
         var version = row.Version;
         writer.Start(version.IsDeleteMarker ? "DeleteMarker" : "Version");

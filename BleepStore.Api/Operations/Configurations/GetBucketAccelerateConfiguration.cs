@@ -18,5 +18,6 @@ internal sealed class GetBucketAccelerateConfiguration : IS3Operation
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
-        => ValueTask.FromResult(TransferAcceleration.Document.CreateResponse(TransferAcceleration.Document.Find(request.Bucket) ?? TransferAcceleration.Default));
+        => ValueTask.FromResult(
+            TransferAcceleration.Document.CreateResponse(TransferAcceleration.Document.Find(request.Bucket) ?? TransferAcceleration.Default));
 }

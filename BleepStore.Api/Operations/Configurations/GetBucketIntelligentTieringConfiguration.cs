@@ -3,7 +3,10 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Operations.Configurations;
 
-/// <summary>GetBucketIntelligentTieringConfiguration: https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketIntelligentTieringConfiguration.html</summary>
+/// <summary>
+/// GetBucketIntelligentTieringConfiguration:
+/// https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetBucketIntelligentTieringConfiguration.html
+/// </summary>
 internal sealed class GetBucketIntelligentTieringConfiguration : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketIntelligentTieringConfiguration", "GET", S3Resource.Bucket)

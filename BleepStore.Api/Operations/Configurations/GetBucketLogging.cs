@@ -18,5 +18,6 @@ internal sealed class GetBucketLogging : IS3Operation
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
-        => ValueTask.FromResult(LoggingConfiguration.Document.CreateResponse(LoggingConfiguration.Document.Find(request.Bucket) ?? LoggingConfiguration.Default));
+        => ValueTask.FromResult(
+            LoggingConfiguration.Document.CreateResponse(LoggingConfiguration.Document.Find(request.Bucket) ?? LoggingConfiguration.Default));
 }

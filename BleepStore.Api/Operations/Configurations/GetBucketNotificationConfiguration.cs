@@ -18,5 +18,6 @@ internal sealed class GetBucketNotificationConfiguration : IS3Operation
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
-        => ValueTask.FromResult(NotificationConfiguration.Document.CreateResponse(NotificationConfiguration.Document.Find(request.Bucket) ?? NotificationConfiguration.Default));
+        => ValueTask.FromResult(
+            NotificationConfiguration.Document.CreateResponse(NotificationConfiguration.Document.Find(request.Bucket) ?? NotificationConfiguration.Default));
 }

@@ -3,7 +3,10 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Api.Operations.Configurations;
 
-/// <summary>ListBucketIntelligentTieringConfigurations: https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListBucketIntelligentTieringConfigurations.html</summary>
+/// <summary>
+/// ListBucketIntelligentTieringConfigurations:
+/// https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListBucketIntelligentTieringConfigurations.html
+/// </summary>
 internal sealed class ListBucketIntelligentTieringConfigurations : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("ListBucketIntelligentTieringConfigurations", "GET", S3Resource.Bucket)

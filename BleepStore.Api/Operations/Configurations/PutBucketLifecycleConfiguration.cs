@@ -6,7 +6,8 @@ using BleepStore.Api.Wire.Protocol;
 namespace BleepStore.Api.Operations.Configurations;
 
 /// <summary>PutBucketLifecycleConfiguration: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketLifecycleConfiguration.html</summary>
-internal sealed class PutBucketLifecycleConfiguration(BucketConfigurations configurations, IConfigurationParser<LifecycleConfiguration>? parser = null) : IS3Operation
+internal sealed class PutBucketLifecycleConfiguration(BucketConfigurations configurations, IConfigurationParser<LifecycleConfiguration>? parser = null)
+    : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("PutBucketLifecycleConfiguration", "PUT", S3Resource.Bucket)
     {
@@ -15,7 +16,11 @@ internal sealed class PutBucketLifecycleConfiguration(BucketConfigurations confi
         Query = ["lifecycle"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", LifecycleConfiguration.MinimumSizeHeader, .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("LifecycleConfiguration"),
-        Errors = [S3Errors.InvalidArgument, S3Errors.InvalidRequest, S3Errors.InvalidTag, S3Errors.MalformedXML, S3Errors.MissingRequestBodyError, S3Errors.NoSuchBucket, S3Errors.NotImplemented],
+        Errors =
+        [
+            S3Errors.InvalidArgument, S3Errors.InvalidRequest, S3Errors.InvalidTag, S3Errors.MalformedXML, S3Errors.MissingRequestBodyError,
+            S3Errors.NoSuchBucket, S3Errors.NotImplemented,
+        ],
         Requirements = request => [AccessRequirement.OnBucket("s3:PutLifecycleConfiguration", permission: null, request)],
     };
 

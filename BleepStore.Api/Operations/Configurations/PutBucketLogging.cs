@@ -9,7 +9,8 @@ using BleepStore.Metadata;
 namespace BleepStore.Api.Operations.Configurations;
 
 /// <summary>PutBucketLogging: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketLogging.html</summary>
-internal sealed class PutBucketLogging(BucketConfigurations configurations, IMetadataStore metadata, AccessLogPolicy logPolicy, TimeProvider time) : IS3Operation
+internal sealed class PutBucketLogging(BucketConfigurations configurations, IMetadataStore metadata, AccessLogPolicy logPolicy, TimeProvider time)
+    : IS3Operation
 {
     private const string SampleName = "0123456789ABCDEF";
 
@@ -19,7 +20,11 @@ internal sealed class PutBucketLogging(BucketConfigurations configurations, IMet
         Query = ["logging"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("BucketLoggingStatus"),
-        Errors = [S3Errors.InvalidArgument, S3Errors.InvalidTargetBucketForLogging, S3Errors.MalformedXML, S3Errors.MissingRequestBodyError, S3Errors.NoSuchBucket, S3Errors.UnresolvableGrantByEmailAddress],
+        Errors =
+        [
+            S3Errors.InvalidArgument, S3Errors.InvalidTargetBucketForLogging, S3Errors.MalformedXML, S3Errors.MissingRequestBodyError,
+            S3Errors.NoSuchBucket, S3Errors.UnresolvableGrantByEmailAddress,
+        ],
         Requirements = request => [AccessRequirement.OnBucket("s3:PutBucketLogging", permission: null, request)],
     };
 
@@ -28,7 +33,9 @@ internal sealed class PutBucketLogging(BucketConfigurations configurations, IMet
         var logging = LoggingConfiguration.Document.Parse(await BucketConfigurations.ReadBodyAsync(request, requireChecksum: false, cancellationToken));
         if (logging.TargetBucket is null)
         {
-            return await configurations.SetAsync(request, LoggingConfiguration.Document.Name, document: null, cancellationToken) is { } error ? error : S3Response.Ok();
+            return await configurations.SetAsync(request, LoggingConfiguration.Document.Name, document: null, cancellationToken) is { } error
+                ? error
+                : S3Response.Ok();
         }
 
         return await ValidateTargetAsync(request, logging, logging.TargetBucket, cancellationToken) is { } rejection

@@ -24,7 +24,8 @@ internal sealed class PutBucketNotificationConfiguration(
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var notification = (parser ?? NotificationConfiguration.Document).Parse(await BucketConfigurations.ReadBodyAsync(request, requireChecksum: false, cancellationToken));
+        var notification = (parser ?? NotificationConfiguration.Document)
+            .Parse(await BucketConfigurations.ReadBodyAsync(request, requireChecksum: false, cancellationToken));
         if (!string.Equals(request.Header("x-amz-skip-destination-validation"), "true", StringComparison.OrdinalIgnoreCase)
             && FindUnknownDestinations(notification, request).ToList() is { Count: > 0 } unknown)
         {
@@ -43,8 +44,11 @@ internal sealed class PutBucketNotificationConfiguration(
         return S3Response.Ok();
     }
 
-    private IEnumerable<(string Arn, string Why)> FindUnknownDestinations(NotificationConfiguration notification, S3Request request) => events.FindUnknown(notification, request.Bucket).Select(target => (
-        target.Arn, $"The destination {target.Kind.Noun} does not exist: the server's configuration has no queue.targets entry named {target.Name} that this account may use"));
+    private IEnumerable<(string Arn, string Why)> FindUnknownDestinations(NotificationConfiguration notification, S3Request request)
+        => events.FindUnknown(notification, request.Bucket).Select(target => (
+            target.Arn,
+            $"The destination {target.Kind.Noun} does not exist: "
+            + $"the server's configuration has no queue.targets entry named {target.Name} that this account may use"));
 
     private static S3Error CreateValidationError(List<(string Arn, string Why)> unknown)
     {

@@ -21,7 +21,8 @@ internal static class SupportTable
         var table = new StringBuilder("| Operation | Request | Status | Tests |\n|---|---|---|---|\n");
         foreach (var operation in existing)
         {
-            Append(table, operation.Name, operation.Method, operation.PathTemplate, operation.Query, operation.Header, $"{Status(operation)} | {tests(operation.Name)}");
+            var cells = $"{Status(operation)} | {tests(operation.Name)}";
+            Append(table, operation.Name, operation.Method, operation.PathTemplate, operation.Query, operation.Header, cells);
         }
 
         foreach (var operation in known.Where(operation => !names.Contains(operation.Name)))

@@ -33,7 +33,10 @@ internal sealed class ImportChangeHandler(IMetadataStore metadata, TimeProvider 
         ObjectRecord? changed = null;
         if (action == ImportProtocol.Update)
         {
-            changed = Merge(stored, sent with { Acl = await ImportedAcl.ResolveAsync(metadata, sent.Acl, bucket.OwnerId, losses, cancellationToken) }, bucket.OwnerId, losses);
+            changed = Merge(
+                stored,
+                sent with { Acl = await ImportedAcl.ResolveAsync(metadata, sent.Acl, bucket.OwnerId, losses, cancellationToken) },
+                bucket.OwnerId, losses);
             if (changed == stored)
             {
                 return ImportProtocol.Respond(WriteStatus.Done, bucket, losses);
@@ -67,7 +70,11 @@ internal sealed class ImportChangeHandler(IMetadataStore metadata, TimeProvider 
         {
             Tags = Choose("tags", of => of.Tags, () => merged with { Tags = sent.Tags }),
             Acl = Choose("ACL", of => of.Acl, () => merged with { Acl = sent.Acl }),
-            Hold = Choose("legal hold", of => of.Hold, () => merged with { Lock = merged.Lock with { LegalHold = sent.Lock.LegalHold } }, sent.Lock.LegalHold == LegalHold.On),
+            Hold = Choose(
+                "legal hold",
+                of => of.Hold,
+                () => merged with { Lock = merged.Lock with { LegalHold = sent.Lock.LegalHold } },
+                sent.Lock.LegalHold == LegalHold.On),
             Retention = Choose(
                 "retention",
                 of => of.Retention,
@@ -94,7 +101,9 @@ internal sealed class ImportChangeHandler(IMetadataStore metadata, TimeProvider 
                 return digest(wanted);
             }
 
-            losses.Add($"The source's change to the {name} was not applied, because the value was also changed on this server, or compliance-mode retention forbids the change.");
+            losses.Add(
+                $"The source's change to the {name} was not applied, "
+                + "because the value was also changed on this server, or compliance-mode retention forbids the change.");
             return before ?? "";
         }
     }

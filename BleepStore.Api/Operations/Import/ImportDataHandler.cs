@@ -21,7 +21,13 @@ namespace BleepStore.Api.Operations.Import;
 /// staged in an ordinary multipart upload.
 /// </summary>
 internal sealed class ImportDataHandler(
-    IMetadataStore metadata, BlobWriter blobs, ObjectKeys keys, EncryptionRules encryptions, EncryptionSettings settings, UploadLimits limits, TimeProvider time)
+    IMetadataStore metadata,
+    BlobWriter blobs,
+    ObjectKeys keys,
+    EncryptionRules encryptions,
+    EncryptionSettings settings,
+    UploadLimits limits,
+    TimeProvider time)
     : IS3Handler
 {
     // The tag that marks multipart uploads started by an import. Clients cannot set it, because '#' is not allowed in their tags.
@@ -49,8 +55,12 @@ internal sealed class ImportDataHandler(
                 break;
             default:
                 await RequireNoLocalChangeAsync(bucket, sent, cancellationToken);
-                status = uploadId is null ? await AddAsync(request, bucket, sent, cancellationToken) : await CompleteAsync(bucket, sent, uploadId, cancellationToken);
-                status = status == Commands.WriteStatus.Done || await IsStoredAsync(bucket, sent.Version, cancellationToken) ? Commands.WriteStatus.Done : status;
+                status = uploadId is null
+                    ? await AddAsync(request, bucket, sent, cancellationToken)
+                    : await CompleteAsync(bucket, sent, uploadId, cancellationToken);
+                status = status == Commands.WriteStatus.Done || await IsStoredAsync(bucket, sent.Version, cancellationToken)
+                    ? Commands.WriteStatus.Done
+                    : status;
                 break;
         }
 
@@ -64,14 +74,16 @@ internal sealed class ImportDataHandler(
         if (sent.Replaces is { } order && await metadata.FindVersionAsync(bucket.BucketId, sent.Version.Key, order, cancellationToken) is { } stored
             && ImportMark.Parse(stored.ImportMark) is { } mark && mark != mark.WithAttributes(stored, bucket.OwnerId))
         {
-            throw ImportProtocol.Invalid("The version's tags, ACL or lock were changed locally. To replace the version, delete it and run the import with --recopy-deleted.");
+            throw ImportProtocol.Invalid(
+                "The version's tags, ACL or lock were changed locally. To replace the version, delete it and run the import with --recopy-deleted.");
         }
     }
 
     private async ValueTask<ObjectRecord> PrepareAsync(BucketRecord bucket, ObjectRecord version, List<string> losses, CancellationToken cancellationToken)
     {
         if (version is not { Headers: not null, Lock: not null, ETag: not null, StorageClass: not null, Checksum: null or { Algorithm: >= 1, Type: 1 or 2 } }
-            || version.Checksum?.Algorithm > ChecksumAlgorithms.All.Length || version.Encryption?.Mode is not (null or EncryptionMode.SseS3 or EncryptionMode.SseKms)
+            || version.Checksum?.Algorithm > ChecksumAlgorithms.All.Length
+            || version.Encryption?.Mode is not (null or EncryptionMode.SseS3 or EncryptionMode.SseKms)
             || ImportMark.Parse(version.ImportMark) is not { } mark)
         {
             throw ImportProtocol.Invalid("The import request is incomplete.");
@@ -130,7 +142,8 @@ internal sealed class ImportDataHandler(
 
         // A cloud storage backend may store data under the object's own key, but only the current version belongs there. Multipart parts
         // are never stored under that key, so write a noncurrent version as if it were a part.
-        var content = await blobs.WriteAsync(bucket.Name, version.Key, body.Content, body.DeclaredLength, isPart: !sent.IsCurrent, encryption?.Key, cancellationToken);
+        var content = await blobs.WriteAsync(
+            bucket.Name, version.Key, body.Content, body.DeclaredLength, isPart: !sent.IsCurrent, encryption?.Key, cancellationToken);
         var md5 = Convert.ToHexStringLower(body.Md5);
         var checksum = new ChecksumRecord((int)body.Checksum.Algorithm, (int)ChecksumType.FullObject, body.Checksum.Value);
         if (FindMismatch(version, body.LengthBytes, md5, checksum) is { } mismatch)
@@ -140,10 +153,12 @@ internal sealed class ImportDataHandler(
         }
 
         var stored = version with { Segments = content.Segments, Encryption = encryption?.Record, HasForeignETag = version.ETag != md5 };
-        return (await blobs.CommitAsync(metadata, CreateCommand(bucket, sent, stored) with { InlineBody = content.InlineBody }, content, cancellationToken)).Status;
+        var command = CreateCommand(bucket, sent, stored) with { InlineBody = content.InlineBody };
+        return (await blobs.CommitAsync(metadata, command, content, cancellationToken)).Status;
     }
 
-    private async ValueTask<Commands.WriteStatus> StartUploadAsync(BucketRecord bucket, VersionRequest sent, string uploadId, CancellationToken cancellationToken)
+    private async ValueTask<Commands.WriteStatus> StartUploadAsync(
+        BucketRecord bucket, VersionRequest sent, string uploadId, CancellationToken cancellationToken)
     {
         var version = sent.Version;
         var tag = KeyValuePair.Create(UploadTag, version.VersionId);
@@ -165,7 +180,8 @@ internal sealed class ImportDataHandler(
             ChecksumType = version.Checksum?.Type ?? 0,
             Encryption = (await CreateKeyAsync(bucket, sent, cancellationToken))?.Record,
         };
-        return (await metadata.ExecuteAsync(new Commands.CreateUpload { Time = time.GetUtcNow(), Bucket = bucket.Name, Upload = started }, cancellationToken)).Status;
+        var command = new Commands.CreateUpload { Time = time.GetUtcNow(), Bucket = bucket.Name, Upload = started };
+        return (await metadata.ExecuteAsync(command, cancellationToken)).Status;
     }
 
     private async ValueTask<Commands.WriteStatus> AddPartAsync(S3Request request, BucketRecord bucket, VersionRequest sent, CancellationToken cancellationToken)
@@ -211,7 +227,8 @@ internal sealed class ImportDataHandler(
         }
 
         ImmutableArray<PartRecord> parts = [];
-        while (await metadata.ListPartsAsync(uploadId, parts.IsEmpty ? 0 : parts[^1].PartNumber, S3Limits.MaxListKeys, cancellationToken) is { IsEmpty: false } page)
+        while (await metadata.ListPartsAsync(uploadId, parts.IsEmpty ? 0 : parts[^1].PartNumber, S3Limits.MaxListKeys, cancellationToken)
+            is { IsEmpty: false } page)
         {
             parts = parts.AddRange(page);
         }
@@ -219,7 +236,8 @@ internal sealed class ImportDataHandler(
         // With SSE-KMS, the ETags of the stored parts are not MD5s, so the combined ETag cannot be compared with the source's ETag.
         var eTag = PartList.ComputeETag(parts);
         var comparable = !sent.HasSourceParts || upload.Encryption?.Mode == EncryptionMode.SseKms ? "" : eTag;
-        if (FindMismatch(version, parts.Sum(part => part.Size), comparable, version.Checksum is null ? null : PartList.ComputeChecksum(upload, parts)) is { } mismatch)
+        if (FindMismatch(version, parts.Sum(part => part.Size), comparable, version.Checksum is null ? null : PartList.ComputeChecksum(upload, parts))
+            is { } mismatch)
         {
             throw mismatch;
         }
@@ -230,7 +248,8 @@ internal sealed class ImportDataHandler(
 
     private async ValueTask<Commands.WriteStatus> AbortAsync(BucketRecord bucket, string key, string uploadId, CancellationToken cancellationToken)
         => (await metadata.ExecuteAsync(
-            new Commands.AbortUpload { Time = time.GetUtcNow(), Bucket = bucket.Name, BucketId = bucket.BucketId, Key = key, UploadId = uploadId }, cancellationToken)).Status;
+            new Commands.AbortUpload { Time = time.GetUtcNow(), Bucket = bucket.Name, BucketId = bucket.BucketId, Key = key, UploadId = uploadId },
+            cancellationToken)).Status;
 
     // Checks whether the version is already stored. This happens when the client retries a request whose response was lost.
     private async ValueTask<bool> IsStoredAsync(BucketRecord bucket, ObjectRecord version, CancellationToken cancellationToken)

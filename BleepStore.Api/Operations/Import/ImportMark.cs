@@ -47,7 +47,8 @@ internal sealed record ImportMark(string Bucket, string Server, string Content, 
             Content = Digest(
             [
                 headers.ContentType, headers.ContentEncoding, headers.ContentLanguage, headers.ContentDisposition, headers.CacheControl, headers.Expires,
-                version.WebsiteRedirect, version.StorageClass, ((int?)version.Encryption?.Mode)?.ToString(CultureInfo.InvariantCulture), version.Encryption?.KeyId,
+                version.WebsiteRedirect, version.StorageClass, ((int?)version.Encryption?.Mode)?.ToString(CultureInfo.InvariantCulture),
+                version.Encryption?.KeyId,
                 .. Flatten(version.UserMetadata),
             ]),
         };

@@ -31,7 +31,8 @@ internal sealed record ListResponse(StoredVersion[] Versions, bool IsTruncated);
 
 /// <summary>A version in the target bucket.</summary>
 /// <param name="Mark">The <see cref="ImportMark"/>, or null if the version was not imported.</param>
-internal sealed record StoredVersion(string Key, string VersionId, bool IsDeleteMarker, long Size, string ETag, DateTimeOffset LastModified, long Order, string? Mark);
+internal sealed record StoredVersion(
+    string Key, string VersionId, bool IsDeleteMarker, long Size, string ETag, DateTimeOffset LastModified, long Order, string? Mark);
 
 /// <summary>Asks the server to create the target bucket if needed, and to apply the source bucket's settings to it.</summary>
 /// <param name="Source">Identifies the source server and bucket.</param>
@@ -90,7 +91,8 @@ internal sealed record BucketImportState(string? Source, Dictionary<string, stri
     /// Returns the JSON for an empty import history. Storing it marks a bucket as an import target, so that requests can use version IDs
     /// from another server.
     /// </summary>
-    public static string FormatEmpty() => JsonSerializer.Serialize(new BucketImportState(Source: null, new(StringComparer.Ordinal), []), ImportJson.Default.BucketImportState);
+    public static string FormatEmpty()
+        => JsonSerializer.Serialize(new BucketImportState(Source: null, new(StringComparer.Ordinal), []), ImportJson.Default.BucketImportState);
 }
 
 /// <summary>Source-generated JSON metadata for the import protocol.</summary>

@@ -41,13 +41,15 @@ internal static class ImportProtocol
     [
         Route(Settings, services => ActivatorUtilities.CreateInstance<ImportSettingsHandler>(services)),
         .. new[] { List, Update, Remove }.Select(action => Route(action, services => ActivatorUtilities.CreateInstance<ImportChangeHandler>(services))),
-        .. new[] { Add, StartUpload, AddPart, AbortUpload }.Select(action => Route(action, services => ActivatorUtilities.CreateInstance<ImportDataHandler>(services))),
+        .. new[] { Add, StartUpload, AddPart, AbortUpload }
+            .Select(action => Route(action, services => ActivatorUtilities.CreateInstance<ImportDataHandler>(services))),
     ];
 
     /// <summary>Returns the bucket that the request names.</summary>
     /// <exception cref="S3Exception">NoSuchBucket.</exception>
     public static async ValueTask<BucketRecord> GetBucketAsync(IMetadataStore metadata, S3Request request, CancellationToken cancellationToken)
-        => await metadata.FindBucketAsync(request.Incoming.Bucket ?? "", cancellationToken) ?? throw new S3Exception(Authorizer.MissingBucket(request.Incoming.Bucket ?? ""));
+        => await metadata.FindBucketAsync(request.Incoming.Bucket ?? "", cancellationToken)
+            ?? throw new S3Exception(Authorizer.MissingBucket(request.Incoming.Bucket ?? ""));
 
     /// <summary>Parses the JSON body of a request.</summary>
     /// <exception cref="S3Exception">The body is not a valid request.</exception>
@@ -64,7 +66,8 @@ internal static class ImportProtocol
         var text = request.Header(VersionHeader) ?? "";
         var bytes = new byte[text.Length];
         var sent = Parse(bytes.AsSpan(0, Convert.TryFromBase64String(text, bytes, out var length) ? length : 0), ImportJson.Default.VersionRequest);
-        return sent.Version is { Key.Length: > 0, VersionId: not null, Size: >= 0, UserMetadata.IsDefault: false, Tags.IsDefault: false, Acl.Grants.IsDefault: false }
+        return sent.Version
+            is { Key.Length: > 0, VersionId: not null, Size: >= 0, UserMetadata.IsDefault: false, Tags.IsDefault: false, Acl.Grants.IsDefault: false }
             ? sent
             : throw Invalid("The import request is incomplete.");
     }
@@ -72,7 +75,8 @@ internal static class ImportProtocol
     public static S3Response Respond<T>(T value, JsonTypeInfo<T> type)
     {
         var bytes = JsonSerializer.SerializeToUtf8Bytes(value, type);
-        return S3Response.FromContent(StatusCodes.Status200OK, new MemoryStream(bytes), bytes.Length, HeldContent.None).With("Content-Type", "application/json");
+        return S3Response.FromContent(StatusCodes.Status200OK, new MemoryStream(bytes), bytes.Length, HeldContent.None)
+            .With("Content-Type", "application/json");
     }
 
     /// <summary>

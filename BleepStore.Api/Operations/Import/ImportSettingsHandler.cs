@@ -41,9 +41,11 @@ internal sealed class ImportSettingsHandler(
             return S3Errors.InvalidBucketName.WithMessage("The bucket name is not valid on this server. Choose another name with --to.");
         }
 
-        if (found is not null && found.OwnerId != request.CallerId && !sent.IsTargetNamed && !found.Configurations.ContainsKey(ObjectVersions.ImportConfiguration))
+        if (found is not null && found.OwnerId != request.CallerId
+            && !sent.IsTargetNamed && !found.Configurations.ContainsKey(ObjectVersions.ImportConfiguration))
         {
-            throw ImportProtocol.Invalid($"The target bucket belongs to another account, which would own the imported objects. To confirm, specify --to {name}.");
+            throw ImportProtocol.Invalid(
+                $"The target bucket belongs to another account, which would own the imported objects. To confirm, specify --to {name}.");
         }
 
         var bucket = found ?? new BucketRecord { Name = name, Region = region.Name, OwnerId = request.CallerId, Acl = CannedAcl.Private(request.CallerId) };
@@ -102,10 +104,12 @@ internal sealed class ImportSettingsHandler(
             : null;
         if (bucket is not null && state?.Source != sent.Source && (sent.Settings.TryGetValue(ImportedSetting.Policy, out var policy) || sent.IsRestricted)
             && state?.Checkpoints.Any(saved => saved.Scope == sent.Scope) != true
-            && BucketAccess.ForBucket(bucket) is { Policy: { } local, Block.RestrictPublicBuckets: false } && PublicPolicy.IsPublic(local) && !IsPublic(policy, bucket))
+            && BucketAccess.ForBucket(bucket) is { Policy: { } local, Block.RestrictPublicBuckets: false }
+            && PublicPolicy.IsPublic(local) && !IsPublic(policy, bucket))
         {
             throw ImportProtocol.Invalid(
-                "The target bucket's policy is public, but the source bucket's is not. Import into another bucket, or remove the target bucket's policy until the first import has finished.");
+                "The target bucket's policy is public, but the source bucket's is not. "
+                + "Import into another bucket, or remove the target bucket's policy until the first import has finished.");
         }
 
         var hasData = state is null && bucket is not null
@@ -167,13 +171,16 @@ internal sealed class ImportSettingsHandler(
     /// Converts a setting's document from the source bucket to the form that this server stores. Performs the same validation as the
     /// corresponding S3 operation.
     /// </summary>
-    private async ValueTask<string?> ConvertAsync(Merge merge, ImportedSetting setting, string document, List<string> losses, CancellationToken cancellationToken)
+    private async ValueTask<string?> ConvertAsync(
+        Merge merge, ImportedSetting setting, string document, List<string> losses, CancellationToken cancellationToken)
     {
-        const string unrestricted = "This setting grants public access. It was skipped because a source setting that restricts public access could not be imported.";
+        const string unrestricted = "This setting grants public access. "
+            + "It was skipped because a source setting that restricts public access could not be imported.";
         var bucket = merge.Bucket;
         var value = setting.Name switch
         {
-            ImportedSetting.Notification when notifications?.Parse(Encoding.UTF8.GetBytes(document)) is { IsEmpty: false } parsed => NotificationConfiguration.Document.Format(parsed),
+            ImportedSetting.Notification when notifications?.Parse(Encoding.UTF8.GetBytes(document)) is { IsEmpty: false } parsed
+                => NotificationConfiguration.Document.Format(parsed),
             ImportedSetting.Lifecycle when lifecycles is not null => LifecycleConfiguration.Document.Format(lifecycles.Parse(Encoding.UTF8.GetBytes(document))),
             _ => setting.Normalize(document),
         };
@@ -194,7 +201,8 @@ internal sealed class ImportSettingsHandler(
                 return EncryptionConfiguration.Document.Format(configuration with { KeyId = null });
             case ImportedSetting.Notification when NotificationConfiguration.Document.Find(setting.Write(bucket, value)) is { } notification:
                 return FormatDeliverable(notification, bucket, losses);
-            case ImportedSetting.Logging when !merge.Request.IsDryRun && LoggingConfiguration.Document.Find(setting.Write(bucket, value)) is { TargetBucket: { } target }
+            case ImportedSetting.Logging when !merge.Request.IsDryRun
+                && LoggingConfiguration.Document.Find(setting.Write(bucket, value)) is { TargetBucket: { } target }
                 && (await metadata.FindBucketAsync(target, cancellationToken))?.OwnerId != bucket.OwnerId:
                 throw ImportProtocol.Invalid($"The log bucket {target} does not exist or has another owner.");
             default:
@@ -210,7 +218,9 @@ internal sealed class ImportSettingsHandler(
     {
         var unknown = events.FindUnknown(notification, bucket).ToList();
         var kept = notification with { Targets = notification.Targets.RemoveRange(unknown) };
-        var reasons = unknown.Select(target => $"This server has no queue.targets entry named {target.Name} for {target.Arn}.").Distinct(StringComparer.Ordinal);
+        var reasons = unknown
+            .Select(target => $"This server has no queue.targets entry named {target.Name} for {target.Arn}.")
+            .Distinct(StringComparer.Ordinal);
         if (kept.IsEmpty)
         {
             throw ImportProtocol.Invalid(string.Join(' ', reasons));

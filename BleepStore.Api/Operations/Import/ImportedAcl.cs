@@ -18,7 +18,9 @@ internal static class ImportedAcl
     /// <param name="ownerId">The bucket owner's ID, as it appears in the ACL.</param>
     public static string? Format(AccessControlList acl, string ownerId)
     {
-        if (acl.OwnerId == ownerId && acl.Grants is [{ Kind: GranteeKind.CanonicalUser, Permission: AclPermission.FullControl } only] && only.Grantee == ownerId)
+        if (acl.OwnerId == ownerId
+            && acl.Grants is [{ Kind: GranteeKind.CanonicalUser, Permission: AclPermission.FullControl } only]
+            && only.Grantee == ownerId)
         {
             return null;
         }
@@ -46,7 +48,10 @@ internal static class ImportedAcl
         string Local(string id) => id.Length == 0 ? ownerId : Uri.UnescapeDataString(id);
     }
 
-    /// <summary>Maps a portable ACL to this server's accounts. Drops each grant to an unknown account, and adds a message about it to <paramref name="losses"/>.</summary>
+    /// <summary>
+    /// Maps a portable ACL to this server's accounts. Drops each grant to an unknown account, and adds a message about it to
+    /// <paramref name="losses"/>.
+    /// </summary>
     public static async ValueTask<AccessControlList> ResolveAsync(
         IMetadataStore metadata, AccessControlList acl, string ownerId, List<string> losses, CancellationToken cancellationToken)
     {

@@ -37,7 +37,10 @@ internal sealed record ImportedSetting(string Name, string Title, Func<string, s
     /// <summary>All settings, in the order in which they are applied. Settings that restrict access come before settings that grant access.</summary>
     public static readonly ImmutableArray<ImportedSetting> All =
     [
-        new(Versioning, "versioning", text => XmlNode.Parse(Encoding.UTF8.GetBytes(text)).ChildText("Status") is ("Enabled" or "Suspended") and var status ? status : null)
+        new(
+            Versioning,
+            "versioning",
+            text => XmlNode.Parse(Encoding.UTF8.GetBytes(text)).ChildText("Status") is ("Enabled" or "Suspended") and var status ? status : null)
         {
             Read = bucket => bucket.Versioning == VersioningState.Unversioned ? null : bucket.Versioning.ToString(),
             Write = (bucket, value) => value is null || (bucket.ObjectLockEnabled && value != "Enabled")
@@ -76,7 +79,9 @@ internal sealed record ImportedSetting(string Name, string Title, Func<string, s
         Of(NotificationConfiguration.Document, "notification configuration", notification => notification.IsEmpty),
         Of(LoggingConfiguration.Document, "access logging", logging => logging.TargetBucket is null),
         Of(LifecycleConfiguration.Document, "lifecycle rules"),
-        new(Quota, "quota", text => S3Number.TryParse(text, out long bytes) ? new BucketQuota(bytes, MaxObjects: null).Format() : throw ImportProtocol.Invalid("The quota is not a number.")),
+        new(Quota, "quota", text => S3Number.TryParse(text, out long bytes)
+            ? new BucketQuota(bytes, MaxObjects: null).Format()
+            : throw ImportProtocol.Invalid("The quota is not a number.")),
     ];
 
     /// <summary>The S3 subresource that returns the setting's document.</summary>
@@ -102,7 +107,9 @@ internal sealed record ImportedSetting(string Name, string Title, Func<string, s
     {
         return new(document.Name, title, text => Format(document.Parse(Encoding.UTF8.GetBytes(text))))
         {
-            ToComparable = text => Format(document.ParseStored is { } parse ? parse(XmlNode.Parse(Encoding.UTF8.GetBytes(text))) : document.Parse(Encoding.UTF8.GetBytes(text))),
+            ToComparable = text => Format(document.ParseStored is { } parse
+                ? parse(XmlNode.Parse(Encoding.UTF8.GetBytes(text)))
+                : document.Parse(Encoding.UTF8.GetBytes(text))),
         };
 
         string? Format(T parsed) => isDefault?.Invoke(parsed) == true ? null : document.Format(parsed);

@@ -41,7 +41,11 @@ internal sealed class CopyObject(
             S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.NoSuchVersion, S3Errors.PreconditionFailed, S3Errors.QuotaExceeded,
         ],
         Validate = CopySource.RejectBody,
-        Requirements = request => [CopySource.GetRequirement(request), .. LockHeaders.GetRequirements(request, AccessRequirement.OnKey("s3:PutObject", AclPermission.Write, request))],
+        Requirements = request =>
+        [
+            CopySource.GetRequirement(request),
+            .. LockHeaders.GetRequirements(request, AccessRequirement.OnKey("s3:PutObject", AclPermission.Write, request)),
+        ],
         HeaderActions = HeaderAction.ForNewObject,
     };
 
@@ -58,7 +62,9 @@ internal sealed class CopyObject(
         if (source.Size > S3Limits.MaxCopyBytes)
         {
             return S3Errors.InvalidRequest.WithMessage(
-                string.Create(CultureInfo.InvariantCulture, $"The specified copy source is larger than the maximum allowable size for a copy source: {S3Limits.MaxCopyBytes}"));
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"The specified copy source is larger than the maximum allowable size for a copy source: {S3Limits.MaxCopyBytes}"));
         }
 
         var replacesMetadata = Directive(request, "x-amz-metadata-directive");
@@ -69,7 +75,8 @@ internal sealed class CopyObject(
             && await IsCurrentAsync(request, source, cancellationToken))
         {
             return S3Errors.InvalidRequest.WithMessage(
-                "This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.");
+                "This copy request is illegal because it is trying to copy an object to itself "
+                + "without changing the object's metadata, storage class, website redirect location or encryption attributes.");
         }
 
         if (!replacesTags && !await tags.CanCopyAsync(request, cancellationToken))
@@ -102,7 +109,8 @@ internal sealed class CopyObject(
         var algorithm = request.Header("x-amz-checksum-algorithm") is { } name ? ChecksumAlgorithms.ParseName(name)
             : (ChecksumAlgorithm)(source.Checksum?.Algorithm ?? (int)ChecksumAlgorithm.Crc64Nvme);
         return deferred.Start(request.Incoming.RequestId, request.SourceBucket.Name, source.Key, HeldContent.Of(source), async ()
-            => (await CopyAsync(request, source, draft, algorithm, condition, new CopyKeys(decryption?.Key, encryption?.Key), cancellationToken)).WithNewEncryption(encryption));
+            => (await CopyAsync(request, source, draft, algorithm, condition, new CopyKeys(decryption?.Key, encryption?.Key), cancellationToken))
+                .WithNewEncryption(encryption));
     }
 
     /// <summary>

@@ -46,7 +46,15 @@ internal sealed class DeleteObject(IMetadataStore metadata, TimeProvider time) :
                 Time = OriginalTime.Resolve(request, time),
                 Bucket = request.Bucket.Name,
                 BucketId = request.Bucket.BucketId,
-                Keys = [new Commands.ObjectToDelete(request.Key, condition.IfMatch, versionId) { IfSize = condition.IfSize, IfLastModified = condition.IfLastModified, OnlyOf = condition.OnlyOf }],
+                Keys =
+                [
+                    new Commands.ObjectToDelete(request.Key, condition.IfMatch, versionId)
+                    {
+                        IfSize = condition.IfSize,
+                        IfLastModified = condition.IfLastModified,
+                        OnlyOf = condition.OnlyOf,
+                    },
+                ],
                 OwnerId = request.CallerId,
                 VersionSalt = ObjectVersions.NewSalt(request.Bucket),
                 AddsMarkers = request.Bucket.Versioning != VersioningState.Unversioned,
@@ -54,6 +62,8 @@ internal sealed class DeleteObject(IMetadataStore metadata, TimeProvider time) :
                 Retry = RetryIdentities.FromRequest(request, condition)?.WithPayload([]),
             },
             cancellationToken);
-        return OutcomeErrors.Map(outcomes[0], request) is { } error ? WriteConditions.WithCondition(error, condition) : S3Response.NoContent().WithDeleted(outcomes[0]);
+        return OutcomeErrors.Map(outcomes[0], request) is { } error
+            ? WriteConditions.WithCondition(error, condition)
+            : S3Response.NoContent().WithDeleted(outcomes[0]);
     }
 }

@@ -26,7 +26,11 @@ internal sealed class GetObjectAttributes(PartReader parts, EncryptionRules encr
         OptionalQuery = ["versionId"],
         OptionalHeaders = [AttributesHeader, MaxPartsHeader, MarkerHeader, .. EncryptionHeaders.CustomerKeyHeaders, "x-amz-expected-bucket-owner"],
         ResponseBody = S3Body.Xml("GetObjectAttributesResponse"),
-        Errors = [S3Errors.InvalidArgument, S3Errors.InvalidRequest, S3Errors.MethodNotAllowed, S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.NoSuchVersion],
+        Errors =
+        [
+            S3Errors.InvalidArgument, S3Errors.InvalidRequest, S3Errors.MethodNotAllowed, S3Errors.NoSuchBucket, S3Errors.NoSuchKey,
+            S3Errors.NoSuchVersion,
+        ],
         Requirements = request =>
         [
             AccessRequirement.OnObjectVersion("s3:GetObject", "s3:GetObjectVersion", AclPermission.Read, request),
@@ -38,7 +42,9 @@ internal sealed class GetObjectAttributes(PartReader parts, EncryptionRules encr
     {
         var requested = ReadAttributes(request);
         // AWS ignores a malformed limit.
-        var limit = S3Number.TryParse(request.Header(MaxPartsHeader), out int requestedLimit) ? Math.Min(requestedLimit, S3Limits.MaxListKeys) : S3Limits.MaxListKeys;
+        var limit = S3Number.TryParse(request.Header(MaxPartsHeader), out int requestedLimit)
+            ? Math.Min(requestedLimit, S3Limits.MaxListKeys)
+            : S3Limits.MaxListKeys;
         var marker = ReadNumber(request, MarkerHeader, absent: 0);
         if (request.Object is not { } record)
         {

@@ -12,7 +12,11 @@ internal sealed class HeadObject(ObjectReadHandler read) : IS3Operation
         Summary = "Returns an object's metadata without its content.",
         OptionalQuery = ObjectReadHandler.OptionalQuery,
         OptionalHeaders = ObjectReadHandler.OptionalHeaders,
-        Errors = [S3Errors.InvalidPartNumber, S3Errors.InvalidRange, S3Errors.MethodNotAllowed, S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.NoSuchVersion, S3Errors.NotModified, S3Errors.PreconditionFailed],
+        Errors =
+        [
+            S3Errors.InvalidPartNumber, S3Errors.InvalidRange, S3Errors.MethodNotAllowed, S3Errors.NoSuchBucket, S3Errors.NoSuchKey,
+            S3Errors.NoSuchVersion, S3Errors.NotModified, S3Errors.PreconditionFailed,
+        ],
         Validate = ObjectReadHandler.ValidateOverrides,
         Requirements = request => [AccessRequirement.OnObjectVersion("s3:GetObject", "s3:GetObjectVersion", AclPermission.Read, request)],
     };

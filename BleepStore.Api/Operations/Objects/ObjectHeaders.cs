@@ -20,8 +20,8 @@ internal static class ObjectHeaders
     public static readonly ImmutableArray<string> Stored =
     [
         "Content-Type", "Content-Encoding", "Content-Language", "Content-Disposition", "Cache-Control", "Expires", "x-amz-acl", "x-amz-grant-read",
-        "x-amz-grant-read-acp", "x-amz-grant-write-acp", "x-amz-grant-full-control", "x-amz-storage-class", "x-amz-tagging", "x-amz-website-redirect-location", "x-amz-meta-*",
-        "x-amz-expected-bucket-owner", .. LockHeaders.All,
+        "x-amz-grant-read-acp", "x-amz-grant-write-acp", "x-amz-grant-full-control", "x-amz-storage-class", "x-amz-tagging",
+        "x-amz-website-redirect-location", "x-amz-meta-*", "x-amz-expected-bucket-owner", .. LockHeaders.All,
     ];
 
     /// <summary>Payload integrity headers, for the OpenAPI document.</summary>

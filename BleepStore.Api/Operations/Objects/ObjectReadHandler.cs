@@ -57,7 +57,8 @@ internal sealed class ObjectReadHandler(
                 return S3Errors.Argument(
                     parameter.Name,
                     parameter.Value,
-                    $"{parameter.Name} is not in the set of overridable response headers. Please refer to the S3 API documentation for a complete list of overridable response headers.");
+                    $"{parameter.Name} is not in the set of overridable response headers. "
+                    + "Please refer to the S3 API documentation for a complete list of overridable response headers.");
             }
 
             if (!request.IsSigned)
@@ -186,7 +187,13 @@ internal sealed class ObjectReadHandler(
     }
 
     private async ValueTask<S3Response> ContentAsync(
-        S3Request request, ObjectRecord record, ByteRange range, int status, ObjectEncryption? encryption, bool withContent, CancellationToken cancellationToken)
+        S3Request request,
+        ObjectRecord record,
+        ByteRange range,
+        int status,
+        ObjectEncryption? encryption,
+        bool withContent,
+        CancellationToken cancellationToken)
     {
         if (!withContent)
         {

@@ -19,8 +19,8 @@ internal sealed class PostObject(PutObject put, UploadLimits limits) : IS3Operat
         [
             S3Errors.BadDigest, S3Errors.EntityTooLarge, S3Errors.EntityTooSmall, S3Errors.IncorrectNumberOfFilesInPostRequest, S3Errors.InvalidArgument,
             S3Errors.InvalidPolicyDocument, S3Errors.InvalidStorageClass, S3Errors.KeyTooLongError, S3Errors.MalformedPOSTRequest, S3Errors.MalformedXML,
-            S3Errors.MaxPostPreDataLengthExceededError, S3Errors.MetadataTooLarge, S3Errors.MissingContentLength, S3Errors.NoSuchBucket, S3Errors.PreconditionFailed,
-            S3Errors.QuotaExceeded,
+            S3Errors.MaxPostPreDataLengthExceededError, S3Errors.MetadataTooLarge, S3Errors.MissingContentLength, S3Errors.NoSuchBucket,
+            S3Errors.PreconditionFailed, S3Errors.QuotaExceeded,
         ],
         Requirements = PutObject.Definition.Requirements,
         HeaderActions = HeaderAction.ForNewObject,

@@ -17,7 +17,14 @@ namespace BleepStore.Api.Operations.Objects;
 
 /// <summary>PutObject: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObject.html</summary>
 internal sealed class PutObject(
-    IMetadataStore metadata, BlobWriter blobs, WriteQueue writes, QuotaGuard quotas, EncryptionRules encryptions, AclReader acls, UploadLimits limits, TimeProvider time)
+    IMetadataStore metadata,
+    BlobWriter blobs,
+    WriteQueue writes,
+    QuotaGuard quotas,
+    EncryptionRules encryptions,
+    AclReader acls,
+    UploadLimits limits,
+    TimeProvider time)
     : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("PutObject", "PUT", S3Resource.Object)
@@ -29,7 +36,8 @@ internal sealed class PutObject(
         Notification = "s3:ObjectCreated:Put",
         Errors =
         [
-            S3Errors.AccessControlListNotSupported, S3Errors.BadDigest, S3Errors.EntityTooLarge, S3Errors.IncompleteBody, S3Errors.InsufficientStorage, S3Errors.InvalidDigest,
+            S3Errors.AccessControlListNotSupported, S3Errors.BadDigest, S3Errors.EntityTooLarge, S3Errors.IncompleteBody,
+            S3Errors.InsufficientStorage, S3Errors.InvalidDigest,
             S3Errors.InvalidEncryptionAlgorithmError, S3Errors.InvalidRedirectLocation, S3Errors.InvalidStorageClass, S3Errors.InvalidTag,
             S3Errors.KMSNotFoundException, S3Errors.MetadataTooLarge, S3Errors.MissingContentLength, S3Errors.NoSuchBucket, S3Errors.PreconditionFailed,
             S3Errors.QuotaExceeded, S3Errors.XAmzContentSHA256Mismatch,
@@ -67,12 +75,14 @@ internal sealed class PutObject(
             await writes.WaitForPendingAsync(cancellationToken);
         }
 
-        if (await RetryIdentities.CheckWriteAsync(metadata, request, condition, remaining.Decide(1, body.DeclaredLength ?? 0), time, cancellationToken) is { } rejection)
+        if (await RetryIdentities.CheckWriteAsync(metadata, request, condition, remaining.Decide(1, body.DeclaredLength ?? 0), time, cancellationToken)
+            is { } rejection)
         {
             return rejection;
         }
 
-        var content = await blobs.WriteAsync(request.Bucket.Name, request.Key, body.Content, body.DeclaredLength, isPart: false, encryption?.Key, cancellationToken);
+        var content = await blobs.WriteAsync(
+            request.Bucket.Name, request.Key, body.Content, body.DeclaredLength, isPart: false, encryption?.Key, cancellationToken);
         var checksum = new ChecksumRecord((int)body.Checksum.Algorithm, (int)Wire.Checksums.ChecksumType.FullObject, body.Checksum.Value);
         var record = draft with
         {

@@ -25,8 +25,9 @@ internal sealed class PutObjectAcl(IMetadataStore metadata, AclReader acls, Time
         Notification = "s3:ObjectAcl:Put",
         Errors =
         [
-            S3Errors.AccessControlListNotSupported, S3Errors.MalformedACLError, S3Errors.MethodNotAllowed, S3Errors.MissingSecurityHeader, S3Errors.NoSuchBucket, S3Errors.NoSuchKey,
-            S3Errors.NoSuchVersion, S3Errors.OperationAborted, S3Errors.UnexpectedContent, S3Errors.UnresolvableGrantByEmailAddress,
+            S3Errors.AccessControlListNotSupported, S3Errors.MalformedACLError, S3Errors.MethodNotAllowed, S3Errors.MissingSecurityHeader,
+            S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.NoSuchVersion, S3Errors.OperationAborted, S3Errors.UnexpectedContent,
+            S3Errors.UnresolvableGrantByEmailAddress,
         ],
         Requirements = request => [AccessRequirement.OnObjectVersion("s3:PutObjectAcl", "s3:PutObjectVersionAcl", AclPermission.WriteAcp, request)],
     };

@@ -17,7 +17,11 @@ internal sealed class PutObjectTagging(IMetadataStore metadata, TimeProvider tim
         OptionalHeaders = ["x-amz-expected-bucket-owner", .. ObjectHeaders.Integrity],
         RequestBody = S3Body.Xml("Tagging"),
         Notification = "s3:ObjectTagging:Put",
-        Errors = [S3Errors.BadRequest, S3Errors.InvalidTag, S3Errors.MalformedXML, S3Errors.MethodNotAllowed, S3Errors.MissingRequestBodyError, S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.NoSuchVersion, S3Errors.OperationAborted],
+        Errors =
+        [
+            S3Errors.BadRequest, S3Errors.InvalidTag, S3Errors.MalformedXML, S3Errors.MethodNotAllowed, S3Errors.MissingRequestBodyError,
+            S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.NoSuchVersion, S3Errors.OperationAborted,
+        ],
         Requirements = request => [AccessRequirement.OnObjectVersion("s3:PutObjectTagging", "s3:PutObjectVersionTagging", permission: null, request)],
         HasConditionsOnDocument = true,
     };

@@ -31,7 +31,8 @@ internal sealed class RetryIdentities
     public static RetryIdentities? FromRequest(S3Request request, WriteCondition condition)
         => condition != WriteCondition.None && request.Header("amz-sdk-invocation-id") is { } invocation && request.Caller is Caller.Account account
             ? new RetryIdentities(
-                SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', account.AccessKey, request.Definition.Name, request.Bucket.BucketId, request.Key, invocation))),
+                SHA256.HashData(Encoding.UTF8.GetBytes(
+                    string.Join('\n', account.AccessKey, request.Definition.Name, request.Bucket.BucketId, request.Key, invocation))),
                 condition)
             : null;
 
@@ -48,7 +49,8 @@ internal sealed class RetryIdentities
         }
 
         var current = await metadata.FindObjectAsync(request.Bucket.BucketId, request.Key, cancellationToken);
-        return WriteConditions.Evaluate(condition, current, request.Key) is { } rejection && !await IsRetryAsync(metadata, request, condition, time, cancellationToken)
+        return WriteConditions.Evaluate(condition, current, request.Key) is { } rejection
+            && !await IsRetryAsync(metadata, request, condition, time, cancellationToken)
             ? rejection
             : null;
     }
@@ -60,7 +62,9 @@ internal sealed class RetryIdentities
     public static async ValueTask<S3Error?> CheckWriteAsync(
         IMetadataStore metadata, S3Request request, WriteCondition condition, WriteStatus quota, TimeProvider time, CancellationToken cancellationToken)
         => await CheckPreconditionAsync(metadata, request, condition, time, cancellationToken)
-            ?? (quota == WriteStatus.Done || await IsRetryAsync(metadata, request, condition, time, cancellationToken) ? null : OutcomeErrors.Map(quota, request.Bucket.Name));
+            ?? (quota == WriteStatus.Done || await IsRetryAsync(metadata, request, condition, time, cancellationToken)
+                ? null
+                : OutcomeErrors.Map(quota, request.Bucket.Name));
 
     private static async ValueTask<bool> IsRetryAsync(
         IMetadataStore metadata, S3Request request, WriteCondition condition, TimeProvider time, CancellationToken cancellationToken)
@@ -72,5 +76,8 @@ internal sealed class RetryIdentities
     /// first attempt.
     /// </summary>
     public RetryIdentity WithPayload(ReadOnlySpan<byte> digest)
-        => new(_id, SHA256.HashData([.. digest, .. Encoding.UTF8.GetBytes($"{_condition.IfMatch}\n{_condition.IfNoneMatch}\n{_condition.IfSize}\n{_condition.IfLastModified:O}")]));
+    {
+        var conditions = $"{_condition.IfMatch}\n{_condition.IfNoneMatch}\n{_condition.IfSize}\n{_condition.IfLastModified:O}";
+        return new(_id, SHA256.HashData([.. digest, .. Encoding.UTF8.GetBytes(conditions)]));
+    }
 }

@@ -19,7 +19,9 @@ internal static class WebsiteRedirectLocation
             return null;
         }
 
-        if (!location.StartsWith('/') && !location.StartsWith("http://", StringComparison.Ordinal) && !location.StartsWith("https://", StringComparison.Ordinal))
+        if (!location.StartsWith('/')
+            && !location.StartsWith("http://", StringComparison.Ordinal)
+            && !location.StartsWith("https://", StringComparison.Ordinal))
         {
             throw new S3Exception(S3Errors.InvalidRedirectLocation.With("RedirectLocation", location));
         }

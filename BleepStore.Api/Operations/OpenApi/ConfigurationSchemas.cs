@@ -27,7 +27,14 @@ internal static class ConfigurationSchemas
                 Group("TargetObjectKeyFormat", Group("SimplePrefix"), Group("PartitionedPrefix", Text("PartitionDateSource"))))),
         Group(
             "CORSConfiguration",
-            Many("CORSRule", Text("ID"), Texts("AllowedHeader"), Texts("AllowedMethod"), Texts("AllowedOrigin"), Texts("ExposeHeader"), Number("MaxAgeSeconds"))),
+            Many(
+                "CORSRule",
+                Text("ID"),
+                Texts("AllowedHeader"),
+                Texts("AllowedMethod"),
+                Texts("AllowedOrigin"),
+                Texts("ExposeHeader"),
+                Number("MaxAgeSeconds"))),
         Group(
             "LifecycleConfiguration",
             Many(

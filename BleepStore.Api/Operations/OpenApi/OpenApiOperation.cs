@@ -203,9 +203,11 @@ internal static class OpenApiOperation
             json.WriteEndObject();
         }
 
-        foreach (var errors in definition.Errors.Concat(CommonErrors).DistinctBy(error => error.Code).GroupBy(error => error.Status).OrderBy(group => group.Key))
+        var errorsByStatus = definition.Errors.Concat(CommonErrors).DistinctBy(error => error.Code).GroupBy(error => error.Status);
+        foreach (var errors in errorsByStatus.OrderBy(group => group.Key))
         {
-            WriteErrors(json, errors.Key, [.. errors.OrderBy(error => error.Code, StringComparer.Ordinal)], hasBody: definition.Method != "HEAD" && errors.Key != 304);
+            WriteErrors(
+                json, errors.Key, [.. errors.OrderBy(error => error.Code, StringComparer.Ordinal)], hasBody: definition.Method != "HEAD" && errors.Key != 304);
         }
 
         json.WriteEndObject();

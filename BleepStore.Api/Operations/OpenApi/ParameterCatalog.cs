@@ -46,7 +46,8 @@ internal static class ParameterCatalog
         ["version-id-marker"] = new("List versions older than this version. Requires key-marker."),
     }.ToFrozenDictionary(StringComparer.Ordinal);
 
-    private static readonly FrozenDictionary<string, ParameterDescription> Headers = new Dictionary<string, ParameterDescription>(StringComparer.OrdinalIgnoreCase)
+    private static readonly FrozenDictionary<string, ParameterDescription> Headers = new Dictionary<string, ParameterDescription>(
+        StringComparer.OrdinalIgnoreCase)
     {
         ["Cache-Control"] = new("Stored with the object and returned on reads."),
         ["Content-Disposition"] = new("Stored with the object and returned on reads."),
@@ -74,11 +75,13 @@ internal static class ParameterCatalog
         ["x-amz-checksum-sha1"] = new("SHA-1 of the body, Base64.", Format: "byte"),
         ["x-amz-checksum-sha256"] = new("SHA-256 of the body, Base64.", Format: "byte"),
         ["x-amz-checksum-sha512"] = new("SHA-512 of the body, Base64.", Format: "byte"),
-        ["x-amz-checksum-type"] = new("Whether the checksum is computed from the full object or from its part checksums.", Values: ["FULL_OBJECT", "COMPOSITE"]),
+        ["x-amz-checksum-type"] = new(
+            "Whether the checksum is computed from the full object or from its part checksums.", Values: ["FULL_OBJECT", "COMPOSITE"]),
         ["x-amz-checksum-xxhash128"] = new("128-bit XXH3 of the body, Base64.", Format: "byte"),
         ["x-amz-checksum-xxhash3"] = new("64-bit XXH3 of the body, Base64.", Format: "byte"),
         ["x-amz-checksum-xxhash64"] = new("XXH64 of the body, Base64.", Format: "byte"),
-        ["x-amz-confirm-remove-self-bucket-access"] = new("Confirms that the new bucket policy may prevent the caller from changing the policy later.", "boolean"),
+        ["x-amz-confirm-remove-self-bucket-access"] = new(
+            "Confirms that the new bucket policy may prevent the caller from changing the policy later.", "boolean"),
         ["x-amz-content-sha256"] = new("SHA-256 of the body in hex, or UNSIGNED-PAYLOAD or one of the STREAMING-… forms."),
         ["x-amz-copy-source"] = new("The source object as /bucket/key, percent-encoded."),
         ["x-amz-copy-source-if-match"] = new("Copy only if the source has this ETag."),

@@ -63,7 +63,8 @@ internal static class WelcomePage
                 <ul>
                   <li><a href="/docs">API reference</a>: operations, parameters and responses (<a href="/openapi.json">OpenAPI</a>)</li>
                   <li><a href="/health">Health</a> of this server</li>
-                  <li>The admin API manages keys, users and integrity checks. Its address is printed at startup and defaults to <code>http://127.0.0.1:9001/admin</code>.</li>
+                  <li>The admin API manages keys, users and integrity checks.
+                    Its address is printed at startup and defaults to <code>http://127.0.0.1:9001/admin</code>.</li>
                 </ul>
               </main>
             </body>
@@ -85,11 +86,13 @@ internal static class WelcomePage
         h1 { margin: 0 0 .5rem; font-size: 1.75rem; }
         h2 { margin: 1.75rem 0 .5rem; font-size: 1.1rem; }
         p { margin: .5rem 0; }
-        pre { margin: .75rem 0; padding: .9rem 1rem; overflow-x: auto; background: var(--ground); border: 1px solid var(--line); border-radius: .5rem; line-height: 1.6; }
+        pre { margin: .75rem 0; padding: .9rem 1rem; overflow-x: auto; background: var(--ground);
+          border: 1px solid var(--line); border-radius: .5rem; line-height: 1.6; }
         code { font: .875rem ui-monospace, SFMono-Regular, Menlo, Consolas, monospace; overflow-wrap: anywhere; }
         pre code { overflow-wrap: normal; }
         i { color: var(--soft); }
-        .open { display: inline-block; margin: .5rem 0; padding: .5rem 1rem; border-radius: .5rem; background: var(--link); color: var(--card); font-weight: 600; text-decoration: none; }
+        .open { display: inline-block; margin: .5rem 0; padding: .5rem 1rem; border-radius: .5rem;
+          background: var(--link); color: var(--card); font-weight: 600; text-decoration: none; }
         ul { margin: .5rem 0; padding-left: 1.25rem; }
         li { margin: .4rem 0; }
         a { color: var(--link); }

@@ -30,7 +30,9 @@ internal static class XmlSchemas
         Group(
             "AccessControlPolicy",
             Owner,
-            Group("AccessControlList", Many("Grant", Group("Grantee", Text("ID"), Text("DisplayName"), Text("URI"), Text("EmailAddress")), Text("Permission")))),
+            Group(
+                "AccessControlList",
+                Many("Grant", Group("Grantee", Text("ID"), Text("DisplayName"), Text("URI"), Text("EmailAddress")), Text("Permission")))),
         Group("CompleteMultipartUpload", Many("Part", [Number("PartNumber"), Text("ETag"), .. Checksums[..5]])),
         Group("CompleteMultipartUploadResult", [Text("Location"), Text("Bucket"), Text("Key"), Text("ETag"), .. Checksums]),
         Group("CopyObjectResult", [Text("ETag"), Time("LastModified"), .. Checksums]),
@@ -63,7 +65,16 @@ internal static class XmlSchemas
             Text("Delimiter"),
             Text("EncodingType"),
             Flag("IsTruncated"),
-            Many("Contents", Text("Key"), Time("LastModified"), Text("ETag"), Text("ChecksumAlgorithm"), Text("ChecksumType"), Number("Size"), Text("StorageClass"), Owner),
+            Many(
+                "Contents",
+                Text("Key"),
+                Time("LastModified"),
+                Text("ETag"),
+                Text("ChecksumAlgorithm"),
+                Text("ChecksumType"),
+                Number("Size"),
+                Text("StorageClass"),
+                Owner),
             CommonPrefixes),
         Group(
             "ListMultipartUploadsResult",
@@ -77,7 +88,16 @@ internal static class XmlSchemas
             Text("EncodingType"),
             Number("MaxUploads"),
             Flag("IsTruncated"),
-            Many("Upload", Text("Key"), Text("UploadId"), Initiator, Owner, Text("StorageClass"), Time("Initiated"), Text("ChecksumAlgorithm"), Text("ChecksumType")),
+            Many(
+                "Upload",
+                Text("Key"),
+                Text("UploadId"),
+                Initiator,
+                Owner,
+                Text("StorageClass"),
+                Time("Initiated"),
+                Text("ChecksumAlgorithm"),
+                Text("ChecksumType")),
             CommonPrefixes),
         Group(
             "ListPartsResult",

@@ -49,7 +49,8 @@ internal sealed class QueryAuthorizer(IMetadataStore metadata, IPrincipalPolicie
         => await IsAllowedAsync(request, action, resource, cancellationToken)
             ? null
             : QueryErrors.AccessDenied.WithMessage(
-                $"User: {request.Caller.Arn} is not authorized to perform: {action} on resource: {resource} because no identity-based policy allows the {action} action");
+                $"User: {request.Caller.Arn} is not authorized to perform: {action} on resource: {resource} "
+                + $"because no identity-based policy allows the {action} action");
 
     // Returns the ARN that the user or group would have after the requested rename or path change. The caller needs permission for both the
     // old and the new ARN.

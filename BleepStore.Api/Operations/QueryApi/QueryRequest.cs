@@ -40,7 +40,9 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
     /// <summary>Reads an optional Boolean, which defaults to false.</summary>
     /// <exception cref="QueryException">MalformedInput: the value is not true or false.</exception>
     public bool IsSet(string name) => Find(name) is { } text
-        && (bool.TryParse(text, out var value) ? value : throw new QueryException(QueryErrors.MalformedInput.WithMessage($"The value of {name} must be true or false.")));
+        && (bool.TryParse(text, out var value)
+            ? value
+            : throw new QueryException(QueryErrors.MalformedInput.WithMessage($"The value of {name} must be true or false.")));
 
     /// <summary>Reads a required parameter, which may be empty.</summary>
     /// <exception cref="QueryException">ValidationError: the parameter is absent.</exception>
@@ -78,7 +80,8 @@ internal sealed class QueryRequest(S3Query form, Caller sender, IncomingRequest 
         return path is null ? fallback
             : IamNames.IsPath(path) ? path
             : throw new QueryException(QueryErrors.ValidationError.WithMessage(
-                $"The specified value for {LowerFirst(parameter)} is invalid. It must begin and end with / and contain only alphanumeric characters and/or / characters."));
+                $"The specified value for {LowerFirst(parameter)} is invalid. "
+                + "It must begin and end with / and contain only alphanumeric characters and/or / characters."));
     }
 
     /// <summary>Reads the PathPrefix filter, which defaults to "/".</summary>

@@ -21,7 +21,8 @@ internal sealed class ListBuckets(IMetadataStore metadata, StoreRegion storeRegi
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
-        => ListAsync(request, (prefix, after, limit) => metadata.ListBucketsAsync(request.CallerId, prefix, after, limit, cancellationToken), cancellationToken);
+        => ListAsync(
+            request, (prefix, after, limit) => metadata.ListBucketsAsync(request.CallerId, prefix, after, limit, cancellationToken), cancellationToken);
 
     /// <summary>Responds with one page of the buckets that <paramref name="readPage"/> returns.</summary>
     /// <param name="readPage">Takes a prefix, the name to start after and a limit. Returns buckets in name order.</param>
@@ -35,7 +36,9 @@ internal sealed class ListBuckets(IMetadataStore metadata, StoreRegion storeRegi
                 "max-buckets", limit.ToString(CultureInfo.InvariantCulture), "Argument max-buckets must be an integer between 1 and 10000");
         }
 
-        if (!storeRegion.AcceptsAny && request.Query["bucket-region"] is { } requestedRegion && !requestedRegion.Equals(storeRegion.Name, StringComparison.OrdinalIgnoreCase))
+        if (!storeRegion.AcceptsAny
+            && request.Query["bucket-region"] is { } requestedRegion
+            && !requestedRegion.Equals(storeRegion.Name, StringComparison.OrdinalIgnoreCase))
         {
             return S3Errors.InvalidArgument.With("ArgumentName", "bucket-region").WithMessage(StoreRegion.IsRegion(requestedRegion)
                 ? "Requests with bucket-region specified must be made to the corresponding regional endpoint"

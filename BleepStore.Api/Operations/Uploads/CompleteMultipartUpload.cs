@@ -17,7 +17,8 @@ namespace BleepStore.Api.Operations.Uploads;
 
 /// <summary>CompleteMultipartUpload: https://docs.aws.amazon.com/AmazonS3/latest/API/API_CompleteMultipartUpload.html</summary>
 internal sealed class CompleteMultipartUpload(
-    IMetadataStore metadata, ReaderRegistry readers, EncryptionRules encryptions, DeferredResponses deferred, ICrashPoints crashPoints, TimeProvider time) : IS3Operation
+    IMetadataStore metadata, ReaderRegistry readers, EncryptionRules encryptions, DeferredResponses deferred, ICrashPoints crashPoints, TimeProvider time)
+    : IS3Operation
 {
     private const int PartsPerPage = 1000;
 
@@ -38,8 +39,8 @@ internal sealed class CompleteMultipartUpload(
         Notification = "s3:ObjectCreated:CompleteMultipartUpload",
         Errors =
         [
-            S3Errors.BadDigest, S3Errors.ConditionalRequestConflict, S3Errors.EntityTooSmall, S3Errors.InvalidPart, S3Errors.InvalidPartOrder, S3Errors.InvalidRequest, S3Errors.MalformedXML,
-            S3Errors.NoSuchBucket, S3Errors.NoSuchUpload, S3Errors.PreconditionFailed,
+            S3Errors.BadDigest, S3Errors.ConditionalRequestConflict, S3Errors.EntityTooSmall, S3Errors.InvalidPart, S3Errors.InvalidPartOrder,
+            S3Errors.InvalidRequest, S3Errors.MalformedXML, S3Errors.NoSuchBucket, S3Errors.NoSuchUpload, S3Errors.PreconditionFailed,
         ],
         Requirements = request => [AccessRequirement.OnKey("s3:PutObject", AclPermission.Write, request)],
     };
@@ -51,7 +52,8 @@ internal sealed class CompleteMultipartUpload(
         using var body = request.OpenBody(BodyRequirements.Document(S3Limits.MaxCompleteXmlBytes) with { ChecksumHeadersDescribeObject = true });
         var list = PartList.Parse(await body.ReadAllAsync(cancellationToken), request.Query["uploadId"] ?? "");
         PartList.CheckChecksumHeaders(request);
-        return deferred.Start(request.Incoming.RequestId, request.Bucket.Name, request.Key, HeldContent.None, () => CompleteAsync(request, list, condition, cancellationToken));
+        return deferred.Start(
+            request.Incoming.RequestId, request.Bucket.Name, request.Key, HeldContent.None, () => CompleteAsync(request, list, condition, cancellationToken));
     }
 
     private async Task<S3Response> CompleteAsync(S3Request request, PartList list, Commands.WriteCondition condition, CancellationToken cancellationToken)

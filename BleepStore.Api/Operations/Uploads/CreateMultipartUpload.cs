@@ -17,7 +17,8 @@ using Commands = BleepStore.Metadata.Commands;
 namespace BleepStore.Api.Operations.Uploads;
 
 /// <summary>CreateMultipartUpload: https://docs.aws.amazon.com/AmazonS3/latest/API/API_CreateMultipartUpload.html</summary>
-internal sealed class CreateMultipartUpload(IMetadataStore metadata, QuotaGuard quotas, EncryptionRules encryptions, AclReader acls, TimeProvider time) : IS3Operation
+internal sealed class CreateMultipartUpload(IMetadataStore metadata, QuotaGuard quotas, EncryptionRules encryptions, AclReader acls, TimeProvider time)
+    : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("CreateMultipartUpload", "POST", S3Resource.Object)
     {
@@ -29,8 +30,8 @@ internal sealed class CreateMultipartUpload(IMetadataStore metadata, QuotaGuard 
         Event = EventTypes.MultipartCreated,
         Errors =
         [
-            S3Errors.InvalidEncryptionAlgorithmError, S3Errors.InvalidRequest, S3Errors.InvalidStorageClass, S3Errors.KMSNotFoundException, S3Errors.MetadataTooLarge,
-            S3Errors.NoSuchBucket, S3Errors.QuotaExceeded,
+            S3Errors.InvalidEncryptionAlgorithmError, S3Errors.InvalidRequest, S3Errors.InvalidStorageClass, S3Errors.KMSNotFoundException,
+            S3Errors.MetadataTooLarge, S3Errors.NoSuchBucket, S3Errors.QuotaExceeded,
         ],
         Requirements = request => LockHeaders.GetRequirements(request, AccessRequirement.OnKey("s3:PutObject", AclPermission.Write, request)),
         HeaderActions = HeaderAction.ForNewObject,
@@ -77,7 +78,8 @@ internal sealed class CreateMultipartUpload(IMetadataStore metadata, QuotaGuard 
             ChecksumType = type is { } t ? (int)t : 0,
             Encryption = encryption?.Record,
         };
-        var outcome = await metadata.ExecuteAsync(new Commands.CreateUpload { Time = now, Bucket = request.Bucket.Name, Upload = upload, Event = request.Event }, cancellationToken);
+        var outcome = await metadata.ExecuteAsync(
+            new Commands.CreateUpload { Time = now, Bucket = request.Bucket.Name, Upload = upload, Event = request.Event }, cancellationToken);
         if (OutcomeErrors.Map(outcome, request) is { } error)
         {
             return error;

@@ -87,7 +87,8 @@ internal sealed class PartList
         {
             throw new S3Exception(S3Errors.InvalidRequest.WithMessage(string.Create(
                 CultureInfo.InvariantCulture,
-                $"The upload was created using a {algorithm.Info().Name.ToLowerInvariant()} checksum. The complete request must include the checksum for each part. It was missing for part {without.Number} in the request.")));
+                $"The upload was created using a {algorithm.Info().Name.ToLowerInvariant()} checksum. "
+                + $"The complete request must include the checksum for each part. It was missing for part {without.Number} in the request.")));
         }
     }
 

@@ -13,7 +13,8 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Api.Operations.Uploads;
 
 /// <summary>UploadPart: https://docs.aws.amazon.com/AmazonS3/latest/API/API_UploadPart.html</summary>
-internal sealed class UploadPart(IMetadataStore metadata, BlobWriter blobs, QuotaGuard quotas, EncryptionRules encryptions, UploadLimits limits, TimeProvider time) : IS3Operation
+internal sealed class UploadPart(
+    IMetadataStore metadata, BlobWriter blobs, QuotaGuard quotas, EncryptionRules encryptions, UploadLimits limits, TimeProvider time) : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("UploadPart", "PUT", S3Resource.Object)
     {
@@ -23,7 +24,11 @@ internal sealed class UploadPart(IMetadataStore metadata, BlobWriter blobs, Quot
         OptionalHeaders = [.. ObjectHeaders.Integrity, .. EncryptionHeaders.CustomerKeyHeaders, "x-amz-expected-bucket-owner"],
         RequestBody = S3Body.Bytes,
         Event = EventTypes.PartUploaded,
-        Errors = [S3Errors.BadDigest, S3Errors.EntityTooLarge, S3Errors.IncompleteBody, S3Errors.InvalidArgument, S3Errors.InvalidDigest, S3Errors.NoSuchBucket, S3Errors.NoSuchUpload, S3Errors.QuotaExceeded],
+        Errors =
+        [
+            S3Errors.BadDigest, S3Errors.EntityTooLarge, S3Errors.IncompleteBody, S3Errors.InvalidArgument, S3Errors.InvalidDigest,
+            S3Errors.NoSuchBucket, S3Errors.NoSuchUpload, S3Errors.QuotaExceeded,
+        ],
         Requirements = request => [AccessRequirement.OnKey("s3:PutObject", AclPermission.Write, request)],
     };
 
@@ -49,7 +54,8 @@ internal sealed class UploadPart(IMetadataStore metadata, BlobWriter blobs, Quot
             return exceeded;
         }
 
-        var content = await blobs.WriteAsync(request.Bucket.Name, request.Key, body.Content, body.LengthBytes, isPart: true, encryption?.Key, cancellationToken);
+        var content = await blobs.WriteAsync(
+            request.Bucket.Name, request.Key, body.Content, body.LengthBytes, isPart: true, encryption?.Key, cancellationToken);
         var part = new PartRecord
         {
             UploadId = upload.UploadId,

@@ -14,7 +14,13 @@ namespace BleepStore.Api.Operations.Uploads;
 
 /// <summary>UploadPartCopy: https://docs.aws.amazon.com/AmazonS3/latest/API/API_UploadPartCopy.html</summary>
 internal sealed class UploadPartCopy(
-    IMetadataStore metadata, ObjectCopier copier, BlobWriter blobs, QuotaGuard quotas, EncryptionRules encryptions, DeferredResponses deferred, TimeProvider time) : IS3Operation
+    IMetadataStore metadata,
+    ObjectCopier copier,
+    BlobWriter blobs,
+    QuotaGuard quotas,
+    EncryptionRules encryptions,
+    DeferredResponses deferred,
+    TimeProvider time) : IS3Operation
 {
     private const string RangeHeader = "x-amz-copy-source-range";
 
@@ -91,7 +97,10 @@ internal sealed class UploadPartCopy(
             || last < first)
         {
             throw new S3Exception(S3Errors.Argument(
-                RangeHeader, header, "The x-amz-copy-source-range value must be of the form bytes=first-last where first and last are the zero-based offsets of the first and last bytes to copy"));
+                RangeHeader,
+                header,
+                "The x-amz-copy-source-range value must be of the form bytes=first-last "
+                + "where first and last are the zero-based offsets of the first and last bytes to copy"));
         }
 
         if (first >= size)

@@ -74,7 +74,10 @@ internal sealed class WebsiteHandler(IMetadataStore metadata, VerifiedRequest.Ve
         var document = await ReadAsync(request, website.ErrorKey, request.Method, withHeaders: false, cancellationToken);
         return document.Error is { } failed
             ? WebsiteErrorPage.Create(error, request, failed)
-            : FindRedirect(document) ?? S3Response.FromContent(error.Status, document.Content, document.ContentLength ?? 0, document.Reads).WithHeadersFrom(document).WithError(error);
+            : FindRedirect(document)
+                ?? S3Response.FromContent(error.Status, document.Content, document.ContentLength ?? 0, document.Reads)
+                    .WithHeadersFrom(document)
+                    .WithError(error);
     }
 
     /// <summary>Returns a 301 response if the object has a website redirect location; otherwise, null.</summary>

@@ -23,7 +23,10 @@ internal sealed class MemoryBudget(long limitBytes, TimeProvider time)
     private readonly Pool _waiting = new(limitBytes / 4);
     private readonly LinkedList<Waiter> _queue = [];
 
-    /// <summary>Half of the GC heap limit. The runtime derives the heap limit from the container's memory limit or, if there is none, from physical memory.</summary>
+    /// <summary>
+    /// Half of the GC heap limit. The runtime derives the heap limit from the container's memory limit or, if there is none, from physical
+    /// memory.
+    /// </summary>
     public static long DefaultLimitBytes => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2;
 
     public long LimitBytes => limitBytes;

@@ -53,7 +53,10 @@ internal sealed record BufferSizes(long WriteBytes, long ReadBytes)
     public MemoryDemand ForUpload(long length, bool isHttp2) => ForBody(length, Math.Min(length, WriteBytes) + EncryptionBytes, isHttp2);
 
     public MemoryDemand ForCopy(long length)
-        => new(Math.Min(length, WriteBytes) + ReadBytes + Math.Min(length, ShardReadBytes) + EncryptionBytes, ExemptBytes, length <= SmallBytes ? SmallShare : UploadShare);
+        => new(
+            Math.Min(length, WriteBytes) + ReadBytes + Math.Min(length, ShardReadBytes) + EncryptionBytes,
+            ExemptBytes,
+            length <= SmallBytes ? SmallShare : UploadShare);
 
     public MemoryDemand ForDownload(long length)
         => new(Math.Min(length, ResponseBytes) + ReadBytes + Math.Min(length, ShardReadBytes), ExemptBytes, length <= SmallBytes ? SmallShare : DownloadShare);

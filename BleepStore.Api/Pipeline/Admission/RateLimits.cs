@@ -55,7 +55,13 @@ internal sealed class RateLimits : IDisposable
 
         // AutoReplenishment is off because the partitioned limiter refills all token buckets from one timer.
         return new TokenBucketRateLimiter(
-            new TokenBucketRateLimiterOptions { TokenLimit = rate, TokensPerPeriod = rate, ReplenishmentPeriod = TimeSpan.FromSeconds(1), AutoReplenishment = false });
+            new TokenBucketRateLimiterOptions
+            {
+                TokenLimit = rate,
+                TokensPerPeriod = rate,
+                ReplenishmentPeriod = TimeSpan.FromSeconds(1),
+                AutoReplenishment = false,
+            });
     }
 
     private bool TryAcquire(Partition partition)

@@ -11,7 +11,8 @@ namespace BleepStore.Api.Pipeline.Admission;
 /// </summary>
 internal sealed class RequestAdmission(MemoryBudget budget, BufferSizes buffers, ThrottleCounts counts, TimeProvider time, RateLimits? rates = null)
 {
-    private static readonly S3Error NoMemory = S3Errors.SlowDown.WithMessage("Too many transfers are in progress. Retry later, or send fewer requests at once.");
+    private static readonly S3Error NoMemory = S3Errors.SlowDown.WithMessage(
+        "Too many transfers are in progress. Retry later, or send fewer requests at once.");
 
     /// <summary>Returns SlowDown if the request exceeds a rate limit.</summary>
     public S3Error? CheckRate(Exchange exchange)
@@ -28,20 +29,25 @@ internal sealed class RequestAdmission(MemoryBudget budget, BufferSizes buffers,
     /// <summary>
     /// Reserves memory for an upload, a copy or a large XML or JSON body. Returns SlowDown if the memory is not available.
     /// </summary>
-    public ValueTask<S3Error?> AdmitRequestAsync(Exchange exchange, S3OperationDefinition definition, AuthorizedRecords records, CancellationToken cancellationToken)
+    public ValueTask<S3Error?> AdmitRequestAsync(
+        Exchange exchange, S3OperationDefinition definition, AuthorizedRecords records, CancellationToken cancellationToken)
     {
         if (records.SourceObject is { Size: > BufferSizes.ExemptBytes } source)
         {
             return ReserveAsync(exchange, buffers.ForCopy(source.Size), body: null, cancellationToken);
         }
 
-        if (!definition.TakesBody || exchange.Incoming is not { } incoming || MaxLengthOf(exchange.Context, incoming) is not (> BufferSizes.ExemptBytes and var length))
+        if (!definition.TakesBody
+            || exchange.Incoming is not { } incoming
+            || MaxLengthOf(exchange.Context, incoming) is not (> BufferSizes.ExemptBytes and var length))
         {
             return default;
         }
 
         var isHttp2 = HttpProtocol.IsHttp2(exchange.Context.Request.Protocol);
-        var demand = definition.RequestBody.Kind is S3BodyKind.Bytes or S3BodyKind.Form ? buffers.ForUpload(length, isHttp2) : BufferSizes.ForDocument(length, isHttp2);
+        var demand = definition.RequestBody.Kind is S3BodyKind.Bytes or S3BodyKind.Form
+            ? buffers.ForUpload(length, isHttp2)
+            : BufferSizes.ForDocument(length, isHttp2);
         return ReserveAsync(exchange, demand, incoming.Body, cancellationToken);
     }
 
@@ -58,7 +64,8 @@ internal sealed class RequestAdmission(MemoryBudget budget, BufferSizes buffers,
         => context.Request.ContentLength ?? ExpectedDigests.DecodedLength(incoming)
             ?? (context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody == false ? 0 : long.MaxValue);
 
-    private async ValueTask<S3Response> AdmitDownloadAsync(Exchange exchange, S3Response response, Stream content, long length, CancellationToken cancellationToken)
+    private async ValueTask<S3Response> AdmitDownloadAsync(
+        Exchange exchange, S3Response response, Stream content, long length, CancellationToken cancellationToken)
     {
         try
         {

@@ -17,7 +17,8 @@ internal sealed class SlowBodyGuard : ReadOnlyStream
     public const int GraceChecks = 10;
     private const long MinProgressBytes = GraceChecks * (32 << 10);
 
-    private static readonly S3Error TooSlow = S3Errors.SlowDown.WithMessage("The request body arrived too slowly while the server was short of memory. Retry the request.");
+    private static readonly S3Error TooSlow = S3Errors.SlowDown.WithMessage(
+        "The request body arrived too slowly while the server was short of memory. Retry the request.");
 
     private readonly Lock _lock = new();
 #pragma warning disable CA2213 // Kestrel owns the request body.

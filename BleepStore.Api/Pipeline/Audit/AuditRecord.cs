@@ -88,7 +88,8 @@ internal sealed class AuditRecord(HttpContext context, string requestId, string 
     // Masks an unknown access key ID, because the user may have entered a secret key in its place. A value that looks like a generated
     // access key ID (20 characters, starting with AKIA or ASIA) is left unmasked.
     private static string Mask(string accessKey)
-        => accessKey.Length == GeneratedKeyLength && (accessKey.StartsWith("AKIA", StringComparison.Ordinal) || accessKey.StartsWith("ASIA", StringComparison.Ordinal))
+        => accessKey.Length == GeneratedKeyLength
+            && (accessKey.StartsWith("AKIA", StringComparison.Ordinal) || accessKey.StartsWith("ASIA", StringComparison.Ordinal))
             ? accessKey
             : accessKey[..Math.Min(MaxShownCharacters, accessKey.Length / 4)] + "***";
 }

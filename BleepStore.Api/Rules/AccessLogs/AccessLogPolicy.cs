@@ -25,7 +25,8 @@ internal sealed class AccessLogPolicy(StoreRegion region, TimeProvider time)
     /// <param name="key">Key of the log object.</param>
     public bool IsDenied(BucketRecord source, BucketRecord target, string key)
         => BucketAccess.ForBucket(target).Policy is { } policy
-            && policy.Evaluate(new PolicyRequest("s3:PutObject", BucketPolicyRules.Arn(target.Name, key), Caller, new Keys(source, target, region, time.GetUtcNow())))
+            && policy.Evaluate(new PolicyRequest(
+                "s3:PutObject", BucketPolicyRules.Arn(target.Name, key), Caller, new Keys(source, target, region, time.GetUtcNow())))
                 == PolicyDecision.Deny;
 
     /// <summary>The condition keys that AWS sets on log delivery requests.</summary>

@@ -21,7 +21,8 @@ internal static class AclRequest
             ({ } acl, 0) => acl,
             (null, > 0) => await acls.FromXmlAsync(document, ownerId, cancellationToken),
             (not null, _) => throw new S3Exception(S3Errors.UnexpectedContent),
-            _ => throw new S3Exception(S3Errors.MissingSecurityHeader.WithMessage("Your request was missing a required header").With("MissingHeaderName", "x-amz-acl")),
+            _ => throw new S3Exception(
+                S3Errors.MissingSecurityHeader.WithMessage("Your request was missing a required header").With("MissingHeaderName", "x-amz-acl")),
         };
         AclRestrictions.Check(request, requested);
         return requested;

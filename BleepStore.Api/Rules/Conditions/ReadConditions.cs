@@ -79,5 +79,6 @@ internal static class ReadConditions
 
     // For a copy (the prefix is not empty), adds the name of the failed condition to the error. For an ordinary read, the error is a 304
     // response, which has no body to hold the name.
-    private static S3Error WithCondition(S3Error error, string prefix, string condition) => prefix.Length == 0 ? error : error.With("Condition", prefix + condition);
+    private static S3Error WithCondition(S3Error error, string prefix, string condition)
+        => prefix.Length == 0 ? error : error.With("Condition", prefix + condition);
 }

@@ -35,8 +35,10 @@ internal static class WriteConditions
             : size is null && time is null ? condition
             : condition with
             {
-                IfSize = size is null ? null : ParseSize(size) ?? throw new S3Exception(S3Errors.Argument(SizeHeader, size, "The size must be a whole number of bytes.")),
-                IfLastModified = time is null ? null : ParseTime(time) ?? throw new S3Exception(S3Errors.Argument(TimeHeader, time, "The time must be an HTTP date or an ISO 8601 timestamp.")),
+                IfSize = size is null ? null
+                    : ParseSize(size) ?? throw new S3Exception(S3Errors.Argument(SizeHeader, size, "The size must be a whole number of bytes.")),
+                IfLastModified = time is null ? null
+                    : ParseTime(time) ?? throw new S3Exception(S3Errors.Argument(TimeHeader, time, "The time must be an HTTP date or an ISO 8601 timestamp.")),
             };
     }
 
@@ -88,7 +90,9 @@ internal static class WriteConditions
 
     /// <summary>Adds the name of the failed precondition to an error.</summary>
     public static S3Error WithCondition(S3Error error, WriteCondition condition)
-        => error.Code == S3Errors.PreconditionFailed.Code || error.Code == S3Errors.ConditionalRequestConflict.Code ? error.With("Condition", NameOf(condition)) : error;
+        => error.Code == S3Errors.PreconditionFailed.Code || error.Code == S3Errors.ConditionalRequestConflict.Code
+            ? error.With("Condition", NameOf(condition))
+            : error;
 
     private static string NameOf(WriteCondition condition)
         => condition.IfNoneMatch ? "If-None-Match" : condition.IfMatch is not null ? "If-Match" : condition.IfSize is not null ? SizeHeader : TimeHeader;

@@ -33,7 +33,9 @@ internal sealed record EncryptionConfiguration(string Algorithm, string? KeyId, 
         if (rule.Child("ApplyServerSideEncryptionByDefault")?.Allow("SSEAlgorithm", "KMSMasterKeyID") is not { } byDefault)
         {
             // As in AWS, if the rule has BlockedEncryptionTypes but no default encryption, the default is SSE-S3.
-            return blocked is null ? throw XmlValues.Malformed() : new EncryptionConfiguration(Aes256, KeyId: null, rule.Flag("BucketKeyEnabled")) { BlockedType = blocked };
+            return blocked is null
+                ? throw XmlValues.Malformed()
+                : new EncryptionConfiguration(Aes256, KeyId: null, rule.Flag("BucketKeyEnabled")) { BlockedType = blocked };
         }
 
         var algorithm = byDefault.OneOf("SSEAlgorithm", Aes256, Kms, "aws:kms:dsse") ?? throw XmlValues.Malformed();

@@ -15,7 +15,8 @@ internal sealed record LifecycleConfiguration(ImmutableArray<LifecycleRule> Rule
     private const string DefaultMinimumSize = "all_storage_classes_128K";
     private const string MinimumSizeElement = "TransitionDefaultMinimumObjectSize";
 
-    public static readonly ConfigurationDocument<LifecycleConfiguration> Document = new("lifecycle", "LifecycleConfiguration", node => Parse(node, isStrict: true), Write)
+    public static readonly ConfigurationDocument<LifecycleConfiguration> Document = new(
+        "lifecycle", "LifecycleConfiguration", node => Parse(node, isStrict: true), Write)
     {
         ParseStored = node =>
         {

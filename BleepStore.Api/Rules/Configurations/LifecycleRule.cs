@@ -32,7 +32,10 @@ internal sealed record LifecycleRule
     /// <summary>Whether to remove a delete marker once it is the only version of its key. Null if unspecified.</summary>
     public bool? ExpiredObjectDeleteMarker { get; init; }
 
-    /// <summary>Days after which a noncurrent version is deleted. Zero if the rule limits only the number of versions (<see cref="NewerNoncurrentVersions"/>).</summary>
+    /// <summary>
+    /// Days after which a noncurrent version is deleted. Zero if the rule limits only the number of versions
+    /// (<see cref="NewerNoncurrentVersions"/>).
+    /// </summary>
     public int? NoncurrentDays { get; init; }
 
     /// <summary>The number of most recent noncurrent versions to retain regardless of age.</summary>
@@ -75,14 +78,17 @@ internal sealed record LifecycleRule
             IsEnabled = (node.OneOf("Status", "Enabled", "Disabled") ?? throw XmlValues.Malformed()) == "Enabled",
             Filter = LifecycleFilter.Parse(node),
             HasFilter = node.Child("Filter") is not null,
-            MarkerExpirationDays = node.Child(MarkerExpiration) is { } marker ? marker.Allow("Days").Positive("Days", MarkerExpiration) ?? throw XmlValues.Malformed() : null,
+            MarkerExpirationDays = node.Child(MarkerExpiration) is { } marker
+                ? marker.Allow("Days").Positive("Days", MarkerExpiration) ?? throw XmlValues.Malformed()
+                : null,
         };
         rule = rule.WithExpiration(node.Child("Expiration"), isStrict).WithNoncurrent(node.Child("NoncurrentVersionExpiration"), isStrict);
         if (node.Child("AbortIncompleteMultipartUpload") is { } abort)
         {
             rule = rule with
             {
-                AbortUploadDays = abort.Allow("DaysAfterInitiation").Positive("DaysAfterInitiation", "AbortIncompleteMultipartUpload") ?? throw XmlValues.Malformed(),
+                AbortUploadDays = abort.Allow("DaysAfterInitiation").Positive("DaysAfterInitiation", "AbortIncompleteMultipartUpload")
+                    ?? throw XmlValues.Malformed(),
             };
         }
 
@@ -172,7 +178,8 @@ internal sealed record LifecycleRule
         return newer is null || (newer >= 1 && newer <= (isStrict ? MaxNewerVersions : int.MaxValue - 1))
             ? this with
             {
-                NoncurrentDays = node.Positive("NoncurrentDays", "NoncurrentVersionExpiration") ?? (isStrict || newer is null ? throw XmlValues.Malformed() : 0),
+                NoncurrentDays = node.Positive("NoncurrentDays", "NoncurrentVersionExpiration")
+                    ?? (isStrict || newer is null ? throw XmlValues.Malformed() : 0),
                 NewerNoncurrentVersions = (int?)newer,
             }
             : throw new S3Exception(S3Errors.InvalidArgument.WithMessage(
@@ -194,7 +201,9 @@ internal sealed record LifecycleRule
 
         if ((ExpiredObjectDeleteMarker is not null || MarkerExpirationDays is not null) && (!Filter.Tags.IsEmpty || Filter.HasSize))
         {
-            throw XmlValues.Invalid($"{(MarkerExpirationDays is null ? "ExpiredObjectDeleteMarker" : MarkerExpiration)} cannot be specified with {(Filter.Tags.IsEmpty ? "object size" : "Tags")}.");
+            throw XmlValues.Invalid(
+                $"{(MarkerExpirationDays is null ? "ExpiredObjectDeleteMarker" : MarkerExpiration)} "
+                + $"cannot be specified with {(Filter.Tags.IsEmpty ? "object size" : "Tags")}.");
         }
     }
 

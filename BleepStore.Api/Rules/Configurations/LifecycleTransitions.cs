@@ -52,7 +52,8 @@ internal static class LifecycleTransitions
         }
 
         string[] formats = ["yyyy-MM-dd'T'HH:mm:ssK", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-ddK", "yyyy-MM-dd"];
-        return !DateTimeOffset.TryParseExact(text, formats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var date)
+        return !DateTimeOffset.TryParseExact(
+            text, formats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var date)
             ? throw XmlValues.Malformed()
             : date.TimeOfDay != TimeSpan.Zero
                 ? throw new S3Exception(S3Errors.Argument("Date", text, "'Date' must be at midnight GMT"))

@@ -100,7 +100,8 @@ internal sealed record NotificationTarget
             Prefix = FindSingleRule(rules, "prefix"),
             Suffix = FindSingleRule(rules, "suffix"),
             TranslatedRule = translated is null ? null
-                : new EventRule(translated.RequiredText("Route"), translated.Texts("Event"), translated.RequiredText("Prefix"), translated.RequiredText("Suffix")),
+                : new EventRule(
+                    translated.RequiredText("Route"), translated.Texts("Event"), translated.RequiredText("Prefix"), translated.RequiredText("Suffix")),
         };
     }
 
@@ -165,7 +166,8 @@ internal sealed record NotificationTarget
             return name is not ("prefix" or "suffix")
                 ? throw new S3Exception(S3Errors.Argument("FilterRule.Name", name, "filter rule name must be either prefix or suffix"))
                 : Encoding.UTF8.GetByteCount(value) > MaxFilterBytes
-                    ? throw new S3Exception(S3Errors.Argument("FilterRule.Value", value, "Size of filter rule value cannot exceed 1024 bytes in UTF-8 representation"))
+                    ? throw new S3Exception(
+                        S3Errors.Argument("FilterRule.Value", value, "Size of filter rule value cannot exceed 1024 bytes in UTF-8 representation"))
                     : (name, value);
         })];
     }

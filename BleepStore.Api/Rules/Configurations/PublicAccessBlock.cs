@@ -11,7 +11,8 @@ namespace BleepStore.Api.Rules.Configurations;
 /// <param name="RestrictPublicBuckets">If the bucket policy is public, only the bucket owner's account can gain access through it.</param>
 internal sealed record PublicAccessBlock(bool BlockPublicAcls, bool IgnorePublicAcls, bool BlockPublicPolicy, bool RestrictPublicBuckets)
 {
-    public static readonly PublicAccessBlock None = new(BlockPublicAcls: false, IgnorePublicAcls: false, BlockPublicPolicy: false, RestrictPublicBuckets: false);
+    public static readonly PublicAccessBlock None = new(
+        BlockPublicAcls: false, IgnorePublicAcls: false, BlockPublicPolicy: false, RestrictPublicBuckets: false);
 
     public static readonly ConfigurationDocument<PublicAccessBlock> Document = new("publicAccessBlock", "PublicAccessBlockConfiguration", Parse, Write);
 

@@ -40,7 +40,8 @@ internal sealed record WebsiteConfiguration
 
         if (node.Child("IndexDocument")?.Allow("Suffix").RequiredText("Suffix") is not { } suffix)
         {
-            throw new S3Exception(S3Errors.Argument("IndexDocument", "null", "A value for IndexDocument Suffix must be provided if RedirectAllRequestsTo is empty"));
+            throw new S3Exception(
+                S3Errors.Argument("IndexDocument", "null", "A value for IndexDocument Suffix must be provided if RedirectAllRequestsTo is empty"));
         }
 
         if (suffix.Length == 0 || suffix.Contains('/', StringComparison.Ordinal))

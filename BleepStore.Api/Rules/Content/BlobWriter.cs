@@ -60,7 +60,8 @@ internal sealed partial class BlobWriter(
     {
         using var cipher = dataKey.CreateSegment(address.Id, out var keySalt);
         await using var encrypting = new EncryptingStream(content, cipher);
-        var blob = await pending.WriteAsync(storage, address with { IsEncrypted = true }, encrypting, length is { } known ? EncryptedLayout.StoredLength(known) : null, cancellationToken);
+        var blob = await pending.WriteAsync(
+            storage, address with { IsEncrypted = true }, encrypting, length is { } known ? EncryptedLayout.StoredLength(known) : null, cancellationToken);
         return new WrittenContent([ToSegment(blob) with { Length = EncryptedLayout.PlainLength(blob.Length), KeySalt = keySalt }], default);
     }
 

@@ -21,7 +21,15 @@ internal sealed class ObjectCopier(ObjectReader reader, BlobWriter blobs)
     /// <summary>Copies <paramref name="length"/> bytes from <paramref name="offset"/>.</summary>
     /// <param name="algorithm">The checksum algorithm for the copy.</param>
     public async ValueTask<CopiedContent> CopyAsync(
-        ObjectRecord source, long offset, long length, string bucket, string key, ChecksumAlgorithm algorithm, bool isPart, CopyKeys keys, CancellationToken cancellationToken)
+        ObjectRecord source,
+        long offset,
+        long length,
+        string bucket,
+        string key,
+        ChecksumAlgorithm algorithm,
+        bool isPart,
+        CopyKeys keys,
+        CancellationToken cancellationToken)
     {
         if (!isPart && keys.Target is null && length == source.Size && !source.HasForeignETag
             && FindReusableChecksum(source, algorithm) is { } known && blobs.CanCopy(source.Segments[0], length))

@@ -20,7 +20,8 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
     /// Returns a reader that calls <paramref name="find"/> to get inline data instead of querying the metadata store. This lets the caller
     /// load inline data in batches.
     /// </summary>
-    public ObjectReader WithInlineBodiesFrom(Func<UInt128, CancellationToken, ValueTask<ReadOnlyMemory<byte>?>> find) => new(metadata, storage, keys) { _findInlineBody = find };
+    public ObjectReader WithInlineBodiesFrom(Func<UInt128, CancellationToken, ValueTask<ReadOnlyMemory<byte>?>> find)
+        => new(metadata, storage, keys) { _findInlineBody = find };
 
     /// <summary>Opens a range with checksum verification, reusing any inline data that was loaded with the record.</summary>
     /// <param name="dataKey">The decryption key, or null if the object is unencrypted.</param>
@@ -206,7 +207,8 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
                 if (!page.TryGetValue(number, out var part))
                 {
                     page = (await metadata.ListPartsAsync(chunk.UploadId, number - 1, PartsPerPage, cancellationToken)).ToDictionary(row => row.PartNumber);
-                    part = page.GetValueOrDefault(number) ?? throw new InvalidDataException($"Metadata for part {number} of upload {chunk.UploadId} is missing.");
+                    part = page.GetValueOrDefault(number)
+                        ?? throw new InvalidDataException($"Metadata for part {number} of upload {chunk.UploadId} is missing.");
                 }
 
                 yield return (part, size);

@@ -18,7 +18,8 @@ internal sealed class PendingBlobs(bool isTracked)
     /// Writes a blob and counts it as pending when the backend reaches the end of the content. An abandoned upload is not counted, because
     /// backends create no blob until they have read all the content.
     /// </summary>
-    public async ValueTask<StoredBlob> WriteAsync(IObjectStorage storage, BlobAddress address, Stream content, long? length, CancellationToken cancellationToken)
+    public async ValueTask<StoredBlob> WriteAsync(
+        IObjectStorage storage, BlobAddress address, Stream content, long? length, CancellationToken cancellationToken)
     {
         await using var tracked = isTracked ? new TrackedContent(content, this) : null;
         return await storage.WriteAsync(address, tracked ?? content, length, cancellationToken);

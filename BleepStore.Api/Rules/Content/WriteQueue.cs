@@ -29,7 +29,9 @@ internal sealed record WriteQueueSettings(WriteMode Mode);
 /// Commits the metadata of objects whose data is already durable. A commit runs either directly or through a persistent first-in, first-out
 /// queue that survives restarts.
 /// </summary>
-internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataStore metadata, BlobWriter blobs, EventIntents events, TimeProvider time, ILogger<WriteQueue> logger) : BackgroundService
+internal sealed partial class WriteQueue(
+    WriteQueueSettings settings, IMetadataStore metadata, BlobWriter blobs, EventIntents events, TimeProvider time, ILogger<WriteQueue> logger)
+    : BackgroundService
 {
     /// <summary>The response header that contains the task ID of a queued write. Clients use this ID to look up the outcome.</summary>
     public const string Header = "x-bleepstore-task-id";
@@ -47,7 +49,8 @@ internal sealed partial class WriteQueue(WriteQueueSettings settings, IMetadataS
     /// <param name="write">The command that references the data.</param>
     /// <param name="content">The object data.</param>
     /// <param name="canDefer">Whether the operation can respond with 202 Accepted.</param>
-    public async ValueTask<(WriteOutcome Outcome, string? TaskId)> CommitAsync(PutObject write, WrittenContent content, bool canDefer, CancellationToken cancellationToken)
+    public async ValueTask<(WriteOutcome Outcome, string? TaskId)> CommitAsync(
+        PutObject write, WrittenContent content, bool canDefer, CancellationToken cancellationToken)
     {
         if (settings.Mode == WriteMode.WriteThrough)
         {

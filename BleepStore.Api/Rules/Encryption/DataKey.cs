@@ -58,7 +58,8 @@ internal sealed class DataKey(byte[] key, byte[]? eTagKey)
 
         if (keySalt.Length != SaltBytes + CommitmentBytes)
         {
-            throw new BlobCorruptException(id, keySalt.IsEmpty ? "segment of an encrypted object is marked as plaintext" : "key salt has an unsupported format");
+            throw new BlobCorruptException(
+                id, keySalt.IsEmpty ? "segment of an encrypted object is marked as plaintext" : "key salt has an unsupported format");
         }
 
         Span<byte> derived = stackalloc byte[SizeBytes + CommitmentBytes];

@@ -50,7 +50,8 @@ internal static class EncryptionHeaders
         var isSseC = field(CustomerAlgorithm) is not null || field(CustomerKeyValue) is not null || field(CustomerKeyMd5) is not null;
         if (isSseC && algorithm is not null)
         {
-            throw InvalidArgument("Server Side Encryption with Customer provided key is incompatible with the encryption method specified", Algorithm, algorithm);
+            throw InvalidArgument(
+                "Server Side Encryption with Customer provided key is incompatible with the encryption method specified", Algorithm, algorithm);
         }
 
         var (keyId, context, bucketKey) = (field(KmsKeyId), field(Context), ReadFlag(field(BucketKeyEnabled)));

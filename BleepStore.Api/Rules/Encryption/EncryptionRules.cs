@@ -63,7 +63,9 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
             : OpenUploadAsync(upload.Encryption, customerKey, cancellationToken);
     }
 
-    /// <summary>Validates the SSE-C key for CompleteMultipartUpload. As in AWS, the key is required only if the upload specifies a checksum algorithm.</summary>
+    /// <summary>
+    /// Validates the SSE-C key for CompleteMultipartUpload. As in AWS, the key is required only if the upload specifies a checksum algorithm.
+    /// </summary>
     /// <exception cref="S3Exception">The key is incorrect, or is required but missing.</exception>
     public async ValueTask CheckCompletionAsync(S3Request request, UploadRecord upload, CancellationToken cancellationToken)
     {
@@ -88,7 +90,9 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
         => GetBucketDefault(bucket) is { } requested ? CreateAsync(requested, cancellationToken) : ValueTask.FromResult<ObjectEncryption?>(null);
 
     private EncryptionRequest? GetBucketDefault(BucketRecord bucket)
-        => EncryptionConfiguration.Document.Find(bucket) is { } bucketDefault ? FromConfiguration(bucketDefault) : settings.EncryptsByDefault ? SseS3Request : null;
+        => EncryptionConfiguration.Document.Find(bucket) is { } bucketDefault
+            ? FromConfiguration(bucketDefault)
+            : settings.EncryptsByDefault ? SseS3Request : null;
 
     private EncryptionRequest? ResolveRequest(S3Request request)
     {
@@ -108,7 +112,8 @@ internal sealed class EncryptionRules(ObjectKeys keys, EncryptionSettings settin
     {
         if (customerKey is not null && EncryptionConfiguration.Document.Find(request.Bucket) is { BlocksCustomerKeys: true })
         {
-            throw new S3Exception(S3Errors.AccessDenied.WithMessage("This bucket blocks uploads that use Server Side Encryption with Customer provided keys (SSE-C)."));
+            throw new S3Exception(S3Errors.AccessDenied.WithMessage(
+                "This bucket blocks uploads that use Server Side Encryption with Customer provided keys (SSE-C)."));
         }
     }
 

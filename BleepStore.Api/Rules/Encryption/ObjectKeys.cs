@@ -49,12 +49,18 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
         {
             { Mode: EncryptionMode.SseS3 } => await storeKeys.GetCurrentAsync(cancellationToken),
             { Mode: EncryptionMode.SseC, CustomerKey: { } customer } => ("", customer.Key.ToArray()),
-            { Mode: EncryptionMode.SseKms, KeyId: var id } => await FindKmsKeyAsync(id ?? settings.KmsKeys.Default?.Id ?? ManagedKeyId, isNew: true, cancellationToken),
+            { Mode: EncryptionMode.SseKms, KeyId: var id }
+                => await FindKmsKeyAsync(id ?? settings.KmsKeys.Default?.Id ?? ManagedKeyId, isNew: true, cancellationToken),
             _ => throw new ArgumentOutOfRangeException(nameof(requested), requested.Mode, "No wrapping key is available for this encryption mode."),
         };
         var dataKey = RandomNumberGenerator.GetBytes(DataKey.SizeBytes);
         var wrapped = KeyEnvelope.Wrap(wrappingKey, dataKey, KeyEnvelope.PurposeOf(requested.Mode, keyId, requested.Context));
-        var record = new EncryptionRecord(requested.Mode, wrapped) { KeyId = keyId, Context = requested.Context, BucketKeyEnabled = requested.BucketKeyEnabled };
+        var record = new EncryptionRecord(requested.Mode, wrapped)
+        {
+            KeyId = keyId,
+            Context = requested.Context,
+            BucketKeyEnabled = requested.BucketKeyEnabled,
+        };
         return new ObjectEncryption(record, new DataKey(dataKey, DeriveETagKey(requested.Mode, wrappingKey)), requested.CustomerKey?.Md5);
     }
 
@@ -75,7 +81,8 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
         return KeyEnvelope.TryUnwrap(wrappingKey, record.WrappedKey.Span, purpose) is { } dataKey
             ? new DataKey(dataKey, DeriveETagKey(record.Mode, wrappingKey))
             : record.Mode == EncryptionMode.SseC ? null
-            : throw new InvalidDataException($"Failed to unwrap the data key: the current value of key {record.KeyId} differs from the value that was used to wrap the data key.");
+            : throw new InvalidDataException(
+                $"Failed to unwrap the data key: the current value of key {record.KeyId} differs from the value that was used to wrap the data key.");
     }
 
     /// <summary>

@@ -33,7 +33,9 @@ internal static class LockHeaders
             (false, true) => [requirement, AccessRequirement.OnKey("s3:PutObjectLegalHold", permission: null, request)],
             _ =>
             [
-                requirement, AccessRequirement.OnKey("s3:PutObjectRetention", permission: null, request), AccessRequirement.OnKey("s3:PutObjectLegalHold", permission: null, request),
+                requirement,
+                AccessRequirement.OnKey("s3:PutObjectRetention", permission: null, request),
+                AccessRequirement.OnKey("s3:PutObjectLegalHold", permission: null, request),
             ],
         };
     }

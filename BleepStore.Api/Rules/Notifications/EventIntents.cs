@@ -17,7 +17,8 @@ namespace BleepStore.Api.Rules.Notifications;
 /// Returns the targets whose backlog is full. A write must be rejected if it would produce an event for such a target.
 /// </param>
 /// <param name="OnCommitted">Signals that new events are available.</param>
-internal sealed record EventSubscribers(ImmutableHashSet<string> Names, Func<ImmutableArray<string>> All, Func<ImmutableArray<string>> Full, Action<EventIntent> OnCommitted)
+internal sealed record EventSubscribers(
+    ImmutableHashSet<string> Names, Func<ImmutableArray<string>> All, Func<ImmutableArray<string>> Full, Action<EventIntent> OnCommitted)
 {
     /// <summary>
     /// Maps a target name to the accounts that may use the target. Each account is identified by its canonical ID or its 12-digit account
@@ -30,7 +31,9 @@ internal sealed record EventSubscribers(ImmutableHashSet<string> Names, Func<Imm
     /// followed by a slash and a configuration ID (see <see cref="EventRoute"/>).
     /// </summary>
     public bool Allows(string route, string accountId)
-        => Accounts.IsEmpty || !Accounts.TryGetValue(EventRoute.Parse(route).Target, out var allowed) || allowed.Any(account => AccountNumber.Identifies(account, accountId));
+        => Accounts.IsEmpty
+            || !Accounts.TryGetValue(EventRoute.Parse(route).Target, out var allowed)
+            || allowed.Any(account => AccountNumber.Identifies(account, accountId));
 }
 
 /// <summary>
@@ -81,9 +84,10 @@ internal sealed class EventIntents(EventSubscribers subscribers, TimeProvider ti
     }
 
     /// <summary>Builds the <c>s3:TestEvent</c> that is sent to the targets of a newly saved notification configuration.</summary>
-    public EventIntent? ForTest(S3Request request, NotificationConfiguration configuration) => Create(type: null, S3EventRecord.TestEvent, bucket: null, RoutesOf(configuration, request.Bucket)) is not { } intent
-        ? null
-        : intent with { RequestId = request.Incoming.RequestId, BucketOwner = request.Bucket.OwnerId, Principal = request.CallerId };
+    public EventIntent? ForTest(S3Request request, NotificationConfiguration configuration)
+        => Create(type: null, S3EventRecord.TestEvent, bucket: null, RoutesOf(configuration, request.Bucket)) is not { } intent
+            ? null
+            : intent with { RequestId = request.Incoming.RequestId, BucketOwner = request.Bucket.OwnerId, Principal = request.CallerId };
 
     /// <summary>
     /// Returns the configuration's invalid targets: those that this server does not define, and those that the bucket's owner may not use.
@@ -98,11 +102,15 @@ internal sealed class EventIntents(EventSubscribers subscribers, TimeProvider ti
 
     private EventIntent? Create(string? type, string notification, BucketRecord? bucket)
     {
-        var rules = notification.Length > 0 && bucket is not null && NotificationConfiguration.Document.Find(bucket) is { } configuration ? RulesOf(configuration, bucket) : [];
-        return Create(type, notification, bucket, type is null ? [] : subscribers.All(), rules.RemoveAll(rule => !rule.Names.Any(mask => Matches(mask, notification))));
+        var rules = notification.Length > 0 && bucket is not null && NotificationConfiguration.Document.Find(bucket) is { } configuration
+            ? RulesOf(configuration, bucket)
+            : [];
+        return Create(
+            type, notification, bucket, type is null ? [] : subscribers.All(), rules.RemoveAll(rule => !rule.Names.Any(mask => Matches(mask, notification))));
     }
 
-    private EventIntent? Create(string? type, string notification, BucketRecord? bucket, ImmutableArray<string> targets, ImmutableArray<EventRule> rules = default)
+    private EventIntent? Create(
+        string? type, string notification, BucketRecord? bucket, ImmutableArray<string> targets, ImmutableArray<EventRule> rules = default)
     {
         rules = rules.IsDefault ? [] : rules;
         if (targets.IsEmpty && rules.IsEmpty)
@@ -139,7 +147,8 @@ internal sealed class EventIntents(EventSubscribers subscribers, TimeProvider ti
     private ImmutableArray<EventRule> RulesOf(NotificationConfiguration configuration) => _rules.GetValue(
         configuration,
         known => new([.. known.Targets.Where(target => subscribers.Names.Contains(target.Name)).Select(target
-            => target.TranslatedRule ?? new EventRule(new EventRoute(target.Name, target.Id).ToString(), target.Events, target.Prefix ?? "", target.Suffix ?? ""))])).Value;
+            => target.TranslatedRule
+                ?? new EventRule(new EventRoute(target.Name, target.Id).ToString(), target.Events, target.Prefix ?? "", target.Suffix ?? ""))])).Value;
 
     // Checks whether a configured event name (the mask) covers an event. For a deletion, the last component of the event's name (Delete or
     // DeleteMarkerCreated) is not known until commit time. The incomplete name s3:ObjectRemoved must therefore also match a mask such as

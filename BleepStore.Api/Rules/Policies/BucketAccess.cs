@@ -25,7 +25,9 @@ internal readonly record struct BucketAccess(PolicyDocument? Policy, PublicAcces
 
     /// <summary>Returns a bucket's settings, with a fast path for unconfigured buckets.</summary>
     public static BucketAccess ForBucket(BucketRecord bucket)
-        => bucket.Configurations.IsEmpty ? Default : new BucketAccess(FindPolicy(bucket), PublicAccessBlock.ForBucket(bucket), OwnershipControls.ForBucket(bucket));
+        => bucket.Configurations.IsEmpty
+            ? Default
+            : new BucketAccess(FindPolicy(bucket), PublicAccessBlock.ForBucket(bucket), OwnershipControls.ForBucket(bucket));
 
     private static PolicyDocument? FindPolicy(BucketRecord bucket)
         => bucket.Configurations.TryGetValue(PolicyName, out var text)

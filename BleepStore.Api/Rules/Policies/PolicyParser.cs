@@ -97,7 +97,8 @@ internal static class PolicyParser
             validator.CheckAction(text);
         }
 
-        return new PolicyPatterns(isNegated, [.. texts.Select(text => PolicyPattern.Compile(text, withVariables: false, withWildcards: true, ignoreCase: true))]);
+        return new PolicyPatterns(
+            isNegated, [.. texts.Select(text => PolicyPattern.Compile(text, withVariables: false, withWildcards: true, ignoreCase: true))]);
     }
 
     private static PolicyPatterns? ReadResources(JsonElement statement, PolicyValidator validator, bool withVariables)
@@ -136,7 +137,10 @@ internal static class PolicyParser
                 var normalized = ConditionKey.Normalize(key.Name);
                 validator.CheckConditionKey(normalized);
                 conditions.Add(new PolicyCondition(
-                    op, normalized, [.. ReadValues(key.Value, validator).Select(value => ConditionValue.Compile(op, value, withVariables) ?? throw validator.InvalidValue(value))]));
+                    op,
+                    normalized,
+                    [.. ReadValues(key.Value, validator)
+                        .Select(value => ConditionValue.Compile(op, value, withVariables) ?? throw validator.InvalidValue(value))]));
             }
         }
 

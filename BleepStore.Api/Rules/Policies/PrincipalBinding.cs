@@ -120,6 +120,9 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
         return Encoding.UTF8.GetString(written.WrittenSpan);
     }
 
-    [GeneratedRegex(@"^(?<id>A(ID|RO)A[A-Z0-9]+)\|(?<arn>arn:.+)\z", RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(
+        @"^(?<id>A(ID|RO)A[A-Z0-9]+)\|(?<arn>arn:.+)\z",
+        RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
+        matchTimeoutMilliseconds: 1000)]
     private static partial Regex BoundName();
 }

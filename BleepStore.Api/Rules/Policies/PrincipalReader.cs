@@ -5,7 +5,10 @@ using BleepStore.Api.Authentication.Identities;
 
 namespace BleepStore.Api.Rules.Policies;
 
-/// <summary>Reads <c>Principal</c> and <c>NotPrincipal</c>: https://docs.aws.amazon.com/AmazonS3/latest/userguide/s3-bucket-user-policy-specifying-principal-intro.html</summary>
+/// <summary>
+/// Reads <c>Principal</c> and <c>NotPrincipal</c>:
+/// https://docs.aws.amazon.com/AmazonS3/latest/userguide/s3-bucket-user-policy-specifying-principal-intro.html
+/// </summary>
 internal static partial class PrincipalReader
 {
     /// <summary>Parses a statement's principals. Returns null for identity and session policies.</summary>
@@ -79,11 +82,15 @@ internal static partial class PrincipalReader
 
     private static PolicyException Invalid(string detail) => new("Invalid principal in policy", detail);
 
-    [GeneratedRegex(@"^arn:aws[a-z-]*:iam::(?<account>[\w+=,.@-]+):root\z", RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(
+        @"^arn:aws[a-z-]*:iam::(?<account>[\w+=,.@-]+):root\z",
+        RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
+        matchTimeoutMilliseconds: 1000)]
     private static partial Regex AccountArn();
 
     [GeneratedRegex(
-        @"^arn:aws[a-z-]*:(iam::[\w+=,.@-]+:(user|role)/[\u0021-\u0029\u002B-\u003E\u0040-\u007E]+|sts::[\w+=,.@-]+:(assumed-role/[\w+=,.@-]+/[\w+=,.@-]+|federated-user/[\w+=,.@-]+))\z",
+        @"^arn:aws[a-z-]*:(iam::[\w+=,.@-]+:(user|role)/[\u0021-\u0029\u002B-\u003E\u0040-\u007E]+"
+        + @"|sts::[\w+=,.@-]+:(assumed-role/[\w+=,.@-]+/[\w+=,.@-]+|federated-user/[\w+=,.@-]+))\z",
         RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
         matchTimeoutMilliseconds: 1000)]
     private static partial Regex PrincipalArn();
@@ -91,6 +98,9 @@ internal static partial class PrincipalReader
     [GeneratedRegex(@"^[\w+=,.@-]{1,128}\z", RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant, matchTimeoutMilliseconds: 1000)]
     private static partial Regex AccountId();
 
-    [GeneratedRegex(@"^[a-z0-9.-]+\.(amazonaws\.com(\.cn)?|aws\.internal|amazon\.com)\z", RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(
+        @"^[a-z0-9.-]+\.(amazonaws\.com(\.cn)?|aws\.internal|amazon\.com)\z",
+        RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
+        matchTimeoutMilliseconds: 1000)]
     private static partial Regex ServiceName();
 }

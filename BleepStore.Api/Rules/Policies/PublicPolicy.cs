@@ -51,7 +51,8 @@ internal static class PublicPolicy
 
     private static bool IsNarrow(ConditionValue value)
         => ConditionValue.TryNetwork(value.Source, out var network)
-            && network.PrefixLength >= (network.BaseAddress.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork ? WidestIpv4Prefix : WidestIpv6Prefix);
+            && network.PrefixLength
+                >= (network.BaseAddress.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork ? WidestIpv4Prefix : WidestIpv6Prefix);
 
     private static bool IsFixed(string key, ConditionValue value) => key switch
     {

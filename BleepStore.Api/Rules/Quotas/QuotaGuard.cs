@@ -15,20 +15,26 @@ internal sealed class QuotaGuard(IMetadataStore metadata, BucketQuotas quotas)
 {
     /// <summary>Returns the bucket's remaining quota.</summary>
     public async ValueTask<RemainingQuota> GetRemainingAsync(BucketRecord bucket, CancellationToken cancellationToken)
-        => BucketQuota.Of(bucket) is { IsUnlimited: false } quota ? RemainingQuota.Of(quota, await quotas.GetUsageAsync(bucket, cancellationToken)) : RemainingQuota.Unlimited;
+        => BucketQuota.Of(bucket) is { IsUnlimited: false } quota
+            ? RemainingQuota.Of(quota, await quotas.GetUsageAsync(bucket, cancellationToken))
+            : RemainingQuota.Unlimited;
 
     /// <summary>
     /// Returns the quota available for a new object. If the object would replace the key's null version, the quota used by that version
     /// counts as available.
     /// </summary>
     public ValueTask<RemainingQuota> GetRemainingForObjectAsync(S3Request request, CancellationToken cancellationToken)
-        => BucketQuota.Of(request.Bucket).IsUnlimited ? ValueTask.FromResult(RemainingQuota.Unlimited) : ReadRemainingForObjectAsync(request.Bucket, request.Key, cancellationToken);
+        => BucketQuota.Of(request.Bucket).IsUnlimited
+            ? ValueTask.FromResult(RemainingQuota.Unlimited)
+            : ReadRemainingForObjectAsync(request.Bucket, request.Key, cancellationToken);
 
     /// <summary>Returns an error if a part of the given size would exceed the bucket's quota.</summary>
     public async ValueTask<S3Error?> CheckPartAsync(S3Request request, string uploadId, int number, long size, CancellationToken cancellationToken)
     {
         var remaining = await GetRemainingAsync(request.Bucket, cancellationToken);
-        if (size > remaining.Bytes && await metadata.ListPartsAsync(uploadId, number - 1, limit: 1, cancellationToken) is [var replaced] && replaced.PartNumber == number)
+        if (size > remaining.Bytes
+            && await metadata.ListPartsAsync(uploadId, number - 1, limit: 1, cancellationToken) is [var replaced]
+            && replaced.PartNumber == number)
         {
             remaining = remaining.Plus(objects: 0, replaced.Size);
         }

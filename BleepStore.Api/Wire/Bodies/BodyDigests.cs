@@ -82,7 +82,8 @@ internal sealed class BodyDigests : IDisposable
                 throw BodyRejection.ChecksumMismatch.Exception(algorithm.Info().Name);
         }
 
-        return (md5, new BodyChecksum(_checksum.Algorithm, value, SentByClient: _expected.Algorithm is not null, _wantsCrc64Nvme ? _crc64Nvme?.Finish() ?? value : null));
+        return (md5, new BodyChecksum(
+            _checksum.Algorithm, value, SentByClient: _expected.Algorithm is not null, _wantsCrc64Nvme ? _crc64Nvme?.Finish() ?? value : null));
     }
 
     /// <inheritdoc/>

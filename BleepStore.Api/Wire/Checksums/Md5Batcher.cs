@@ -71,7 +71,9 @@ internal sealed class Md5Batcher
 
     /// <summary>Returns true if the next buffer should be batched instead of hashed immediately.</summary>
     public bool ShouldBatch()
-        => _lanes > 1 && Volatile.Read(ref _bodies) > _processors && (Volatile.Read(ref _bypassRemaining) <= 0 || Interlocked.Decrement(ref _bypassRemaining) < 0);
+        => _lanes > 1
+            && Volatile.Read(ref _bodies) > _processors
+            && (Volatile.Read(ref _bypassRemaining) <= 0 || Interlocked.Decrement(ref _bypassRemaining) < 0);
 
     /// <summary>Queues the pending blocks of <paramref name="digest"/>.</summary>
     public void Add(Md5Digest digest)

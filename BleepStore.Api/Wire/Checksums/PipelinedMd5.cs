@@ -13,7 +13,8 @@ internal sealed class PipelinedMd5(Md5Batcher batches) : IDisposable
     /// </summary>
     public const int DirectBytes = 256 << 10;
 
-    private static readonly PipeOptions Options = new(pauseWriterThreshold: 1 << 20, resumeWriterThreshold: 768 << 10, minimumSegmentSize: 64 << 10, useSynchronizationContext: false);
+    private static readonly PipeOptions Options = new(
+        pauseWriterThreshold: 1 << 20, resumeWriterThreshold: 768 << 10, minimumSegmentSize: 64 << 10, useSynchronizationContext: false);
 
     private readonly Md5Digest _digest = new(batches);
     private (PipeWriter Writer, Task Hashing)? _pipeline;

@@ -5,13 +5,18 @@ namespace BleepStore.Api.Wire.Protocol;
 /// <summary>Parses and formats HTTP dates, which have one-second resolution.</summary>
 internal static class HttpDate
 {
-    private static readonly string[] Formats = ["dd MMM yyyy HH:mm:ss 'GMT'", "dd-MMM-yy HH:mm:ss 'GMT'", "ddd MMM d HH:mm:ss yyyy", "ddd MMM  d HH:mm:ss yyyy"];
+    private static readonly string[] Formats =
+        ["dd MMM yyyy HH:mm:ss 'GMT'", "dd-MMM-yy HH:mm:ss 'GMT'", "ddd MMM d HH:mm:ss yyyy", "ddd MMM  d HH:mm:ss yyyy"];
 
     /// <summary>Parses the three formats in RFC 9110, section 5.6.7. Returns null for other input.</summary>
     public static DateTimeOffset? Parse(string? text)
         => text is not null
             && DateTimeOffset.TryParseExact(
-                WithoutWeekday(text.AsSpan().Trim()), Formats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var time)
+                WithoutWeekday(text.AsSpan().Trim()),
+                Formats,
+                CultureInfo.InvariantCulture,
+                DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal,
+                out var time)
                 ? time
                 : null;
 

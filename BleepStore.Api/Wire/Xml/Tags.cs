@@ -135,6 +135,8 @@ internal static class Tags
 
     // Allows Unicode letters, digits, combining marks and spaces, and these characters: + - = . _ : / @
     private static bool IsAllowed(string text)
-        => text.EnumerateRunes().All(rune => System.Text.Rune.IsLetterOrDigit(rune) || System.Text.Rune.GetUnicodeCategory(rune)
-            is UnicodeCategory.SpaceSeparator or UnicodeCategory.NonSpacingMark or UnicodeCategory.SpacingCombiningMark || "+-=._:/@".Contains(rune.ToString(), StringComparison.Ordinal));
+        => text.EnumerateRunes().All(rune => System.Text.Rune.IsLetterOrDigit(rune)
+            || System.Text.Rune.GetUnicodeCategory(rune)
+                is UnicodeCategory.SpaceSeparator or UnicodeCategory.NonSpacingMark or UnicodeCategory.SpacingCombiningMark
+            || "+-=._:/@".Contains(rune.ToString(), StringComparison.Ordinal));
 }

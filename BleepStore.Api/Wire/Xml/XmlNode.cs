@@ -100,7 +100,9 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
 
     private static XmlNode Read(XmlReader reader, int depth)
     {
-        if (depth > S3Limits.MaxXmlDepth || reader.NodeType != XmlNodeType.Element || reader.NamespaceURI is not ("" or S3Xml.Namespace or S3Xml.DocumentationNamespace))
+        if (depth > S3Limits.MaxXmlDepth
+            || reader.NodeType != XmlNodeType.Element
+            || reader.NamespaceURI is not ("" or S3Xml.Namespace or S3Xml.DocumentationNamespace))
         {
             throw new S3Exception(S3Errors.MalformedXML);
         }

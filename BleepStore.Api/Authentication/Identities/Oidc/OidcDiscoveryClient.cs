@@ -42,7 +42,9 @@ internal sealed class OidcDiscoveryClient(OidcSettings settings)
         {
             var document = JsonElement.Parse(text);
             var (issuer, _) = (document.GetProperty("issuer").GetString(), document.GetProperty("jwks_uri").GetString());
-            return issuer == provider.Url ? document : throw WebIdentityException.NoKeys("the issuer in the discovery document does not match the provider URL.");
+            return issuer == provider.Url
+                ? document
+                : throw WebIdentityException.NoKeys("the issuer in the discovery document does not match the provider URL.");
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
         {
@@ -53,7 +55,10 @@ internal sealed class OidcDiscoveryClient(OidcSettings settings)
     /// <summary>Returns an HTTP or HTTPS URL from a discovery document, or null.</summary>
     public static Uri? FindUrl(JsonElement configuration, string name)
         => configuration.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String
-            && Uri.TryCreate(value.GetString(), UriKind.Absolute, out var url) && (url.Scheme == Uri.UriSchemeHttps || url.Scheme == Uri.UriSchemeHttp) ? url : null;
+            && Uri.TryCreate(value.GetString(), UriKind.Absolute, out var url)
+            && (url.Scheme == Uri.UriSchemeHttps || url.Scheme == Uri.UriSchemeHttp)
+                ? url
+                : null;
 
     /// <summary>Returns a required URL from a discovery document.</summary>
     /// <exception cref="WebIdentityException">The URL is missing or invalid.</exception>
@@ -70,13 +75,16 @@ internal sealed class OidcDiscoveryClient(OidcSettings settings)
     /// <summary>Sends a request to an endpoint from the provider's discovery document.</summary>
     /// <param name="accountId">The account that registered the provider.</param>
     /// <exception cref="WebIdentityException">The request failed, the provider returned a server error, or the address is not allowed.</exception>
-    public async Task<(HttpStatusCode Status, string Body)> SendAsync(string accountId, OidcProvider provider, HttpRequestMessage request, CancellationToken cancellationToken)
+    public async Task<(HttpStatusCode Status, string Body)> SendAsync(
+        string accountId, OidcProvider provider, HttpRequestMessage request, CancellationToken cancellationToken)
     {
         var url = request.RequestUri!;
-        var isCrossOrigin = Uri.Compare(url, new Uri(provider.Url), UriComponents.SchemeAndServer, UriFormat.SafeUnescaped, StringComparison.OrdinalIgnoreCase) != 0;
+        var isCrossOrigin = Uri.Compare(
+            url, new Uri(provider.Url), UriComponents.SchemeAndServer, UriFormat.SafeUnescaped, StringComparison.OrdinalIgnoreCase) != 0;
         if (isCrossOrigin && url.Scheme != Uri.UriSchemeHttps && !settings.IsTrusted(url))
         {
-            throw WebIdentityException.NoKeys($"{(request.Method == HttpMethod.Get ? "jwks_uri" : "token_endpoint")} must use HTTPS or have the same origin as the provider URL.");
+            throw WebIdentityException.NoKeys(
+                $"{(request.Method == HttpMethod.Get ? "jwks_uri" : "token_endpoint")} must use HTTPS or have the same origin as the provider URL.");
         }
 
         // Providers in the root account may use private addresses, because the operator chose their URLs. An endpoint on another origin is
@@ -91,7 +99,8 @@ internal sealed class OidcDiscoveryClient(OidcSettings settings)
                 || (allowPrivateAddresses ? !PublicAddresses.IsLinkLocal(address) : PublicAddresses.Contains(address)), token),
             SslOptions = new SslClientAuthenticationOptions
             {
-                RemoteCertificateValidationCallback = (_, certificate, chain, errors) => ProviderCertificate.IsValid(certificate, chain, errors, provider.Thumbprints),
+                RemoteCertificateValidationCallback = (_, certificate, chain, errors)
+                    => ProviderCertificate.IsValid(certificate, chain, errors, provider.Thumbprints),
             },
         };
         using var client = new HttpClient(handler) { MaxResponseContentBufferSize = MaxBytes, Timeout = Timeout.InfiniteTimeSpan };

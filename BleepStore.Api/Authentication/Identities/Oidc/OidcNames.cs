@@ -25,9 +25,15 @@ internal static partial class OidcNames
     public static (string Account, string Name)? TryParseArn(string arn)
         => ArnPattern().Match(arn) is { Success: true } match ? (match.Groups["account"].Value, match.Groups["name"].Value) : null;
 
-    [GeneratedRegex(@"^https?://[A-Za-z0-9\[][A-Za-z0-9.:\[\]-]*(/[\w.~%!$&'()*+,;=:@/-]*)?\z", RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(
+        @"^https?://[A-Za-z0-9\[][A-Za-z0-9.:\[\]-]*(/[\w.~%!$&'()*+,;=:@/-]*)?\z",
+        RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
+        matchTimeoutMilliseconds: 1000)]
     private static partial Regex UrlPattern();
 
-    [GeneratedRegex(@"^arn:aws:iam::(?<account>[\w+=,.@-]+):oidc-provider/(?<name>.+)\z", RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(
+        @"^arn:aws:iam::(?<account>[\w+=,.@-]+):oidc-provider/(?<name>.+)\z",
+        RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant,
+        matchTimeoutMilliseconds: 1000)]
     private static partial Regex ArnPattern();
 }

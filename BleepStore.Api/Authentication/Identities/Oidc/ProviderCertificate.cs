@@ -12,7 +12,9 @@ internal static class ProviderCertificate
 {
     public static bool IsValid(X509Certificate? certificate, X509Chain? presented, SslPolicyErrors errors, ImmutableArray<string> thumbprints)
         => errors == SslPolicyErrors.None
-            || (errors == SslPolicyErrors.RemoteCertificateChainErrors && certificate is X509Certificate2 server && ChainsToThumbprint(server, presented, thumbprints));
+            || (errors == SslPolicyErrors.RemoteCertificateChainErrors
+                && certificate is X509Certificate2 server
+                && ChainsToThumbprint(server, presented, thumbprints));
 
     // Compare the thumbprints only with certificates in the verified chain. An attacker's server could also send a certificate that has a
     // registered thumbprint but did not sign the server's certificate.
@@ -31,6 +33,7 @@ internal static class ProviderCertificate
             }
         }
 
-        return chain.Build(server) && chain.ChainElements.Any(element => thumbprints.Contains(element.Certificate.Thumbprint, StringComparer.OrdinalIgnoreCase));
+        return chain.Build(server)
+            && chain.ChainElements.Any(element => thumbprints.Contains(element.Certificate.Thumbprint, StringComparer.OrdinalIgnoreCase));
     }
 }

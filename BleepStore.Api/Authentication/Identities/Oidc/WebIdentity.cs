@@ -25,7 +25,8 @@ internal sealed record WebIdentity(string Provider, string ProviderName, FrozenD
             : [];
 
     /// <summary>Returns a copy with only the claims that a session retains.</summary>
-    public WebIdentity ForSession() => this with { Claims = ToClaims(Claims.Where(claim => SessionClaims.Contains(claim.Key, StringComparer.OrdinalIgnoreCase))) };
+    public WebIdentity ForSession()
+        => this with { Claims = ToClaims(Claims.Where(claim => SessionClaims.Contains(claim.Key, StringComparer.OrdinalIgnoreCase))) };
 
     /// <summary>Builds a case-insensitive lookup, because condition keys are case-insensitive.</summary>
     public static FrozenDictionary<string, ImmutableArray<string>> ToClaims(IEnumerable<KeyValuePair<string, ImmutableArray<string>>> claims)

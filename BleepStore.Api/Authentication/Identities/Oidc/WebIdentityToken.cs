@@ -100,7 +100,8 @@ internal sealed class WebIdentityToken
                 .Where(claim => !claim.Value.IsEmpty));
     }
 
-    private static JsonElement Read(string part) => JsonElement.Parse(Base64Url.DecodeFromChars(part), Options) is { ValueKind: JsonValueKind.Object } element ? element : throw Malformed();
+    private static JsonElement Read(string part)
+        => JsonElement.Parse(Base64Url.DecodeFromChars(part), Options) is { ValueKind: JsonValueKind.Object } element ? element : throw Malformed();
 
     private static ImmutableArray<string> ValuesOf(JsonElement value) => value.ValueKind switch
     {
@@ -108,12 +109,15 @@ internal sealed class WebIdentityToken
         JsonValueKind.Number => [value.GetRawText()],
         JsonValueKind.True => ["true"],
         JsonValueKind.False => ["false"],
-        JsonValueKind.Array => [.. value.EnumerateArray().Where(item => item.ValueKind is not (JsonValueKind.Array or JsonValueKind.Object)).SelectMany(item => ValuesOf(item))],
+        JsonValueKind.Array =>
+            [.. value.EnumerateArray().Where(item => item.ValueKind is not (JsonValueKind.Array or JsonValueKind.Object)).SelectMany(item => ValuesOf(item))],
         _ => [],
     };
 
     private string GetText(string claim)
-        => _payload.TryGetProperty(claim, out var value) && value.ValueKind == JsonValueKind.String && value.GetString() is { Length: > 0 } text ? text : throw Missing(claim);
+        => _payload.TryGetProperty(claim, out var value) && value.ValueKind == JsonValueKind.String && value.GetString() is { Length: > 0 } text
+            ? text
+            : throw Missing(claim);
 
     private double? FindTime(string claim)
         => !_payload.TryGetProperty(claim, out var value) ? null

@@ -21,7 +21,8 @@ internal sealed class AttachmentActions(IMetadataStore metadata, TimeProvider ti
 
     private static ImmutableArray<IamEntityType> EntityTypes => [IamEntityType.Group, IamEntityType.Role, IamEntityType.User];
 
-    private static QueryAction Define(string name, IamEntityType entityType, Func<QueryRequest, IamEntityType, CancellationToken, ValueTask<QueryResponse>> handler)
+    private static QueryAction Define(
+        string name, IamEntityType entityType, Func<QueryRequest, IamEntityType, CancellationToken, ValueTask<QueryResponse>> handler)
         => new(QueryService.Iam, name, (request, cancellationToken) => handler(request, entityType, cancellationToken))
         {
             Kind = entityType.Kind,
@@ -45,7 +46,8 @@ internal sealed class AttachmentActions(IMetadataStore metadata, TimeProvider ti
     {
         var name = request.GetName(entityType.Parameter);
         var policy = await metadata.GetManagedPolicyAsync(request, cancellationToken);
-        var status = await ChangeAsync(request, entityType, name, new DetachPolicy(policy.Arn, ManagedPolicy.FindCustomerManagedName(policy.Arn)), cancellationToken);
+        var status = await ChangeAsync(
+            request, entityType, name, new DetachPolicy(policy.Arn, ManagedPolicy.FindCustomerManagedName(policy.Arn)), cancellationToken);
         return CreateResponse(status, entityType, name, policy);
     }
 
@@ -89,7 +91,8 @@ internal sealed class AttachmentActions(IMetadataStore metadata, TimeProvider ti
         foreach (var entityType in searched.Where(entityType => filter is null or "LocalManagedPolicy" or "AWSManagedPolicy" || filter == entityType.TypeName))
         {
             var all = await metadata.ListIdentitiesAsync(request.AccountId, entityType.Kind, after: null, int.MaxValue, cancellationToken);
-            attached.AddRange(all.Where(identity => identity.AttachedPolicies.Contains(policy.Arn) && identity.Path.StartsWith(prefix, StringComparison.Ordinal)));
+            attached.AddRange(
+                all.Where(identity => identity.AttachedPolicies.Contains(policy.Arn) && identity.Path.StartsWith(prefix, StringComparison.Ordinal)));
         }
 
         var (page, next) = IamPaginator.Page(request, attached, identity => $"{IamConventions.NameOf(identity.Kind)}/{identity.Name}");
@@ -113,7 +116,8 @@ internal sealed class AttachmentActions(IMetadataStore metadata, TimeProvider ti
             : IamConventions.ToError(status, entityType.Kind, name) is { } error ? error
             : QueryResponse.Success;
 
-    private ValueTask<IdentityStatus> ChangeAsync(QueryRequest request, IamEntityType entityType, string name, IdentityChange change, CancellationToken cancellationToken)
+    private ValueTask<IdentityStatus> ChangeAsync(
+        QueryRequest request, IamEntityType entityType, string name, IdentityChange change, CancellationToken cancellationToken)
         => metadata.ExecuteAsync(
             new ChangeIdentity { Time = time.GetUtcNow(), AccountId = request.AccountId, Kind = entityType.Kind, Name = name, Change = change },
             cancellationToken);

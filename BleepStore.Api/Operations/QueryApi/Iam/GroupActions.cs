@@ -91,7 +91,9 @@ internal sealed class GroupActions(IMetadataStore metadata, IamPaginator pages, 
             NewPath = request.FindPath("NewPath", fallback: null),
         };
         var status = await metadata.ExecuteAsync(rename, cancellationToken);
-        return IamConventions.ToError(status, IdentityKind.Group, status == IdentityStatus.Exists ? newName : name) is { } error ? error : QueryResponse.Success;
+        return IamConventions.ToError(status, IdentityKind.Group, status == IdentityStatus.Exists ? newName : name) is { } error
+            ? error
+            : QueryResponse.Success;
     }
 
     private async ValueTask<QueryResponse> DeleteAsync(QueryRequest request, CancellationToken cancellationToken)

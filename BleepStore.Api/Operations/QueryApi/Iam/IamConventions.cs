@@ -143,7 +143,8 @@ internal static class IamConventions
     private static string GetConflictMessage(IdentityRecord identity) => identity switch
     {
         { Kind: IdentityKind.Policy, References: 0 } =>
-            "This policy has more than one version. Before you delete a policy, you must delete the policy's versions. The default version is deleted with the policy.",
+            "This policy has more than one version. Before you delete a policy, you must delete the policy's versions. "
+            + "The default version is deleted with the policy.",
         { Kind: IdentityKind.Policy } => "Cannot delete a policy attached to entities.",
         { AttachedPolicies.IsEmpty: false } => "Cannot delete entity, must detach all policies first.",
         { InlinePolicies.IsEmpty: false } => "Cannot delete entity, must delete policies first.",

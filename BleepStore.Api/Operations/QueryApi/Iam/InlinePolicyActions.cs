@@ -20,7 +20,8 @@ internal sealed class InlinePolicyActions(IMetadataStore metadata, TimeProvider 
             Define($"Delete{entityType.TypeName}Policy", entityType, DeleteAsync) with { HasResult = false },
         });
 
-    private static QueryAction Define(string name, IamEntityType entityType, Func<QueryRequest, IamEntityType, CancellationToken, ValueTask<QueryResponse>> handler)
+    private static QueryAction Define(
+        string name, IamEntityType entityType, Func<QueryRequest, IamEntityType, CancellationToken, ValueTask<QueryResponse>> handler)
         => new(QueryService.Iam, name, (request, cancellationToken) => handler(request, entityType, cancellationToken))
         {
             Kind = entityType.Kind,
@@ -33,7 +34,8 @@ internal sealed class InlinePolicyActions(IMetadataStore metadata, TimeProvider 
         var change = new SetInlinePolicy(policy, request.GetDocument("PolicyDocument", PolicyKind.Identity), entityType.MaxCharacters);
         var status = await ChangeAsync(request, entityType, name, change, cancellationToken);
         return status == IdentityStatus.LimitExceeded
-            ? QueryErrors.LimitExceeded.WithMessage($"Maximum policy size of {entityType.MaxCharacters} bytes exceeded for {IamConventions.NameOf(entityType.Kind)} {name}")
+            ? QueryErrors.LimitExceeded.WithMessage(
+                $"Maximum policy size of {entityType.MaxCharacters} bytes exceeded for {IamConventions.NameOf(entityType.Kind)} {name}")
             : IamConventions.ToError(status, entityType.Kind, name) is { } error ? error : QueryResponse.Success;
     }
 
@@ -76,7 +78,8 @@ internal sealed class InlinePolicyActions(IMetadataStore metadata, TimeProvider 
             ?? throw new QueryException(IamConventions.NotFound(entityType.Kind, name));
     }
 
-    private ValueTask<IdentityStatus> ChangeAsync(QueryRequest request, IamEntityType entityType, string name, IdentityChange change, CancellationToken cancellationToken)
+    private ValueTask<IdentityStatus> ChangeAsync(
+        QueryRequest request, IamEntityType entityType, string name, IdentityChange change, CancellationToken cancellationToken)
         => metadata.ExecuteAsync(
             new ChangeIdentity { Time = time.GetUtcNow(), AccountId = request.AccountId, Kind = entityType.Kind, Name = name, Change = change },
             cancellationToken);

@@ -33,7 +33,8 @@ internal static class ManagedPolicyLookup
 
     /// <summary>Resolves <c>PolicyArn</c> to a policy that the caller's account can change.</summary>
     /// <exception cref="QueryException">AccessDenied for an AWS managed policy, or an error from <see cref="GetManagedPolicyAsync"/>.</exception>
-    public static async ValueTask<ManagedPolicy> GetCustomerManagedPolicyAsync(this IMetadataStore metadata, QueryRequest request, CancellationToken cancellationToken)
+    public static async ValueTask<ManagedPolicy> GetCustomerManagedPolicyAsync(
+        this IMetadataStore metadata, QueryRequest request, CancellationToken cancellationToken)
     {
         var policy = await metadata.GetManagedPolicyAsync(request, cancellationToken);
         return ManagedPolicy.FindAwsManaged(policy.Arn) is null ? policy

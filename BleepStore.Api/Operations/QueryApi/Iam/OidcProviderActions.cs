@@ -50,13 +50,15 @@ internal sealed class OidcProviderActions(IMetadataStore metadata, AccountDirect
         var url = request.Get("Url");
         if (!OidcNames.IsUrl(url))
         {
-            return QueryErrors.InvalidInput.WithMessage("Invalid Open ID Connect Provider URL: it must have the form https://host[/path] and be at most 255 characters long.");
+            return QueryErrors.InvalidInput.WithMessage(
+                "Invalid Open ID Connect Provider URL: it must have the form https://host[/path] and be at most 255 characters long.");
         }
 
         if (!settings.Allows(request.AccountId, new Uri(url)))
         {
             return QueryErrors.InvalidInput.WithMessage(
-                "Invalid Open ID Connect Provider URL: it must begin with https:// unless its host is listed in auth.oidc.trusted_hosts. The root account can also use http:// on loopback.");
+                "Invalid Open ID Connect Provider URL: it must begin with https:// unless its host is listed in auth.oidc.trusted_hosts. "
+                + "The root account can also use http:// on loopback.");
         }
 
         var clientIds = request.GetStrings("ClientIDList").Select(CheckClientId).Distinct(StringComparer.Ordinal).ToImmutableArray();
@@ -106,7 +108,8 @@ internal sealed class OidcProviderActions(IMetadataStore metadata, AccountDirect
     private async ValueTask<QueryResponse> ListAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var providers = await metadata.ListIdentitiesAsync(request.AccountId, IdentityKind.OidcProvider, after: null, int.MaxValue, cancellationToken);
-        return QueryResponse.FromXml(xml => xml.Members("OpenIDConnectProviderList", providers, static (member, provider) => member.Element("Arn", IdentityArn.Of(provider))));
+        return QueryResponse.FromXml(
+            xml => xml.Members("OpenIDConnectProviderList", providers, static (member, provider) => member.Element("Arn", IdentityArn.Of(provider))));
     }
 
     // As in AWS, deleting a nonexistent provider succeeds.

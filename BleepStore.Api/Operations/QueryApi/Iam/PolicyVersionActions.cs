@@ -40,7 +40,8 @@ internal sealed class PolicyVersionActions(IMetadataStore metadata, TimeProvider
         if (status == IdentityStatus.LimitExceeded)
         {
             return QueryErrors.LimitExceeded.WithMessage(
-                $"A managed policy can have up to {IamLimits.MaxPolicyVersions} versions. Before you create a new version, you must delete an existing version.");
+                $"A managed policy can have up to {IamLimits.MaxPolicyVersions} versions. "
+                + "Before you create a new version, you must delete an existing version.");
         }
 
         return IamConventions.ToError(status, IdentityKind.Policy, policy.Arn) is { } error ? error : QueryResponse.FromXml(xml =>
@@ -69,7 +70,8 @@ internal sealed class PolicyVersionActions(IMetadataStore metadata, TimeProvider
         var policy = await metadata.GetManagedPolicyAsync(request, cancellationToken);
 
         // Newest first, as in AWS.
-        var (page, next) = IamPaginator.Page(request, policy.Versions, version => (int.MaxValue - version.Number).ToString("D10", CultureInfo.InvariantCulture));
+        var (page, next) = IamPaginator.Page(
+            request, policy.Versions, version => (int.MaxValue - version.Number).ToString("D10", CultureInfo.InvariantCulture));
         return QueryResponse.FromXml(xml =>
         {
             xml.Members("Versions", page, (member, version) => Write(member, version, version.Number == policy.DefaultVersion));
@@ -88,7 +90,14 @@ internal sealed class PolicyVersionActions(IMetadataStore metadata, TimeProvider
         var (id, number) = VersionOf(request);
         var policy = await metadata.GetCustomerManagedPolicyAsync(request, cancellationToken);
         var status = await metadata.ExecuteAsync(
-            new ChangeIdentity { Time = time.GetUtcNow(), AccountId = request.AccountId, Kind = IdentityKind.Policy, Name = policy.Name, Change = change(number) },
+            new ChangeIdentity
+            {
+                Time = time.GetUtcNow(),
+                AccountId = request.AccountId,
+                Kind = IdentityKind.Policy,
+                Name = policy.Name,
+                Change = change(number),
+            },
             cancellationToken);
         return status switch
         {
@@ -106,7 +115,8 @@ internal sealed class PolicyVersionActions(IMetadataStore metadata, TimeProvider
         if (!IamNames.IsVersion(id))
         {
             throw new QueryException(QueryErrors.ValidationError.WithMessage(
-                @"1 validation error detected: Value at 'versionId' failed to satisfy constraint: Member must satisfy regular expression pattern: v[1-9][0-9]*(\.[A-Za-z0-9-]*)?"));
+                @"1 validation error detected: Value at 'versionId' failed to satisfy constraint: "
+                + @"Member must satisfy regular expression pattern: v[1-9][0-9]*(\.[A-Za-z0-9-]*)?"));
         }
 
         return (id, int.TryParse(id.AsSpan(1), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0);

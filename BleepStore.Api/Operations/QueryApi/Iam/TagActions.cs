@@ -7,7 +7,10 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Operations.QueryApi.Iam;
 
-/// <summary>Tagging actions for users, roles, managed policies and OIDC providers: https://docs.aws.amazon.com/IAM/latest/APIReference/API_TagUser.html</summary>
+/// <summary>
+/// Tagging actions for users, roles, managed policies and OIDC providers:
+/// https://docs.aws.amazon.com/IAM/latest/APIReference/API_TagUser.html
+/// </summary>
 internal sealed class TagActions(IMetadataStore metadata, AccountDirectory accounts, TimeProvider time) : IQueryActions
 {
     private static readonly TaggableEntity[] All =
@@ -26,7 +29,8 @@ internal sealed class TagActions(IMetadataStore metadata, AccountDirectory accou
             Define($"List{entity.TypeName}Tags", entity, ListAsync),
         });
 
-    private static QueryAction Define(string name, TaggableEntity entity, Func<QueryRequest, TaggableEntity, CancellationToken, ValueTask<QueryResponse>> handler)
+    private static QueryAction Define(
+        string name, TaggableEntity entity, Func<QueryRequest, TaggableEntity, CancellationToken, ValueTask<QueryResponse>> handler)
         => new(QueryService.Iam, name, (request, cancellationToken) => handler(request, entity, cancellationToken))
         {
             Kind = entity.Kind,
@@ -62,7 +66,8 @@ internal sealed class TagActions(IMetadataStore metadata, AccountDirectory accou
         return IamConventions.ToError(status, entity.Kind, request.Get(entity.Parameter)) is { } error ? error : QueryResponse.Success;
     }
 
-    private async ValueTask<ImmutableArray<KeyValuePair<string, string>>> GetTagsAsync(QueryRequest request, TaggableEntity entity, CancellationToken cancellationToken)
+    private async ValueTask<ImmutableArray<KeyValuePair<string, string>>> GetTagsAsync(
+        QueryRequest request, TaggableEntity entity, CancellationToken cancellationToken)
     {
         // The policy may be an AWS managed policy, which is built in and has no record in the metadata store.
         if (entity.Kind == IdentityKind.Policy)

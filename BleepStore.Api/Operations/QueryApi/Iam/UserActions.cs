@@ -55,7 +55,8 @@ internal sealed class UserActions(IMetadataStore metadata, IamPaginator pages, T
                 return await GetRootAsync(root, cancellationToken);
             }
 
-            name = request.Caller.User ?? throw new QueryException(QueryErrors.ValidationError.WithMessage("Must specify userName when calling with non-User credentials"));
+            name = request.Caller.User
+                ?? throw new QueryException(QueryErrors.ValidationError.WithMessage("Must specify userName when calling with non-User credentials"));
         }
 
         if (await metadata.FindIdentityAsync(request.AccountId, IdentityKind.User, name, cancellationToken) is not { } user)

@@ -30,7 +30,11 @@ internal sealed class RoleSessions(IMetadataStore metadata, SessionIssuer issuer
     /// <param name="request">The request, which supplies the duration and session policies.</param>
     /// <param name="writeExtraElements">Writes additional response elements.</param>
     public async ValueTask<QueryResponse> CreateAsync(
-        QueryRequest request, IdentityRecord role, RoleSessionOptions options, CancellationToken cancellationToken, Action<S3XmlWriter>? writeExtraElements = null)
+        QueryRequest request,
+        IdentityRecord role,
+        RoleSessionOptions options,
+        CancellationToken cancellationToken,
+        Action<S3XmlWriter>? writeExtraElements = null)
     {
         var seconds = request.FindNumber("DurationSeconds", StsLimits.MinSeconds, StsLimits.MaxRoleSeconds);
         if (seconds > role.MaxSessionSeconds)
@@ -40,7 +44,8 @@ internal sealed class RoleSessions(IMetadataStore metadata, SessionIssuer issuer
 
         if (seconds > options.MaxSeconds)
         {
-            return QueryErrors.ValidationError.WithMessage("The requested DurationSeconds exceeds the 1 hour session limit for roles assumed by role chaining.");
+            return QueryErrors.ValidationError.WithMessage(
+                "The requested DurationSeconds exceeds the 1 hour session limit for roles assumed by role chaining.");
         }
 
         var policies = await request.FindSessionPoliciesAsync(metadata, role.AccountId, cancellationToken);

@@ -12,7 +12,12 @@ namespace BleepStore.Api.Operations.QueryApi.Sts;
 /// https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html
 /// </summary>
 internal sealed partial class WebIdentityActions(
-    IMetadataStore metadata, AccountDirectory accounts, WebIdentityValidator tokens, RoleSessions sessions, TimeProvider time, ILogger<WebIdentityActions> logger) : IQueryActions
+    IMetadataStore metadata,
+    AccountDirectory accounts,
+    WebIdentityValidator tokens,
+    RoleSessions sessions,
+    TimeProvider time,
+    ILogger<WebIdentityActions> logger) : IQueryActions
 {
     private const string Assume = "sts:AssumeRoleWithWebIdentity";
 
@@ -25,7 +30,8 @@ internal sealed partial class WebIdentityActions(
         var text = request.Get("WebIdentityToken");
         if (text.Length is < StsLimits.MinTokenCharacters or > StsLimits.MaxTokenCharacters)
         {
-            throw QueryRequest.Invalid("WebIdentityToken", "...", $"Member must have length between {StsLimits.MinTokenCharacters} and {StsLimits.MaxTokenCharacters}");
+            throw QueryRequest.Invalid(
+                "WebIdentityToken", "...", $"Member must have length between {StsLimits.MinTokenCharacters} and {StsLimits.MaxTokenCharacters}");
         }
 
         if (IdentityArn.TryParse(arn) is not { Type: "role" } parsed)
@@ -78,7 +84,9 @@ internal sealed partial class WebIdentityActions(
 
     private async ValueTask<IdentityRecord?> FindRoleAsync(
         QueryRequest request, string accountId, IdentityArn arn, RoleSessionOptions options, CancellationToken cancellationToken)
-        => await metadata.FindIdentityAsync(accountId, IdentityKind.Role, arn.Name, cancellationToken) is { } role && role.Path == arn.Path && IsTrusted(request, role, options)
+        => await metadata.FindIdentityAsync(accountId, IdentityKind.Role, arn.Name, cancellationToken) is { } role
+            && role.Path == arn.Path
+            && IsTrusted(request, role, options)
             ? role
             : null;
 

@@ -23,7 +23,9 @@ internal static class WebIdentityClaims
     public static RoleSessionOptions ReadSessionOptions(WebIdentityToken token, string name)
     {
         var nested = token.Find(TagsClaim) is not { } claim ? []
-            : ObjectsOf(claim).SelectMany(part => part.TryGetProperty(PrincipalTags, out var tags) && tags.ValueKind == JsonValueKind.Object ? tags.EnumerateObject().ToArray() : []);
+            : ObjectsOf(claim).SelectMany(part => part.TryGetProperty(PrincipalTags, out var tags) && tags.ValueKind == JsonValueKind.Object
+                ? tags.EnumerateObject().ToArray()
+                : []);
         var flat = token.Claims.Where(part => part.Name.StartsWith(FlatPrefix, StringComparison.Ordinal));
         ImmutableArray<KeyValuePair<string, string>> all =
         [
@@ -40,7 +42,10 @@ internal static class WebIdentityClaims
 
     private static string? ReadSourceIdentity(WebIdentityToken token)
         => token.Find(SourceIdentityClaim) is not { } claim ? null
-            : claim.ValueKind == JsonValueKind.String && claim.GetString() is { Length: >= StsLimits.MinSessionName } source && IamNames.IsName(source, StsLimits.MaxSessionName) ? source
+            : claim.ValueKind == JsonValueKind.String
+                && claim.GetString() is { Length: >= StsLimits.MinSessionName } source
+                && IamNames.IsName(source, StsLimits.MaxSessionName)
+                ? source
             : throw Rejected("source identity");
 
     private static IEnumerable<JsonElement> ObjectsOf(JsonElement claim)

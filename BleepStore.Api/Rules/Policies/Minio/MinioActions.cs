@@ -58,10 +58,17 @@ internal sealed class MinioActions
         _covered = _candidates.Keys
             .Where(action => statement.IsDeny ? IsDenied(statement, action, _candidates[action]) : IsAllowed(statement, action, resources, isBucketPolicy))
             .ToHashSet(StringComparer.Ordinal);
-        var listed = _candidates.Keys.Where(action => statement.IsNotAction ? statement.Matches(action) : _patterns.Any(pattern => Matches(pattern, action))).ToArray();
+        var listed = _candidates.Keys
+            .Where(action => statement.IsNotAction ? statement.Matches(action) : _patterns.Any(pattern => Matches(pattern, action)))
+            .ToArray();
         Added = [.. _covered.Except(listed, StringComparer.Ordinal).Order(StringComparer.Ordinal)];
         Withheld = [.. listed.Except(_covered, StringComparer.Ordinal).Order(StringComparer.Ordinal)];
-        Unknown = [.. _patterns.Where(pattern => !S3Actions.All.Keys.Concat(WithoutEffect).Any(action => Matches(pattern, action))).Select(pattern => pattern.Source)];
+        Unknown =
+        [
+            .. _patterns
+                .Where(pattern => !S3Actions.All.Keys.Concat(WithoutEffect).Any(action => Matches(pattern, action)))
+                .Select(pattern => pattern.Source),
+        ];
     }
 
     /// <summary>Actions that the translation adds. The statement covers them on MinIO, but would not cover them under AWS rules.</summary>
@@ -126,7 +133,8 @@ internal sealed class MinioActions
         }
 
         return statement.Matches(action)
-            && (!Sharing.Contains(action) || (statement.Matches(PutBucketPolicy) && (resources.CoversWholeBuckets || S3Actions.All[action] == ActionTarget.Bucket)));
+            && (!Sharing.Contains(action)
+                || (statement.Matches(PutBucketPolicy) && (resources.CoversWholeBuckets || S3Actions.All[action] == ActionTarget.Bucket)));
     }
 
     private static bool Matches(PolicyPattern pattern, string action) => pattern.Matches(action, NoConditionKeys.Instance);

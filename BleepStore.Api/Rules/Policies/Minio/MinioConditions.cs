@@ -8,7 +8,8 @@ namespace BleepStore.Api.Rules.Policies.Minio;
 internal static class MinioConditions
 {
     /// <summary>Condition keys that MinIO sets to an empty string when the request has no value.</summary>
-    private static readonly FrozenSet<string> EmptyWhenMissing = FrozenSet.ToFrozenSet(["aws:referer", "aws:useragent", "aws:username", "s3:versionid"], StringComparer.Ordinal);
+    private static readonly FrozenSet<string> EmptyWhenMissing = FrozenSet.ToFrozenSet(
+        ["aws:referer", "aws:useragent", "aws:username", "s3:versionid"], StringComparer.Ordinal);
 
     private static readonly FrozenSet<string> Equivalent = FrozenSet.ToFrozenSet(
     [

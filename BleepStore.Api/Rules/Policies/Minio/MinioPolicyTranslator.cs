@@ -109,7 +109,8 @@ internal sealed class MinioPolicyTranslator
         var (conditions, unsupported, isRewritten) = MinioConditions.Translate(statement.Conditions, isAnonymousOnly);
         if (unsupported.Count > 0)
         {
-            Lost($"Cannot evaluate the condition {string.Join(", ", unsupported)}. " + (statement.IsDeny ? "The condition was removed, so this Deny statement applies to more requests." : "The statement was removed."));
+            Lost($"Cannot evaluate the condition {string.Join(", ", unsupported)}. "
+                + (statement.IsDeny ? "The condition was removed, so this Deny statement applies to more requests." : "The statement was removed."));
             if (!statement.IsDeny)
             {
                 return;
@@ -121,7 +122,8 @@ internal sealed class MinioPolicyTranslator
             Changed("Rewrote a condition, because MinIO treats a missing value as an empty string.");
         }
 
-        if (statement.Resources.Any(resource => resource.Contains("${jwt:", StringComparison.Ordinal) || resource.Contains("${ldap:", StringComparison.Ordinal)))
+        if (statement.Resources.Any(resource
+            => resource.Contains("${jwt:", StringComparison.Ordinal) || resource.Contains("${ldap:", StringComparison.Ordinal)))
         {
             Lost("A resource with a jwt: or ldap: variable matches nothing. Use a role for OpenID Connect users.");
         }
@@ -207,7 +209,12 @@ internal sealed class MinioPolicyTranslator
         else
         {
             Write(statement, actions.Render(ActionTarget.Object), element, resources.Objects, conditions);
-            Write(statement, onBuckets, resources.Buckets.IsEmpty ? "Resource" : element, resources.Buckets.IsEmpty ? [MinioResources.All] : resources.Buckets, conditions);
+            Write(
+                statement,
+                onBuckets,
+                resources.Buckets.IsEmpty ? "Resource" : element,
+                resources.Buckets.IsEmpty ? [MinioResources.All] : resources.Buckets,
+                conditions);
         }
 
         if (statement is { IsDeny: true, IsNotResource: false } && !resources.Buckets.IsEmpty && statement.Matches("s3:PutBucketPolicy")

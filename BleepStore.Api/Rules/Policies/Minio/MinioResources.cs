@@ -24,7 +24,8 @@ internal sealed class MinioResources
         DiffersForBuckets = !onAws.SetEquals(Buckets);
         CanShareStatement = onAws.IsSubsetOf(Buckets) && Buckets.All(bucket => onAws.Contains(bucket) || !HasWildcard(bucket.TrimEnd('*')));
         CoversWholeBuckets = !statement.IsNotResource
-            && Objects.All(resource => FindBucketPattern(resource) is { } bucket && (resource.EndsWith('*') || Objects.Contains(bucket + "/*", StringComparer.Ordinal)));
+            && Objects.All(resource => FindBucketPattern(resource) is { } bucket
+                && (resource.EndsWith('*') || Objects.Contains(bucket + "/*", StringComparer.Ordinal)));
         var hasObjects = Objects.Any(resource => resource.Contains('/', StringComparison.Ordinal) || HasWildcard(resource));
         Targets = statement.IsNotResource ? ActionTarget.Bucket | ActionTarget.Object
             : (Buckets.IsEmpty ? ActionTarget.None : ActionTarget.Bucket) | (hasObjects ? ActionTarget.Object : ActionTarget.None);

@@ -44,7 +44,9 @@ internal sealed class MinioStatement
         RefersToCaller = UsesUserId || Mentions(UserName) || Mentions("aws:principaltype");
         Resources = [.. resources.Select(WithUserName)];
         Conditions = [.. conditions.Select(condition => new MinioCondition(
-            condition.Operator, condition.Key.Equals(UserId, StringComparison.OrdinalIgnoreCase) ? UserName : condition.Key, [.. condition.Values.Select(WithUserName)]))];
+            condition.Operator,
+            condition.Key.Equals(UserId, StringComparison.OrdinalIgnoreCase) ? UserName : condition.Key,
+            [.. condition.Values.Select(WithUserName)]))];
 
         bool Mentions(string key) => texts.Any(text => text.Contains("${" + key + "}", StringComparison.OrdinalIgnoreCase));
     }
@@ -112,12 +114,15 @@ internal sealed class MinioStatement
     private static (bool IsNegated, ImmutableArray<string> Texts) ReadEither(Dictionary<string, JsonElement> fields, string name)
     {
         var (plain, negated) = (ReadStrings(fields.GetValueOrDefault(name)), ReadStrings(fields.GetValueOrDefault("Not" + name)));
-        return negated.IsEmpty ? (false, plain) : plain.IsEmpty ? (true, negated) : throw new PolicyException($"A statement cannot have both {name} and Not{name}.");
+        return negated.IsEmpty ? (false, plain)
+            : plain.IsEmpty ? (true, negated)
+            : throw new PolicyException($"A statement cannot have both {name} and Not{name}.");
     }
 
     private static ImmutableArray<MinioCondition> ReadConditions(JsonElement block)
         => block.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null ? []
-            : [.. Properties(block).SelectMany(named => Properties(named.Value).Select(key => new MinioCondition(named.Name, key.Name, ReadStrings(key.Value))))];
+            : [.. Properties(block).SelectMany(named
+                => Properties(named.Value).Select(key => new MinioCondition(named.Name, key.Name, ReadStrings(key.Value))))];
 
     private static Dictionary<string, JsonElement> ReadFields(JsonElement element, params string[] known)
     {
@@ -134,7 +139,9 @@ internal sealed class MinioStatement
     }
 
     private static JsonElement.ObjectEnumerator Properties(JsonElement element)
-        => element.ValueKind == JsonValueKind.Object ? element.EnumerateObject() : throw new PolicyException("A policy, statement or condition must be a JSON object.");
+        => element.ValueKind == JsonValueKind.Object
+            ? element.EnumerateObject()
+            : throw new PolicyException("A policy, statement or condition must be a JSON object.");
 
     private static ImmutableArray<JsonElement> ReadItems(JsonElement element) => element.ValueKind switch
     {
