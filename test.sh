@@ -142,7 +142,7 @@ fi
 if [[ ${BLEEPSTORE_TEST_INSTALL:-yes} != no && " $* " != *" --quick "* ]]; then
     echo "Checking test dependencies"
     install_packages
-    install_npm_packages BleepStore.Tests/Clients/js "the JavaScript clients"
+    install_npm_packages BleepStore.Tests/EndToEnd/Clients/js "the JavaScript clients"
     install_npm_packages BleepStore.Emulators/node "the Azure and Firestore emulators"
     install_npm_packages BleepStore.Tests/WebConsole/oidc-provider "the OpenID Connect provider"
     install_conda_packages

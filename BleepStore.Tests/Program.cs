@@ -1,6 +1,6 @@
 using System.Globalization;
 using BleepStore.Tests.Cluster.Faults;
-using BleepStore.Tests.Mutation;
+using BleepStore.Tests.S3.Mutation;
 using Xunit.MicrosoftTestingPlatform;
 using Xunit.Runner.InProc.SystemConsole;
 

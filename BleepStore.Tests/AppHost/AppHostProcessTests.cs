@@ -1,6 +1,6 @@
 using Amazon.Runtime;
 using Amazon.S3;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.AppHost;
 

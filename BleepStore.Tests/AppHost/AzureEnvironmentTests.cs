@@ -4,10 +4,10 @@ using System.Text.Json.Nodes;
 using Amazon.S3;
 using Azure.Core.Pipeline;
 using Azure.Storage.Blobs;
-using BleepStore.Tests.Credentials;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Storage.CloudCredentials;
 using BleepStore.Tests.Storage.Gateways;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.AppHost;
 

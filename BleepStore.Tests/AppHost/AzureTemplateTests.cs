@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.AppHost;
 

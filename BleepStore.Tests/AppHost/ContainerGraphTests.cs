@@ -5,7 +5,7 @@ using BleepStore.Api.Configuration;
 using BleepStore.AppHost;
 using BleepStore.AppHost.Services;
 using BleepStore.Tests.Events.Brokers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;

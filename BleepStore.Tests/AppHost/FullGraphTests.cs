@@ -5,9 +5,9 @@ using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
 using Aspire.Hosting.Testing;
 using BleepStore.AppHost.Services;
-using BleepStore.Tests.Api;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
 using RabbitMQ.Client;
 using StackExchange.Redis;
 

@@ -1,7 +1,7 @@
 using BleepStore.AppHost;
 using BleepStore.AppHost.Services;
 using BleepStore.AppHost.Store;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.AppHost;
 

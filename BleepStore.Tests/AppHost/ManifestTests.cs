@@ -1,6 +1,6 @@
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Golden;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Golden;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.AppHost;
 

@@ -2,9 +2,9 @@ using System.Net;
 using System.Text.Json.Nodes;
 using BleepStore.Api.Startup;
 using BleepStore.Maintenance.Integrity;
-using BleepStore.Tests.Ownership;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Maintenance.Ownership;
 using BleepStore.Tests.Storage;
+using BleepStore.Tests.Support.Processes;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Cluster;
@@ -49,7 +49,7 @@ public sealed class ClusterHealthTests
         server.Log.Tail(20).ShouldMatch("\"Category\":\"BleepStore.Cluster.*Waiting for");
     }
 
-    private static async Task EveryNodeScrubsItsReplicasAsync(Deployment[] nodes)
+    private static async Task EveryNodeScrubsItsReplicasAsync(TestDeployment[] nodes)
     {
         foreach (var (index, node) in nodes.Index())
         {
@@ -68,7 +68,7 @@ public sealed class ClusterHealthTests
         metrics.ShouldContain("\nbleepstore_storage_free_bytes ");
     }
 
-    private static async Task OneNodeIsDownAsync(Deployment[] nodes)
+    private static async Task OneNodeIsDownAsync(TestDeployment[] nodes)
     {
         await nodes[2].StopAsync();
 
@@ -95,7 +95,7 @@ public sealed class ClusterHealthTests
         output.ShouldContain("still has a quorum");
     }
 
-    private static async Task ARefillIsDegradedUntilItCompletesAsync(Deployment[] nodes)
+    private static async Task ARefillIsDegradedUntilItCompletesAsync(TestDeployment[] nodes)
     {
         // A file in place of a blob's directory stalls the refill.
         var obstacle = Path.GetDirectoryName(InProcessCluster.BlobFiles(nodes[1])[0])!.Replace(nodes[1].Home, nodes[2].Home, StringComparison.Ordinal);
@@ -112,7 +112,7 @@ public sealed class ClusterHealthTests
         InProcessCluster.BlobFiles(nodes[2]).Length.ShouldBeGreaterThanOrEqualTo(Objects - 1);
     }
 
-    private static async Task TheQuorumIsLostAsync(Deployment[] nodes)
+    private static async Task TheQuorumIsLostAsync(TestDeployment[] nodes)
     {
         Directory.Move(nodes[1].Objects, nodes[1].Objects + ".unmounted");
         await TestTimeout.UntilAsync(async () => (await nodes[0].RunAsync("cluster", "status", "--check")).Output.Contains("is offline", StringComparison.Ordinal));
@@ -125,14 +125,14 @@ public sealed class ClusterHealthTests
         (await nodes[2].RunAsync("cluster", "to-standalone")).Output.ShouldContain("Remove the other nodes first");
     }
 
-    private static async Task<int> CountSafeToStopAsync(Deployment node)
+    private static async Task<int> CountSafeToStopAsync(TestDeployment node)
         => (await InProcessCluster.GetStatusAsync(node))["nodes"]!.AsArray().Count(member => (bool)member!["safe_to_stop"]!);
 
-    private static Task<string> WaitUntilHealthyAsync(Deployment node) => node.RunSuccessfullyAsync("cluster", "status", "--wait", "--timeout", "60s");
+    private static Task<string> WaitUntilHealthyAsync(TestDeployment node) => node.RunSuccessfullyAsync("cluster", "status", "--wait", "--timeout", "60s");
 
-    private static Task<string> GetAsync(Deployment node, string path) => node.Server.CreateHttpClient().GetStringAsync(path, Token);
+    private static Task<string> GetAsync(TestDeployment node, string path) => node.Server.CreateHttpClient().GetStringAsync(path, Token);
 
-    private static Task WaitUntilNotReadyAsync(Deployment node) => TestTimeout.UntilAsync(async () =>
+    private static Task WaitUntilNotReadyAsync(TestDeployment node) => TestTimeout.UntilAsync(async () =>
     {
         using var response = await node.Server.CreateHttpClient().GetAsync("/readyz", Token);
         return response.StatusCode == HttpStatusCode.ServiceUnavailable;

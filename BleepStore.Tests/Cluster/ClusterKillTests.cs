@@ -1,5 +1,5 @@
 using System.Net;
-using BleepStore.Tests.Crash;
+using BleepStore.Tests.Faults.Crash;
 
 namespace BleepStore.Tests.Cluster;
 

@@ -4,10 +4,10 @@ using System.Text.Json;
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
-using BleepStore.Tests.Crash;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Faults.Crash;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Cluster;
 

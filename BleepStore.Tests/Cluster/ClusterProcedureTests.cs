@@ -1,10 +1,10 @@
 using BleepStore.Api.Startup;
 using BleepStore.Maintenance.Integrity;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Maintenance.Ownership;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Ownership;
-using BleepStore.Tests.Processes;
 using BleepStore.Tests.Storage;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Cluster;
@@ -20,7 +20,7 @@ public sealed class ClusterProcedureTests : IAsyncDisposable
 
     public ClusterProcedureTests() => Node.Settings["encryption.default"] = "sse-s3";
 
-    private Deployment Node => _cluster.Nodes[0];
+    private TestDeployment Node => _cluster.Nodes[0];
 
     private IntegrityChecks Checks => Node.Server.Services.GetRequiredService<IntegrityChecks>();
 

@@ -1,7 +1,7 @@
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Startup;
 using BleepStore.Cluster.Coordination;
-using BleepStore.Tests.Crash;
+using BleepStore.Tests.Faults.Crash;
 
 namespace BleepStore.Tests.Cluster;
 

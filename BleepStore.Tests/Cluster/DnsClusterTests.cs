@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
-using BleepStore.Tests.Crash;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Faults.Crash;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Cluster;
 

@@ -5,7 +5,7 @@ using BleepStore.Cluster.Coordination;
 using BleepStore.Cluster.Log;
 using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Cluster;
 

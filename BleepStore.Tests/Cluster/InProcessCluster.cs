@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using BleepStore.Tests.Ownership;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Maintenance.Ownership;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Cluster;
 
@@ -14,7 +14,7 @@ internal sealed class InProcessCluster : IAsyncDisposable
     public InProcessCluster(int count)
     {
         ThreeNodeCluster.RequireEtcd();
-        Nodes = [.. Enumerable.Range(0, count).Select(index => new Deployment(Directory.CreateDirectory(_directory.Join($"n{index}")).FullName))];
+        Nodes = [.. Enumerable.Range(0, count).Select(index => new TestDeployment(Directory.CreateDirectory(_directory.Join($"n{index}")).FullName))];
         var ports = Nodes.Select(_ => TestPorts.Allocate(3)).ToArray();
         foreach (var (index, node) in Nodes.Index())
         {
@@ -33,15 +33,15 @@ internal sealed class InProcessCluster : IAsyncDisposable
         }
     }
 
-    public Deployment[] Nodes { get; }
+    public TestDeployment[] Nodes { get; }
 
     /// <summary>A path outside all nodes' directories.</summary>
     public string Scratch => _directory.Join("scratch");
 
-    public static void SetClustered(Deployment node, bool isClustered)
+    public static void SetClustered(TestDeployment node, bool isClustered)
         => (node.Settings["cluster.enabled"], node.Settings["metadata.engine"]) = isClustered ? ("true", "etcd") : ("false", "sqlite");
 
-    public static string[] BlobFiles(Deployment node) => [.. Directory.GetDirectories(node.Objects, "??").SelectMany(Directory.GetFiles).Order(StringComparer.Ordinal)];
+    public static string[] BlobFiles(TestDeployment node) => [.. Directory.GetDirectories(node.Objects, "??").SelectMany(Directory.GetFiles).Order(StringComparer.Ordinal)];
 
     public static void FlipBit(string path, long offset)
     {
@@ -52,7 +52,7 @@ internal sealed class InProcessCluster : IAsyncDisposable
         RandomAccess.Write(file, value, offset);
     }
 
-    public static async Task<JsonNode> GetStatusAsync(Deployment node) => JsonNode.Parse(await node.RunSuccessfullyAsync("cluster", "status"))!;
+    public static async Task<JsonNode> GetStatusAsync(TestDeployment node) => JsonNode.Parse(await node.RunSuccessfullyAsync("cluster", "status"))!;
 
     public Task StartAsync() => Task.WhenAll(Nodes.Select(node => node.StartAsync()));
 

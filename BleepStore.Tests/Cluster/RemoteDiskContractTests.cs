@@ -4,8 +4,8 @@ using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
-using BleepStore.Tests.Processes;
 using BleepStore.Tests.Storage.Pool;
+using BleepStore.Tests.Support.Processes;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Cluster;

@@ -2,7 +2,7 @@ using BleepStore.Cluster;
 using BleepStore.Cluster.Coordination;
 using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Cluster;

@@ -3,8 +3,8 @@ using BleepStore.Cluster;
 using BleepStore.Cluster.Coordination;
 using BleepStore.Cluster.Members;
 using BleepStore.Tests.Cluster.Faults;
-using BleepStore.Tests.Crash;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Faults.Crash;
+using BleepStore.Tests.Support.Processes;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Cluster;

@@ -8,7 +8,7 @@ using BleepStore.Storage;
 using BleepStore.Storage.Local.Packs;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Cluster;

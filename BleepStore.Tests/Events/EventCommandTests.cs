@@ -8,7 +8,7 @@ using BleepStore.Api.Startup;
 using BleepStore.Events;
 using BleepStore.Events.Delivery;
 using BleepStore.Events.Dispatch;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Events;

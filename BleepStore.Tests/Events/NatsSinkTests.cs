@@ -1,6 +1,6 @@
 using BleepStore.Events;
 using BleepStore.Tests.Events.Brokers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 using NATS.Client.Core;
 using NATS.Client.JetStream;
 using NATS.Client.JetStream.Models;

@@ -4,8 +4,8 @@ using BleepStore.Events;
 using BleepStore.Events.Delivery;
 using BleepStore.Events.Dispatch;
 using BleepStore.Maintenance.Lifecycle;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Configurations;
+using BleepStore.Tests.S3.BucketConfigurations;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Events;

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using BleepStore.Events;
 using BleepStore.Tests.Events.Brokers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 using RabbitMQ.Client;
 
 namespace BleepStore.Tests.Events;

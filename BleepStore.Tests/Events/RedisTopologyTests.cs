@@ -1,7 +1,7 @@
 using BleepStore.Events;
 using BleepStore.Tests.Events.Brokers;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Events;
 

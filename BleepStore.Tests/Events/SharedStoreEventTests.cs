@@ -10,9 +10,9 @@ using BleepStore.Events.Dispatch;
 using BleepStore.Maintenance.Presence;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
-using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Events;

@@ -6,9 +6,9 @@ using BleepStore.Events.Delivery;
 using BleepStore.Events.Dispatch;
 using BleepStore.Maintenance.Lifecycle;
 using BleepStore.S3.Authentication.Identities;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Configurations;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.S3.BucketConfigurations;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Events;

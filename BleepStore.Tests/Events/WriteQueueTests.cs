@@ -6,8 +6,8 @@ using BleepStore.Events.Delivery;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Writing;
-using BleepStore.Tests.Api;
 using BleepStore.Tests.Storage;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Events;

@@ -1,6 +1,6 @@
 using BleepStore.Api.Startup;
-using BleepStore.Tests.Crash;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Faults.Crash;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Faults;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
 using System.Xml.Linq;
-using BleepStore.Tests.Crash;
+using BleepStore.Tests.Faults.Crash;
 
 namespace BleepStore.Tests.Faults;
 

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text;
 using System.Xml.Linq;
-using BleepStore.Tests.Crash;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Faults.Crash;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Faults;
 

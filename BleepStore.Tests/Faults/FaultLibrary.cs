@@ -1,5 +1,5 @@
 using System.Globalization;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Faults;
 

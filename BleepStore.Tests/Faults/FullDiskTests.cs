@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using System.Xml.Linq;
+using BleepStore.Tests.Faults.Crash;
 
 namespace BleepStore.Tests.Faults;
 
@@ -138,6 +139,6 @@ public sealed class FullDiskTests(ITestOutputHelper output)
         return XDocument.Parse(Encoding.UTF8.GetString(answer.Body)).Descendants().Single(element => element.Name.LocalName == "UploadId").Value;
     }
 
-    private static Task<Crash.CrashResponse> UploadPartAsync(FaultFixture bed, string upload, int length)
+    private static Task<CrashResponse> UploadPartAsync(FaultFixture bed, string upload, int length)
         => bed.Client.SendAsync("PUT", $"/crash/parts?partNumber=1&uploadId={upload}", FaultFixture.BodyOf("part", length), Token);
 }

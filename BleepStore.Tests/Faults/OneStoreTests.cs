@@ -1,6 +1,6 @@
 using System.Globalization;
 using BleepStore.Api.Startup;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Faults;
 

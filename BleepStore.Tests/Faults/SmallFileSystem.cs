@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Faults;
 

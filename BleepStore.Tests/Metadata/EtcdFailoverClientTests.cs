@@ -2,7 +2,7 @@ using BleepStore.Metadata.Etcd;
 using BleepStore.Metadata.Etcd.Api;
 using BleepStore.Metadata.Shared;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 using Google.Protobuf;
 
 namespace BleepStore.Tests.Metadata;

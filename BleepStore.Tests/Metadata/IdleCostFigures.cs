@@ -1,7 +1,7 @@
 using System.Globalization;
 using BleepStore.Emulators;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Ownership;
+using BleepStore.Tests.Maintenance.Ownership;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Metadata;
 
@@ -15,11 +15,11 @@ public sealed class IdleCostFigures
         await using var database = await DynamoServer.StartAsync();
         await using var provider = await TestServer.StartAsync(_ => { });
         using var directory = new TemporaryDirectory();
-        await using var store = new Deployment(directory.Path)
+        await using var store = new TestDeployment(directory.Path)
         {
             Settings = new()
             {
-                ["server.buckets.0"] = Deployment.Bucket,
+                ["server.buckets.0"] = TestDeployment.Bucket,
                 ["metadata.engine"] = "dynamodb",
                 ["metadata.dynamodb.table"] = "idle",
                 ["metadata.dynamodb.endpoint_url"] = database.Endpoint.ToString(),

@@ -3,7 +3,7 @@ using BleepStore.Cluster.Members;
 using BleepStore.Metadata.Postgres;
 using BleepStore.Metadata.Shared;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 using Npgsql;
 
 namespace BleepStore.Tests.Metadata;

@@ -3,7 +3,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Records;
-using BleepStore.Tests.Golden;
+using BleepStore.Tests.Support.Golden;
 
 namespace BleepStore.Tests.Metadata;
 

@@ -5,8 +5,8 @@ using Amazon.S3.Model;
 using BleepStore.Emulators;
 using BleepStore.Metadata.DynamoDb;
 using BleepStore.Metadata.Shared;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 

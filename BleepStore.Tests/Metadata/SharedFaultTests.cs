@@ -6,7 +6,7 @@ using Amazon.S3.Model;
 using BleepStore.Emulators;
 using BleepStore.Metadata.DynamoDb;
 using BleepStore.Metadata.Shared;
-using BleepStore.Tests.Api;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Metadata;
 

@@ -1,6 +1,6 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Sqlite;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Metadata;
 

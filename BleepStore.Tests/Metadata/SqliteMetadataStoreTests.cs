@@ -4,7 +4,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Sqlite;
-using BleepStore.Tests.Repository;
+using BleepStore.Tests.Support.Repository;
 
 namespace BleepStore.Tests.Metadata;
 
@@ -241,7 +241,7 @@ public sealed class SqliteMetadataStoreTests
     /// <summary>A file that release 0.1.0 wrote: three access keys, a bucket, an object.</summary>
     private static async Task WriteFirstFormatAsync(string path)
     {
-        await using var packed = File.OpenRead(RepositoryFiles.Absolute("BleepStore.Tests/Golden/metadata-format-1.db.gz"));
+        await using var packed = File.OpenRead(RepositoryFiles.Absolute("BleepStore.Tests/Support/Golden/metadata-format-1.db.gz"));
         await using var unpacked = new GZipStream(packed, CompressionMode.Decompress);
         await using var file = File.Create(path);
         await unpacked.CopyToAsync(file, Cancellation);

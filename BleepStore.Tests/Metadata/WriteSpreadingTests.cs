@@ -7,8 +7,8 @@ using BleepStore.Metadata.DynamoDb;
 using BleepStore.Metadata.Firestore;
 using BleepStore.Metadata.Firestore.Api;
 using BleepStore.Metadata.Shared;
-using BleepStore.Tests.Credentials;
 using BleepStore.Tests.Metadata.Servers;
+using BleepStore.Tests.Storage.CloudCredentials;
 
 namespace BleepStore.Tests.Metadata;
 

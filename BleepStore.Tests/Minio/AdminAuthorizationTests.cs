@@ -1,7 +1,7 @@
 using System.Text;
 using BleepStore.Minio.Admin;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Minio;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using BleepStore.S3.Rules.Policies.Minio;
-using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Storage.Gateways;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Minio;
 

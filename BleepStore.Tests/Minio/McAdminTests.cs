@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Minio;
 

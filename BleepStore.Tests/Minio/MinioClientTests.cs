@@ -1,5 +1,5 @@
-using BleepStore.Tests.Clients;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.EndToEnd.Clients;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Minio;
 

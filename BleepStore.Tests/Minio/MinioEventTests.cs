@@ -2,9 +2,9 @@ using System.Text.Json.Nodes;
 using BleepStore.Events.Delivery;
 using BleepStore.Minio;
 using BleepStore.Tests.Events;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Http;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 using static BleepStore.Tests.Minio.MinioModeFixture;
 

@@ -1,4 +1,4 @@
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Minio;
 

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using BleepStore.Events.Delivery;
 using BleepStore.Tests.Events;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Http;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Minio;

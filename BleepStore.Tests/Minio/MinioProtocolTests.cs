@@ -1,7 +1,7 @@
 using BleepStore.S3.Pipeline;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Http;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 using static BleepStore.Tests.Minio.MinioModeFixture;
 

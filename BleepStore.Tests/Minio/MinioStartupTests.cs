@@ -3,8 +3,8 @@ using BleepStore.Api.CommandLine;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Hosting;
 using BleepStore.Api.Startup;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Minio;
 

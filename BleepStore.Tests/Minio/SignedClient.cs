@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
 namespace BleepStore.Tests.Minio;
 

@@ -1,5 +1,5 @@
 using BleepStore.ServiceDefaults;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 

@@ -3,7 +3,8 @@ using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Net;
 using BleepStore.ServiceDefaults;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -15,7 +16,7 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Tests.ServiceDefaults;
 
 /// <summary>That telemetry leaves the process when a collector is named, and costs nothing when none is or when it is ill.</summary>
-[Collection(nameof(Api.NonParallel))]
+[Collection(nameof(NonParallel))]
 public sealed class TelemetryTests
 {
     private static readonly ActivitySource Source = new("BleepStore");

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace BleepStore.Tests;
+namespace BleepStore.Tests.Support;
 
 /// <summary>Corrupts files in place, as a faulty disk does.</summary>
 internal static class BitFlips

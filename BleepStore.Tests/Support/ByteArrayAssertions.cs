@@ -1,4 +1,4 @@
-namespace BleepStore.Tests;
+namespace BleepStore.Tests.Support;
 
 /// <summary>Replaces Shouldly's <c>ShouldBe</c> for byte arrays. Shouldly boxes and compares each byte, and prints both arrays on failure.</summary>
 internal static class ByteArrayAssertions

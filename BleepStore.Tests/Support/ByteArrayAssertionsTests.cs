@@ -1,4 +1,4 @@
-namespace BleepStore.Tests;
+namespace BleepStore.Tests.Support;
 
 /// <summary>Verifies the assertion that most tests use to compare object data.</summary>
 public sealed class ByteArrayAssertionsTests

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 
-namespace BleepStore.Tests;
+namespace BleepStore.Tests.Support;
 
 /// <summary>A clock on which short delays pass immediately. Timers of ten seconds or more are treated as timeouts and never fire.</summary>
 internal sealed class FastForwardTimeProvider : TimeProvider

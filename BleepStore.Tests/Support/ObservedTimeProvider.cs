@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 
-namespace BleepStore.Tests;
+namespace BleepStore.Tests.Support;
 
 /// <summary>A <see cref="FakeTimeProvider"/> that counts pending timers, so a test can wait until the code under test is sleeping before it advances the clock.</summary>
 internal sealed class ObservedTimeProvider(DateTimeOffset start) : FakeTimeProvider(start)

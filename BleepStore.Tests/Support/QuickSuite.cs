@@ -1,7 +1,7 @@
 using System.Reflection;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests;
+namespace BleepStore.Tests.Support;
 
 /// <summary>Selects the tests for <c>--quick</c>: those that need no external process and are not marked <see cref="SlowAttribute"/>.</summary>
 internal static class QuickSuite

@@ -1,13 +1,13 @@
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Api.Pairs;
+using BleepStore.Tests.Api.Hosting;
 using BleepStore.Tests.AppHost;
-using BleepStore.Tests.Clients;
-using BleepStore.Tests.Crash;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.EndToEnd.Clients;
+using BleepStore.Tests.Faults.Crash;
 using BleepStore.Tests.Metadata;
+using BleepStore.Tests.S3.Operations;
+using BleepStore.Tests.S3.Operations.Pairs;
 using BleepStore.Tests.WebConsole;
 
-namespace BleepStore.Tests;
+namespace BleepStore.Tests.Support;
 
 /// <summary>Verifies which tests <c>--quick</c> selects.</summary>
 public sealed class QuickSuiteTests

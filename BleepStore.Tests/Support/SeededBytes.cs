@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace BleepStore.Tests;
+namespace BleepStore.Tests.Support;
 
 /// <summary>Generates reproducible pseudorandom bodies. A seeded <see cref="Random"/> is too slow for bodies of several megabytes.</summary>
 internal static class SeededBytes

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Tests;
+namespace BleepStore.Tests.Support;
 
 /// <summary>Seeds of random tests: the same in every run, so that none passes or fails by chance; a variable sets another one.</summary>
 internal static class Seeds

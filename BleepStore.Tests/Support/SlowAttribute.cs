@@ -1,6 +1,6 @@
 using Xunit.v3;
 
-namespace BleepStore.Tests;
+namespace BleepStore.Tests.Support;
 
 /// <summary>Excludes a long-running in-process test from <c>--quick</c>. Tests that start a process are excluded automatically.</summary>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]

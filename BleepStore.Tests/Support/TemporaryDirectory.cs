@@ -1,4 +1,4 @@
-namespace BleepStore.Tests;
+namespace BleepStore.Tests.Support;
 
 /// <summary>A directory that is gone when the test is.</summary>
 internal sealed class TemporaryDirectory : IDisposable

@@ -1,6 +1,6 @@
 using System.Net;
 using Amazon.S3;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 using BleepStore.Tests.WebConsole;
 using Microsoft.Playwright;
 

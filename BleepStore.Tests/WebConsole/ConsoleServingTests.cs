@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.Json;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.WebConsole;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 using Deque.AxeCore.Commons;
 using Microsoft.Playwright;
 

@@ -1,4 +1,4 @@
-using BleepStore.Tests.DiskOperations;
+using BleepStore.Tests.Api.Disks;
 using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;

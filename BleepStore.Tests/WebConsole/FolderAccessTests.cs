@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Http;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.WebConsole;
 

@@ -1,6 +1,6 @@
-using BleepStore.Tests.Clients;
+using BleepStore.Tests.EndToEnd.Clients;
 using BleepStore.Tests.Events.Brokers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.WebConsole;
 

@@ -1,9 +1,9 @@
 using System.Globalization;
 using BleepStore.Tests.Events.Brokers;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Processes;
-using BleepStore.Tests.QueryApi;
-using BleepStore.Tests.Repository;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Repository;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;

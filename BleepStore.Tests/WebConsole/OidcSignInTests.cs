@@ -1,9 +1,9 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using BleepStore.Api.Configuration;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Identities.Oidc;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.Identities.Oidc;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.AspNetCore.Http;
 
 namespace BleepStore.Tests.WebConsole;

@@ -1,4 +1,4 @@
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;

@@ -1,5 +1,5 @@
 using Amazon.S3;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;

@@ -1,8 +1,8 @@
 using BleepStore.Api.CommandLine;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Accounts;
+namespace BleepStore.Tests.Api.Accounts;
 
 /// <summary>Buckets of an account that lost its access key can be recovered.</summary>
 public sealed class BucketReassignmentTests : IDisposable

@@ -1,11 +1,11 @@
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Configuration;
 using BleepStore.S3.Authentication.Identities;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Accounts;
+namespace BleepStore.Tests.Api.Accounts;
 
 /// <summary>Changing credentials keeps the account and its data, and revokes everything that the old credentials issued.</summary>
 public sealed class CredentialChangeTests : IDisposable

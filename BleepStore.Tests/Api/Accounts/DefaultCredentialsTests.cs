@@ -1,9 +1,9 @@
 using System.Globalization;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Http;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Accounts;
+namespace BleepStore.Tests.Api.Accounts;
 
 /// <summary>The default secret is accepted only from loopback clients, including behind a trusted proxy.</summary>
 public sealed class DefaultCredentialsTests

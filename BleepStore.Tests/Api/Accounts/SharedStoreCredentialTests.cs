@@ -3,13 +3,13 @@ using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Metadata;
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Accounts;
+namespace BleepStore.Tests.Api.Accounts;
 
 /// <summary>One server of a shared store cannot break authentication on the other servers.</summary>
 public sealed class SharedStoreCredentialTests : IDisposable

@@ -3,10 +3,10 @@ using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json.Nodes;
 using Amazon.S3;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Admin;
+namespace BleepStore.Tests.Api.Admin;
 
 /// <summary>What an administrator can do over the admin listener, and that nobody else can do anything there.</summary>
 public sealed class AdminApiTests

@@ -1,10 +1,10 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Admin;
+namespace BleepStore.Tests.Api.Admin;
 
 /// <summary>Users, groups and their policies through the admin API, and what of them stands in the configuration.</summary>
 public sealed class AdminIdentityTests

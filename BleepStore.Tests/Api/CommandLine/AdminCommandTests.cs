@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using BleepStore.Api.CommandLine;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.CommandLine;
+namespace BleepStore.Tests.Api.CommandLine;
 
 /// <summary>The commands that ask a running server: <c>bleepstore user …</c>, <c>group …</c> and <c>key …</c>.</summary>
 public sealed class AdminCommandTests

@@ -1,7 +1,7 @@
 using BleepStore.Api.CommandLine;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.CommandLine;
+namespace BleepStore.Tests.Api.CommandLine;
 
 /// <summary><c>bleepstore bucket …</c> on a running server.</summary>
 public sealed class BucketCommandTests

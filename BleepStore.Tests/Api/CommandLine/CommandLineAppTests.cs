@@ -1,7 +1,7 @@
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Startup;
 
-namespace BleepStore.Tests.CommandLine;
+namespace BleepStore.Tests.Api.CommandLine;
 
 /// <summary>What a user sees of the command before it serves: help, version, and one line and an exit code for every mistake.</summary>
 public sealed class CommandLineAppTests

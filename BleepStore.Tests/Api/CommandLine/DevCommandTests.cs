@@ -1,8 +1,8 @@
 using System.Globalization;
 using BleepStore.Tests.Events.Brokers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.CommandLine;
+namespace BleepStore.Tests.Api.CommandLine;
 
 /// <summary><c>bleepstore dev</c>: a cluster on this machine.</summary>
 public sealed class DevCommandTests

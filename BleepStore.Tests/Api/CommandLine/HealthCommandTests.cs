@@ -1,8 +1,8 @@
 using BleepStore.Api.CommandLine;
-using BleepStore.Tests.Clients;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.EndToEnd.Clients;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.CommandLine;
+namespace BleepStore.Tests.Api.CommandLine;
 
 /// <summary><c>bleepstore health</c>, and how commands reach a server that speaks TLS.</summary>
 public sealed class HealthCommandTests

@@ -1,9 +1,9 @@
 using System.Globalization;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Configuration;
+namespace BleepStore.Tests.Api.Configuration;
 
 /// <summary>docs/configuration.md names every key with its default, and nothing that does not exist.</summary>
 public sealed class ConfigurationDocumentTests

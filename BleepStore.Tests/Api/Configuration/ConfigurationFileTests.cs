@@ -1,7 +1,7 @@
 using System.Text;
 using BleepStore.Api.Configuration;
 
-namespace BleepStore.Tests.Configuration;
+namespace BleepStore.Tests.Api.Configuration;
 
 /// <summary>Configuration files as people write and save them: they work, or a line names the place and the remedy.</summary>
 public sealed class ConfigurationFileTests

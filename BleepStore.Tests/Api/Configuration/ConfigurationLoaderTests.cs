@@ -2,7 +2,7 @@ using BleepStore.Api.Configuration;
 using BleepStore.S3.Authentication.Signatures;
 using Microsoft.Extensions.Logging;
 
-namespace BleepStore.Tests.Configuration;
+namespace BleepStore.Tests.Api.Configuration;
 
 /// <summary>
 /// What a user writes into a file, a variable or a flag takes effect, or the start stops with a line that says what is wrong.

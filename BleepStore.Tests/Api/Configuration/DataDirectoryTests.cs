@@ -1,6 +1,6 @@
 using BleepStore.Api.Configuration;
 
-namespace BleepStore.Tests.Configuration;
+namespace BleepStore.Tests.Api.Configuration;
 
 /// <summary>One folder says where a store lies, and a store that lies somewhere is found rather than replaced by an empty one.</summary>
 public sealed class DataDirectoryTests : IDisposable

@@ -5,12 +5,12 @@ using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Processes;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Configuration;
+namespace BleepStore.Tests.Api.Configuration;
 
 /// <summary><c>server.buckets</c> creates buckets and keeps their declared settings in force.</summary>
 public sealed class DeclaredBucketTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>

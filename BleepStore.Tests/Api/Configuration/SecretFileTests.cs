@@ -1,7 +1,7 @@
 using System.Text;
 using BleepStore.Api.Configuration;
 
-namespace BleepStore.Tests.Configuration;
+namespace BleepStore.Tests.Api.Configuration;
 
 /// <summary>Every secret setting can come from a file.</summary>
 public sealed class SecretFileTests : IDisposable

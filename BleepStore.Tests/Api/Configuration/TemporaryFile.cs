@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Configuration;
+namespace BleepStore.Tests.Api.Configuration;
 
 /// <summary>A configuration file for the time of a test.</summary>
 internal sealed class TemporaryFile : IDisposable

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.RegularExpressions;
 using BleepStore.Api.Configuration;
-using BleepStore.Tests.Repository;
+using BleepStore.Tests.Support.Repository;
 
-namespace BleepStore.Tests.Configuration;
+namespace BleepStore.Tests.Api.Configuration;
 
 /// <summary>A variable that was meant for the server and has no effect does not stay unnoticed; those of others do.</summary>
 public sealed class UnknownVariablesTests

@@ -1,6 +1,6 @@
 using BleepStore.Api.Configuration;
 
-namespace BleepStore.Tests.Configuration;
+namespace BleepStore.Tests.Api.Configuration;
 
 /// <summary>Variables in the configuration file work as in Compose files, and never become secrets by their name.</summary>
 public sealed class VariableExpanderTests

@@ -7,10 +7,10 @@ using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Coding;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Status;
-using BleepStore.Tests.Ownership;
+using BleepStore.Tests.Maintenance.Ownership;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.DiskOperations;
+namespace BleepStore.Tests.Api.Disks;
 
 /// <summary>The <c>disk</c> commands against a running server.</summary>
 public sealed class DiskCommandTests
@@ -159,7 +159,7 @@ public sealed class DiskCommandTests
     public async Task A_store_without_a_pool_lists_its_directory_and_explains_how_to_get_several_disks()
     {
         using var home = new TemporaryDirectory();
-        await using var store = new Deployment(home.Path);
+        await using var store = new TestDeployment(home.Path);
         await store.StartAsync();
 
         (await store.RunSuccessfullyAsync("disk", "list", "--check")).ShouldMatch($@"(?s)active .*{store.Objects}.*Object data: It has one copy.*Metadata: +It has one copy");

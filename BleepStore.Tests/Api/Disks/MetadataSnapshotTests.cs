@@ -6,12 +6,12 @@ using BleepStore.Maintenance.Background;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Status;
-using BleepStore.Tests.Background;
-using BleepStore.Tests.Ownership;
+using BleepStore.Tests.Maintenance.Background;
+using BleepStore.Tests.Maintenance.Ownership;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Tests.DiskOperations;
+namespace BleepStore.Tests.Api.Disks;
 
 /// <summary>Metadata snapshots on the disks of a single node, and the recovery from them.</summary>
 public sealed class MetadataSnapshotTests
@@ -73,7 +73,7 @@ public sealed class MetadataSnapshotTests
         await store.PutAsync("first", 100);
         await store.StopAsync(isClean: true);
         var older = store.CreateDirectory("older");
-        Deployment.CopyDirectory(Path.GetDirectoryName(store.SnapshotDirectories[0])!, older);
+        TestDeployment.CopyDirectory(Path.GetDirectoryName(store.SnapshotDirectories[0])!, older);
         await store.StartAsync();
         await store.PutAsync("second", 100);
         (await store.RunAsync(ExitCodes.StoreUnavailable, "disk", "restore-metadata")).ShouldContain("already exists");
@@ -81,7 +81,7 @@ public sealed class MetadataSnapshotTests
 
         var newest = store.SnapshotDirectories;
         newest.Length.ShouldBe(2);
-        Deployment.CopyDirectory(older, Path.GetDirectoryName(newest[0])!);
+        TestDeployment.CopyDirectory(older, Path.GetDirectoryName(newest[0])!);
         await CorruptAsync(Path.Join(newest[0], "metadata.db"));
         Directory.Delete(store.Data, recursive: true);
         var key = Path.Join(store.CreateDirectory("data"), "root.key");
@@ -154,7 +154,7 @@ public sealed class MetadataSnapshotTests
         await store.StartAsync();
         await store.StopAsync(isClean: true);
         var outdated = store.CreateDirectory("outdated");
-        Deployment.CopyDirectory(store.Data, outdated);
+        TestDeployment.CopyDirectory(store.Data, outdated);
         await store.StartAsync();
         await TestTimeout.UntilAsync(() => store.Snapshots.Latest is not null);
         var keyId = store.Snapshots.Latest!.Info.RootKeyId;

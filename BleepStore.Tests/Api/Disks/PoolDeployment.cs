@@ -5,10 +5,10 @@ using BleepStore.Api.CommandLine;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store.Snapshots;
 using BleepStore.Storage.Pool;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.DiskOperations;
+namespace BleepStore.Tests.Api.Disks;
 
 /// <summary>A single node with several disks, which a test starts, stops and manages through the CLI.</summary>
 internal sealed class PoolDeployment : IAsyncDisposable

@@ -4,10 +4,10 @@ using BleepStore.S3.Content.Writing;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Coding;
 using BleepStore.Storage.Pool.Repair;
-using BleepStore.Tests.Background;
+using BleepStore.Tests.Maintenance.Background;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.DiskOperations;
+namespace BleepStore.Tests.Api.Disks;
 
 /// <summary>A shard that a crash left outside its blob's locator is treated like any other orphan once the blob is deleted.</summary>
 public sealed class SurplusShardTests

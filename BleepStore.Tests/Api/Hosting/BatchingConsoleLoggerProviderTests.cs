@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Console;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>The console log gathers lines, and loses none for it.</summary>
 public sealed class BatchingConsoleLoggerProviderTests

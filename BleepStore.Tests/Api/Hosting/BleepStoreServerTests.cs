@@ -8,12 +8,13 @@ using BleepStore.Api.Configuration;
 using BleepStore.Api.Hosting;
 using BleepStore.Api.Startup;
 using BleepStore.S3.Pipeline;
-using BleepStore.Tests.Clients;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.EndToEnd.Clients;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>How the process behaves on its sockets: addresses, encryption, headers, and an orderly end.</summary>
 public sealed class BleepStoreServerTests

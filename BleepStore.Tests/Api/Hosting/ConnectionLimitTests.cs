@@ -1,12 +1,13 @@
 using System.Net;
 using System.Text;
 using BleepStore.Api.Hosting;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>The connection limit closes idle connections to make room, and rejects new ones only if all are busy.</summary>
 public sealed class ConnectionLimitTests

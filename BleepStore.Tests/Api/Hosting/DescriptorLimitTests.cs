@@ -1,6 +1,6 @@
 using BleepStore.Api.Hosting;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>Connections leave descriptors for everything else.</summary>
 public sealed class DescriptorLimitTests

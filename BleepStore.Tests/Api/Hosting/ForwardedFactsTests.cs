@@ -1,7 +1,8 @@
-using BleepStore.Tests.Http;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>What a trusted proxy says of a client counts wherever the server asks who that is, not for S3 alone.</summary>
 public sealed class ForwardedFactsTests

@@ -1,9 +1,10 @@
 using System.Globalization;
 using System.Text;
 using BleepStore.Api.Hosting;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 public sealed class HeaderEncodingTests
 {

@@ -1,6 +1,6 @@
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>What a server holds that nobody has asked for anything yet.</summary>
 public sealed class IdleServerTests

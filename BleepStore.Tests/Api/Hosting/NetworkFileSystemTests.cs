@@ -1,6 +1,7 @@
 using BleepStore.Api.Store;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>A start says when the store lies on a network file system.</summary>
 public sealed class NetworkFileSystemTests

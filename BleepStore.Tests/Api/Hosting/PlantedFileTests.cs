@@ -1,7 +1,8 @@
 using BleepStore.Api.Startup;
 using BleepStore.Metadata;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>Files and symbolic links that somebody put at names which a start, or a write, will use: nothing outside is followed, read or overwritten.</summary>
 public sealed class PlantedFileTests : IDisposable

@@ -4,10 +4,10 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Clients;
+using BleepStore.Tests.EndToEnd.Clients;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>HTTP/2 streams that are opened and reset at once, thousands on one connection: https://www.cve.org/CVERecord?id=CVE-2023-44487</summary>
 /// <remarks>Alone, because it watches the memory of the whole process.</remarks>

@@ -3,11 +3,12 @@ using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using BleepStore.Api.Hosting;
-using BleepStore.Tests.Clients;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.EndToEnd.Clients;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>A running server whose certificate is renewed as certbot (by rename) and Kubernetes (by a link) do it.</summary>
 [Slow]

@@ -3,10 +3,11 @@ using System.Net;
 using System.Text;
 using BleepStore.Api.Hosting;
 using BleepStore.S3.Pipeline;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>Random heads of requests against what must hold of all of them. <c>BLEEPSTORE_SEED</c> tries others.</summary>
 public sealed class RequestHeadModelTests(ITestOutputHelper output)

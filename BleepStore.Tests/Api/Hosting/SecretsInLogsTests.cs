@@ -1,7 +1,8 @@
-using BleepStore.Tests.Http;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>A run that uses secrets of every kind, at the most talkative level: none of them stands in a line of the log.</summary>
 public sealed class SecretsInLogsTests

@@ -4,10 +4,11 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using BleepStore.Tests.Clients;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.EndToEnd.Clients;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>HTTP/2 connections that many requests share, as behind a proxy: an odd one of them ends none of the others.</summary>
 public sealed class SharedConnectionTests : IAsyncLifetime

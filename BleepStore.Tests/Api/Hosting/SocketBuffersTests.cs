@@ -2,7 +2,7 @@ using System.Buffers;
 using BleepStore.Api.Hosting;
 using Microsoft.AspNetCore.Connections;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>The large socket buffers are a fixed amount of memory, however many connections there are.</summary>
 public sealed class SocketBuffersTests

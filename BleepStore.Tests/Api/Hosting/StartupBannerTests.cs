@@ -1,7 +1,8 @@
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Hosting;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>A start tells what somebody needs who sees it for the first time, and no secret of theirs.</summary>
 public sealed class StartupBannerTests

@@ -8,7 +8,7 @@ using BleepStore.Metadata.Shared;
 using BleepStore.Storage;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>Startup waits for unavailable dependencies and fails immediately on errors that need an operator.</summary>
 public sealed class StartupRetryTests

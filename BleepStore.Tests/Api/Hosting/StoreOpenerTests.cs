@@ -4,9 +4,10 @@ using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>Every start is a recovery: what belongs together opens, what does not stops the start with a sentence.</summary>
 public sealed class StoreOpenerTests : IDisposable

@@ -3,11 +3,12 @@ using System.Net;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Hosting;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 public sealed class TrustedProxyTests
 {

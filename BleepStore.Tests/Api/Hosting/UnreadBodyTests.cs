@@ -1,7 +1,8 @@
 using System.Text;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>Request bodies that the server rejects without reading them.</summary>
 public sealed class UnreadBodyTests

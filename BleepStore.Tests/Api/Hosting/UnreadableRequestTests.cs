@@ -1,7 +1,8 @@
 using System.Text;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>What the web server refuses before the pipeline: it is answered all the same, or works.</summary>
 public sealed class UnreadableRequestTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>

@@ -1,7 +1,7 @@
 using BleepStore.Api.Observability;
 using Microsoft.Extensions.Logging;
 
-namespace BleepStore.Tests.Observability;
+namespace BleepStore.Tests.Api.Observability;
 
 /// <summary>The access log tells all of a request in one line that no stranger can bend.</summary>
 public sealed class AccessLogTests : IDisposable

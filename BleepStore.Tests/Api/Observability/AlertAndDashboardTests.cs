@@ -2,11 +2,12 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using BleepStore.Tests.Cluster;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Processes;
-using BleepStore.Tests.Repository;
+using BleepStore.Tests.Faults.Crash;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Repository;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Observability;
+namespace BleepStore.Tests.Api.Observability;
 
 /// <summary>Checks the Prometheus alert rules and the Grafana dashboard with promtool and against a running server.</summary>
 public sealed class AlertAndDashboardTests
@@ -121,7 +122,7 @@ public sealed class AlertAndDashboardTests
             ["BLEEPSTORE__QUEUE__WEBHOOK__ALLOW_PRIVATE"] = "true",
         };
         await using var server = await ServerProcess.StartAsync(new ServerProcessOptions { Environment = settings }, Token);
-        using var client = new Crash.CrashClient { Endpoint = server.S3Url };
+        using var client = new CrashClient { Endpoint = server.S3Url };
         await client.CreateBucketAsync(Token);
         await client.PutAsync("key", [1], Token);
 

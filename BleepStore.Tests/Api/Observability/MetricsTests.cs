@@ -6,12 +6,12 @@ using BleepStore.Api.Observability.Metrics;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Memory;
 using BleepStore.S3.Content.Reading;
-using BleepStore.Tests.Golden;
-using BleepStore.Tests.Integrity;
+using BleepStore.Tests.Maintenance.Integrity;
+using BleepStore.Tests.Support.Golden;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Tests.Observability;
+namespace BleepStore.Tests.Api.Observability;
 
 /// <summary>Numbers, names and text formats of /metrics.</summary>
 public sealed class MetricsTests : IDisposable

@@ -1,9 +1,9 @@
 using System.Net;
 using BleepStore.ServiceDefaults;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Observability;
+namespace BleepStore.Tests.Api.Observability;
 
 /// <summary>Readiness follows the metadata and the storage, but ignores conditions that do not affect requests.</summary>
 public sealed class ReadinessTests

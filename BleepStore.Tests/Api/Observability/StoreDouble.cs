@@ -2,7 +2,7 @@ using System.Reflection;
 using BleepStore.Metadata;
 using BleepStore.Storage;
 
-namespace BleepStore.Tests.Observability;
+namespace BleepStore.Tests.Api.Observability;
 
 /// <summary>A store or storage of which only some members answer, as the test says; every other call is a mistake of the test.</summary>
 #pragma warning disable CA1852 // The proxy is a subclass made at run time.

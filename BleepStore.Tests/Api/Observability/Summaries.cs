@@ -1,6 +1,6 @@
 using BleepStore.S3.Pipeline;
 
-namespace BleepStore.Tests.Observability;
+namespace BleepStore.Tests.Api.Observability;
 
 /// <summary>Finished requests to observe.</summary>
 internal static class Summaries

@@ -18,7 +18,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
-namespace BleepStore.Tests.Observability;
+namespace BleepStore.Tests.Api.Observability;
 
 /// <summary>A real Kestrel that answers what is beside S3 and says "this is S3" to everything else.</summary>
 internal sealed class SystemEndpointsHost : IAsyncDisposable

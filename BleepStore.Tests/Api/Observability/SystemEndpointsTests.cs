@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using BleepStore.Api.Observability;
 using BleepStore.Storage;
 
-namespace BleepStore.Tests.Observability;
+namespace BleepStore.Tests.Api.Observability;
 
 /// <summary>Which requests are ours beside S3, and what they are answered.</summary>
 public sealed class SystemEndpointsTests

@@ -3,15 +3,14 @@ using System.Diagnostics;
 using System.Text.Json.Nodes;
 using BleepStore.Events;
 using BleepStore.Storage;
-using BleepStore.Tests.Api;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.Events.Brokers;
-using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
 using BleepStore.Tests.ServiceDefaults;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Observability;
+namespace BleepStore.Tests.Api.Observability;
 
 /// <summary>One trace follows a request into the database, to other nodes and to the broker. Trace listeners affect the whole process.</summary>
 [Collection(nameof(NonParallel))]

@@ -5,7 +5,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Pipeline;
 using BleepStore.Storage;
 
-namespace BleepStore.Tests.Observability;
+namespace BleepStore.Tests.Api.Observability;
 
 /// <summary>A request is a span, and what it asks of stores are spans below it.</summary>
 public sealed class TracingTests : IDisposable

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
-using BleepStore.Tests.Crash;
+using BleepStore.Tests.Faults.Crash;
 
 namespace BleepStore.Tests.Cluster.Faults;
 

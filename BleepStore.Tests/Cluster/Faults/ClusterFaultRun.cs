@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
-using BleepStore.Tests.Crash;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Faults.Crash;
+using BleepStore.Tests.Support.Processes;
 using static BleepStore.Tests.Cluster.Faults.ProcessTree;
 
 namespace BleepStore.Tests.Cluster.Faults;

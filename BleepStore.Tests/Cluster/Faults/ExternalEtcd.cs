@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Cluster.Faults;
 

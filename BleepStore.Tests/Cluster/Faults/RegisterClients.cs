@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
 using System.Text;
-using BleepStore.Tests.Crash;
+using BleepStore.Tests.Faults.Crash;
 
 namespace BleepStore.Tests.Cluster.Faults;
 

@@ -1,6 +1,6 @@
 using System.Net;
-using BleepStore.Tests.Crash;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Faults.Crash;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Cluster.Faults;
 

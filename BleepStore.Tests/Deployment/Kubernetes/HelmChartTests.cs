@@ -1,12 +1,12 @@
 using System.Text.Json.Nodes;
 using BleepStore.Api.Configuration;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Processes;
-using BleepStore.Tests.Repository;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Repository;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Kubernetes;
+namespace BleepStore.Tests.Deployment.Kubernetes;
 
 /// <summary>Installs the chart on a real API server, and starts real servers from the installed resources.</summary>
 public sealed class HelmChartTests(KubernetesApi api) : IClassFixture<KubernetesApi>
@@ -55,7 +55,7 @@ public sealed class HelmChartTests(KubernetesApi api) : IClassFixture<Kubernetes
                       Statement: [{Effect: Allow, Principal: "*", Action: "s3:GetObject", Resource: "arn:aws:s3:::photos/${aws:username}/*"}]
             """;
         var rendered = await api.HelmAsync(Values, "template", HelmRelease.Name, HelmRelease.Chart, "-f", "-", "-s", "templates/configmap.yaml");
-        using var file = new Configuration.TemporaryFile(rendered.Split("bleepstore.yaml: |")[1]);
+        using var file = new TemporaryFile(rendered.Split("bleepstore.yaml: |")[1]);
         var secrets = new Dictionary<string, string> { ["BLEEPSTORE__AUTH__ACCESS_KEY"] = "root-key", ["BLEEPSTORE__AUTH__SECRET_KEY"] = "root-secret-key" };
 
         var server = ConfigurationLoader.Load(file.Path, secrets, new Dictionary<string, SourcedValue>()).Server;

@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using BleepStore.Tests.Processes;
-using BleepStore.Tests.Repository;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Repository;
 
-namespace BleepStore.Tests.Kubernetes;
+namespace BleepStore.Tests.Deployment.Kubernetes;
 
 /// <summary>A release of the chart in its own namespace, on free ports.</summary>
 internal sealed class HelmRelease(KubernetesApi api, string @namespace)

@@ -3,12 +3,12 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json.Nodes;
-using BleepStore.Tests.Clients;
+using BleepStore.Tests.EndToEnd.Clients;
 using BleepStore.Tests.Events.Brokers;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Kubernetes;
+namespace BleepStore.Tests.Deployment.Kubernetes;
 
 /// <summary>A real kube-apiserver, started on first use. It has no controllers or nodes, so it validates and stores resources but runs no pods.</summary>
 public sealed class KubernetesApi : IAsyncDisposable

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Amazon.S3;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Kubernetes;
+namespace BleepStore.Tests.Deployment.Kubernetes;
 
 /// <summary>
 /// Runs one pod of an installed workload as a local process, with the configuration file, environment and probes that the API server stores.

@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
-namespace BleepStore.Tests.Packaging;
+namespace BleepStore.Tests.Deployment.Packaging;
 
 /// <summary>
 /// A registry with one image of a single file, for builds of images where the usual base image cannot be pulled. It answers what a pull asks for.

@@ -2,7 +2,7 @@ using System.Formats.Tar;
 using System.IO.Compression;
 using System.Text.Json;
 
-namespace BleepStore.Tests.Packaging;
+namespace BleepStore.Tests.Deployment.Packaging;
 
 /// <summary>What <c>dotnet publish /t:PublishContainer</c> puts into the image, over a base image of the test's own.</summary>
 public sealed class ContainerImageTests

@@ -1,6 +1,6 @@
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Packaging;
+namespace BleepStore.Tests.Deployment.Packaging;
 
 /// <summary>Runs the .NET SDK on what this build made. Its outputs go where the test says, so that nothing of the working copy changes.</summary>
 internal static class DotnetCommand

@@ -2,10 +2,10 @@ using System.Net.Sockets;
 using System.Text;
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Configuration;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 using YamlDotNet.Serialization;
 
-namespace BleepStore.Tests.Packaging;
+namespace BleepStore.Tests.Deployment.Packaging;
 
 /// <summary>What the files of the folder <c>deploy</c> rely on.</summary>
 public sealed class ServiceTests

@@ -2,9 +2,9 @@ using System.IO.Compression;
 using System.Xml.Linq;
 using Amazon.Runtime;
 using Amazon.S3;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Packaging;
+namespace BleepStore.Tests.Deployment.Packaging;
 
 /// <summary>What <c>dotnet tool install bleepstore</c> brings, from the package to an object that outlives a restart.</summary>
 public sealed class ToolTests

@@ -1,6 +1,6 @@
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Clients;
+namespace BleepStore.Tests.EndToEnd.Clients;
 
 /// <summary>
 /// The store that client tests speak to: a server process of this build, or what <c>BLEEPSTORE_TEST_ENDPOINT</c>,

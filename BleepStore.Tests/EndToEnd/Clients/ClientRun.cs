@@ -1,7 +1,7 @@
 using System.Globalization;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Clients;
+namespace BleepStore.Tests.EndToEnd.Clients;
 
 /// <summary>One client against one store: its directory, its environment (nobody's real settings), its steps run one by one.</summary>
 internal sealed class ClientRun : IAsyncDisposable
@@ -98,8 +98,8 @@ internal sealed class ClientRun : IAsyncDisposable
         ["LC_ALL"] = "C.UTF-8",
         ["TZ"] = "UTC",
         ["NO_PROXY"] = "127.0.0.1,localhost",
-        ["SCRIPTS"] = Path.Combine(RepositoryPaths.Root, "BleepStore.Tests", "Clients", "scripts"),
-        ["JS"] = Path.Combine(RepositoryPaths.Root, "BleepStore.Tests", "Clients", "js"),
+        ["SCRIPTS"] = Path.Combine(RepositoryPaths.Root, "BleepStore.Tests", "EndToEnd", "Clients", "scripts"),
+        ["JS"] = Path.Combine(RepositoryPaths.Root, "BleepStore.Tests", "EndToEnd", "Clients", "js"),
     };
 
     private Dictionary<string, string> CreateEnvironment()

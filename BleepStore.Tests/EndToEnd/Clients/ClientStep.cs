@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Clients;
+namespace BleepStore.Tests.EndToEnd.Clients;
 
 /// <summary>A client program of others: what it needs on this machine and how its steps reach the store.</summary>
 /// <param name="Name">How the table and the test name call it.</param>

@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Clients;
+namespace BleepStore.Tests.EndToEnd.Clients;
 
 /// <summary>The table of what each client does, in order; a later step may use what an earlier one stored.</summary>
 internal static class ClientSteps

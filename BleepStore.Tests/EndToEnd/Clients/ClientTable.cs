@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Tests.Clients;
+namespace BleepStore.Tests.EndToEnd.Clients;
 
 /// <summary>The clients that BleepStore is tried with.</summary>
 internal static class ClientTable
@@ -50,7 +50,7 @@ internal static class ClientTable
         new("curl", "curl --aws-sigv4 aws:amz:us-east-1:s3 --version", "curl 7.75 or newer", SignedCurl),
     ];
 
-    private const string NodePackages = "nodejs, and `npm ci` in BleepStore.Tests/Clients/js";
+    private const string NodePackages = "nodejs, and `npm ci` in BleepStore.Tests/EndToEnd/Clients/js";
 
     private const string SignedCurl = """
         # curl 7.88 sends no x-amz-content-sha256 and signs the hash of nothing with -T.

@@ -1,7 +1,7 @@
 using System.Globalization;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Clients;
+namespace BleepStore.Tests.EndToEnd.Clients;
 
 /// <summary>Real clients against the real server: the rows of <see cref="ClientSteps"/>, client by client, in their order.</summary>
 public sealed class ClientTests(ITestOutputHelper output)

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 
-namespace BleepStore.Tests.Clients;
+namespace BleepStore.Tests.EndToEnd.Clients;
 
 /// <summary>
 /// The main promise, seen through the client that most people use: <c>aws s3 sync</c> of a real tree up and down is byte-identical.

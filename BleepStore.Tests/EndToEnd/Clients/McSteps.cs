@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Clients;
+namespace BleepStore.Tests.EndToEnd.Clients;
 
 /// <summary>The client test steps for MinIO's <c>mc</c>.</summary>
 internal static class McSteps

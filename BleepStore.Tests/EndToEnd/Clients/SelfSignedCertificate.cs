@@ -2,7 +2,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace BleepStore.Tests.Clients;
+namespace BleepStore.Tests.EndToEnd.Clients;
 
 /// <summary>A certificate for 127.0.0.1 that a client trusts because it is given the same file, as private installations do.</summary>
 internal static class SelfSignedCertificate

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace BleepStore.Tests.Clients;
+namespace BleepStore.Tests.EndToEnd.Clients;
 
 /// <summary>Makes directory trees for clients to store, from a seed: the same seed gives the same names and bytes.</summary>
 internal static class TestTree

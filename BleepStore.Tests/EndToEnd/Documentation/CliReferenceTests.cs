@@ -3,10 +3,10 @@ using System.CommandLine.Help;
 using System.Text.RegularExpressions;
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Startup;
-using BleepStore.Tests.Golden;
-using BleepStore.Tests.Repository;
+using BleepStore.Tests.Support.Golden;
+using BleepStore.Tests.Support.Repository;
 
-namespace BleepStore.Tests.Documentation;
+namespace BleepStore.Tests.EndToEnd.Documentation;
 
 /// <summary>Generates <c>docs/cli.md</c> from the command tree. Run with <c>UPDATE_GOLDEN=1</c> after changing a command.</summary>
 public sealed class CliReferenceTests

@@ -1,16 +1,16 @@
 using BleepStore.S3.Operations;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Aws;
-using BleepStore.Tests.Clients.Cli;
+using BleepStore.Tests.EndToEnd.Clients.Cli;
+using BleepStore.Tests.S3.Conformance;
 using Microsoft.AspNetCore.Http;
 
-namespace BleepStore.Tests.Documentation;
+namespace BleepStore.Tests.EndToEnd.Documentation;
 
 /// <summary>Which recorded tests show an operation: found by routing their requests and reading their commands, so that none is named that does not.</summary>
 internal sealed class OperationEvidence
 {
-    private const string Golden = "BleepStore.Tests/Golden";
+    private const string Golden = "BleepStore.Tests/Support/Golden";
 
     private static readonly S3Router s_router = new([.. S3Operations.All.Select(route => route with { CreateHandler = _ => null! })], null!);
 

@@ -4,11 +4,11 @@ using BleepStore.S3.Operations.Documentation;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Golden;
-using BleepStore.Tests.Repository;
+using BleepStore.Tests.Support.Golden;
+using BleepStore.Tests.Support.Repository;
 using Microsoft.AspNetCore.Http;
 
-namespace BleepStore.Tests.Documentation;
+namespace BleepStore.Tests.EndToEnd.Documentation;
 
 /// <summary>The documentation promises exactly what there is.</summary>
 public sealed class SupportTableTests

@@ -1,6 +1,6 @@
 using BleepStore.Storage;
 
-namespace BleepStore.Tests.Figures;
+namespace BleepStore.Tests.EndToEnd.Figures;
 
 /// <summary>A body of any length whose bytes are made as they are read, the same for every reader.</summary>
 internal sealed class GeneratedBody(long length) : ReadOnlyStream

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Tests.Figures;
+namespace BleepStore.Tests.EndToEnd.Figures;
 
 /// <summary>Resident memory of a process as the kernel counts it.</summary>
 internal static class ProcessMemory

@@ -3,10 +3,10 @@ using System.Globalization;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Sqlite;
-using BleepStore.Tests.Crash;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Faults.Crash;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Figures;
+namespace BleepStore.Tests.EndToEnd.Figures;
 
 /// <summary>Makes stores of many rows in little time: by the store's own commands, while no server runs.</summary>
 internal static class SeededStore

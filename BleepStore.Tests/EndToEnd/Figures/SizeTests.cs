@@ -4,10 +4,10 @@ using System.Net;
 using System.Text;
 using BleepStore.Api.Startup;
 using BleepStore.Tests.Faults;
-using BleepStore.Tests.Http;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Figures;
+namespace BleepStore.Tests.EndToEnd.Figures;
 
 /// <summary>
 /// What must not grow with the size of things: memory with objects, readiness with garbage, a page with its position. The short forms run always;

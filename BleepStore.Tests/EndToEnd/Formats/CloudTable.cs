@@ -10,7 +10,7 @@ using BleepStore.Tests.Metadata.Servers;
 using Grpc.Net.Client;
 using FirestoreClient = BleepStore.Metadata.Firestore.Api.Firestore.FirestoreClient;
 
-namespace BleepStore.Tests.Formats;
+namespace BleepStore.Tests.EndToEnd.Formats;
 
 /// <summary>A new DynamoDB table or Firestore collection in a shared emulator, with direct access to its items.</summary>
 internal abstract class CloudTable

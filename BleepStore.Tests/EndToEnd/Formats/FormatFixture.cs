@@ -5,16 +5,16 @@ using System.Text;
 using System.Text.Json;
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Startup;
-using BleepStore.Tests.Crash;
-using BleepStore.Tests.Processes;
-using BleepStore.Tests.Repository;
+using BleepStore.Tests.Faults.Crash;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Repository;
 
-namespace BleepStore.Tests.Formats;
+namespace BleepStore.Tests.EndToEnd.Formats;
 
 /// <summary>A temporary copy of data that an earlier release wrote, with the responses that <c>make.py</c> recorded for it.</summary>
 internal sealed class FormatFixture : IDisposable
 {
-    private const string Folder = "BleepStore.Tests/Formats/";
+    private const string Folder = "BleepStore.Tests/EndToEnd/Formats/";
 
     private readonly TemporaryDirectory _directory = new();
     private readonly List<ExpectedResponse> _expected;

@@ -13,10 +13,10 @@ using BleepStore.S3.Rules.Quotas;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 using Npgsql;
 
-namespace BleepStore.Tests.Formats;
+namespace BleepStore.Tests.EndToEnd.Formats;
 
 /// <summary>Verifies that stores, backups and exports written by earlier releases open intact. <c>make.py</c> generates the fixtures.</summary>
 public sealed class FormatTests

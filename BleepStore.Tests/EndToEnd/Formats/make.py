@@ -5,7 +5,7 @@ Usage: make.py SERVER KIND FOLDER
 
   SERVER  the release's bleepstore executable
   KIND    sqlite, journal, sqlite-storage, gateway, postgres, dynamodb, firestore, cluster, backup or export
-  FOLDER  the output folder, for example BleepStore.Tests/Formats/postgres-2
+  FOLDER  the output folder, for example BleepStore.Tests/EndToEnd/Formats/postgres-2
 
 Each fixture contains every record type and blob layout. Compressible bodies and low thresholds keep it small.
 """

@@ -1,15 +1,15 @@
 using System.Text.Json.Nodes;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.OpenTofu;
+namespace BleepStore.Tests.EndToEnd.OpenTofu;
 
 /// <summary>A temporary copy of the test configuration, with the provider installed from a local mirror and every endpoint set to one server.</summary>
 internal sealed class OpenTofuProject : IDisposable
 {
     private const string ImportTarget = "  to = ";
 
-    private static readonly string Sources = Path.Combine(RepositoryPaths.Root, "BleepStore.Tests", "OpenTofu");
+    private static readonly string Sources = Path.Combine(RepositoryPaths.Root, "BleepStore.Tests", "EndToEnd", "OpenTofu");
 
     private readonly TemporaryDirectory _directory = new();
     private readonly Dictionary<string, string> _environment;

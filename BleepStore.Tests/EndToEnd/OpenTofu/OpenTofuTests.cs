@@ -3,12 +3,12 @@ using Amazon.S3.Model;
 using BleepStore.Events.Delivery;
 using BleepStore.Events.Dispatch;
 using BleepStore.Tests.Events;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Processes;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.OpenTofu;
+namespace BleepStore.Tests.EndToEnd.OpenTofu;
 
 /// <summary>
 /// Runs OpenTofu and the real AWS provider through the life cycle of every supported resource. Each command costs about ten seconds of CPU

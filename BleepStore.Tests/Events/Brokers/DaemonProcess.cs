@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Events.Brokers;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Events.Brokers;
 

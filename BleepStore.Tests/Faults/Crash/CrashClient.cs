@@ -4,10 +4,10 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
-using BleepStore.Tests.Http;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Crash;
+namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>The connection broke before an answer came: whether the request was carried out is unknown.</summary>
 internal sealed class OutcomeUnknownException(Exception innerException) : Exception("The connection broke.", innerException);

@@ -1,8 +1,8 @@
 using System.Globalization;
 using BleepStore.Metadata.Records;
-using BleepStore.Tests.Crash.Recording;
+using BleepStore.Tests.Faults.Crash.Recording;
 
-namespace BleepStore.Tests.Crash;
+namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>
 /// Loss of power, which unlike a kill takes what no sync made durable. <c>BLEEPSTORE_CRASH_DISKS</c> sets how many disks are made of recordings of a

@@ -1,7 +1,7 @@
 using System.Text;
-using BleepStore.Tests.Crash.Recording;
+using BleepStore.Tests.Faults.Crash.Recording;
 
-namespace BleepStore.Tests.Crash;
+namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>What a loss of power may take and what it may not, case by case.</summary>
 [Slow]

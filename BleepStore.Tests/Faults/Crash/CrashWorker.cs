@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 
-namespace BleepStore.Tests.Crash;
+namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>
 /// Changes keys of its own, one request at a time, with bodies that can be made again from key and count; and knows what each key may hold: what was

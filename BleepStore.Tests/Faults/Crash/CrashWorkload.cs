@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Tests.Crash;
+namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>Workers that write through several servers of one store while some of them are killed, and hold each server to what any of them acknowledged.</summary>
 internal sealed class CrashWorkload(CrashClient[] clients, int seed, TimeSpan pause = default)

@@ -1,9 +1,9 @@
 using System.Globalization;
 using BleepStore.Api.Startup;
 using BleepStore.Storage;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Crash;
+namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>
 /// SIGKILL of the real process, with requests in flight, at named steps and at random moments. <c>BLEEPSTORE_KILLS</c> sets how often,

@@ -6,9 +6,9 @@ using BleepStore.Api.Startup;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Sqlite;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Crash;
+namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>SIGKILL of the real process in the middle of its lifecycle rules.</summary>
 public sealed class LifecycleKillTests

@@ -1,6 +1,6 @@
-using BleepStore.Tests.Crash.Recording;
+using BleepStore.Tests.Faults.Crash.Recording;
 
-namespace BleepStore.Tests.Crash;
+namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>
 /// After a failed sync the next process reads what the disk never got. What it acknowledges on top of that outlives a loss of power all the same.

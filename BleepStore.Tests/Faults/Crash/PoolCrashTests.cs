@@ -1,7 +1,7 @@
 using System.Globalization;
-using BleepStore.Tests.Crash.Recording;
+using BleepStore.Tests.Faults.Crash.Recording;
 
-namespace BleepStore.Tests.Crash;
+namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>
 /// Power loss on a server with several disks, during writes, repair, a drain and a change of the code. <c>BLEEPSTORE_CRASH_DISKS</c> sets the number

@@ -1,7 +1,7 @@
-using BleepStore.Tests.Crash.Recording;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Faults.Crash.Recording;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Crash;
+namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>The recorder knows every call that changes files, also those that the server does not make today.</summary>
 public sealed class RecorderTests
@@ -17,7 +17,7 @@ public sealed class RecorderTests
         var recorder = await FileRecorder.CompileAsync(directory.Path, data, Token);
         recorder.FailSyncs("fail*");
         var program = Path.Combine(directory.Path, "every-call");
-        var source = Path.Combine(RepositoryPaths.Root, "BleepStore.Tests", "Crash", "Recording", "every-call.c");
+        var source = Path.Combine(RepositoryPaths.Root, "BleepStore.Tests", "Faults", "Crash", "Recording", "every-call.c");
         var path = new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin" };
         await ToolProcess.RunSuccessfullyAsync(new ToolCommand("/usr/bin/gcc", "-O1", "-Wall", "-Werror", "-o", program, source) { Environment = path }, Token);
         var environment = recorder.Environment().Where(pair => pair.Value is not null).ToDictionary(pair => pair.Key, pair => pair.Value!);

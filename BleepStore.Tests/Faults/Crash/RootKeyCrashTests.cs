@@ -1,7 +1,7 @@
 using System.Globalization;
-using BleepStore.Tests.Crash.Recording;
+using BleepStore.Tests.Faults.Crash.Recording;
 
-namespace BleepStore.Tests.Crash;
+namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>
 /// Loss of power while a root key is rotated, after lives that were killed in the middle of that: every secret that was told opens after the next

@@ -3,9 +3,9 @@ using Amazon.Runtime;
 using Amazon.S3;
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Startup;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Crash;
+namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>SIGKILL of the real process while it rotates its root key, at every step: each key signs its way in after the next start.</summary>
 public sealed class RootKeyKillTests

@@ -1,8 +1,8 @@
-using BleepStore.Tests.Api.Pairs;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.S3.Operations.Pairs;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Crash;
+namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>
 /// Two servers on one PostgreSQL, with the bytes at a third S3 server: either of them and the database are killed in turn while clients write through both, and

@@ -1,6 +1,6 @@
-using BleepStore.Tests.Crash.Recording;
+using BleepStore.Tests.Faults.Crash.Recording;
 
-namespace BleepStore.Tests.Crash;
+namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>What a start made that was killed just then is there for the next start, but not yet durable.</summary>
 public sealed class StartCrashTests

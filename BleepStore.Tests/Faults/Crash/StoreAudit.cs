@@ -11,7 +11,7 @@ using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Tests.Crash;
+namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>Opens the data directory of a server that does not run, as its next start would, and holds rows against files.</summary>
 internal static class StoreAudit

@@ -1,7 +1,7 @@
 using BleepStore.Metadata.Records;
-using BleepStore.Tests.Crash.Recording;
+using BleepStore.Tests.Faults.Crash.Recording;
 
-namespace BleepStore.Tests.Crash;
+namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>A history that is told falsely is false whatever became of the request that got no answer.</summary>
 public sealed class VersionHistoryTests

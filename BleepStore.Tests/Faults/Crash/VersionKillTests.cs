@@ -3,9 +3,9 @@ using System.Net;
 using BleepStore.Api.Startup;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.Tests.Metadata;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Crash;
+namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>SIGKILL of the real process while clients write, hide and remove versions. <c>BLEEPSTORE_KILLS</c> and <c>BLEEPSTORE_SEED</c> as ever.</summary>
 public sealed class VersionKillTests(ITestOutputHelper output)

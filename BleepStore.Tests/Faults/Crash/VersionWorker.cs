@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 
-namespace BleepStore.Tests.Crash;
+namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>
 /// Changes keys of its own in a bucket with versions, one request at a time: puts, deletes, and removes versions for ever; and knows which versions

@@ -3,11 +3,11 @@ using System.Text.RegularExpressions;
 using BleepStore.Maintenance.AccessLogs;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Rules.AccessLogs;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Configurations;
+using BleepStore.Tests.S3.BucketConfigurations;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.AccessLogs;
+namespace BleepStore.Tests.Maintenance.AccessLogs;
 
 /// <summary>What buckets with logging tell of the requests to them, in objects of their target bucket.</summary>
 public sealed partial class AccessLogTests : IAsyncLifetime

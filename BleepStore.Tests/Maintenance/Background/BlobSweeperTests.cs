@@ -2,11 +2,11 @@ using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata.Commands;
 using BleepStore.Storage;
-using BleepStore.Tests.Api;
 using BleepStore.Tests.Storage;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Tests.Background;
+namespace BleepStore.Tests.Maintenance.Background;
 
 /// <summary>The sweep after a start: blobs of earlier boots without a row go, nothing else does.</summary>
 public sealed class BlobSweeperTests(DurableApiHost fixture) : IClassFixture<DurableApiHost>

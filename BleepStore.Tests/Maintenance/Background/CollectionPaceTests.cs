@@ -8,7 +8,7 @@ using BleepStore.Storage;
 using BleepStore.Storage.Memory;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Tests.Background;
+namespace BleepStore.Tests.Maintenance.Background;
 
 /// <summary>Collection goes in steps that requests share their commits with, instead of taking turns with them.</summary>
 public sealed class CollectionPaceTests

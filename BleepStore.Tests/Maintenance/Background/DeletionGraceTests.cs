@@ -1,10 +1,10 @@
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Storage;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Tests.Background;
+namespace BleepStore.Tests.Maintenance.Background;
 
 /// <summary>The delay between deleting an object and deleting its blob.</summary>
 public sealed class DeletionGraceTests

@@ -1,7 +1,7 @@
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Background;
+namespace BleepStore.Tests.Maintenance.Background;
 
 /// <summary>Bytes that nothing names any more go, but never from under a reader.</summary>
 public abstract class GarbageCollectorTests(ApiHost fixture)

@@ -7,10 +7,10 @@ using BleepStore.Metadata.Memory;
 using BleepStore.Metadata.Records;
 using BleepStore.Storage;
 using BleepStore.Storage.Memory;
-using BleepStore.Tests.Api;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Tests.Background;
+namespace BleepStore.Tests.Maintenance.Background;
 
 /// <summary>A store in memory with one bucket, whose objects are written and dropped without a server, and its readers.</summary>
 internal sealed class GarbageFixture : IAsyncDisposable

@@ -1,9 +1,9 @@
 using BleepStore.Metadata;
 using BleepStore.S3.Content.Reading;
 using BleepStore.Storage;
-using BleepStore.Tests.Integrity;
+using BleepStore.Tests.Maintenance.Integrity;
 
-namespace BleepStore.Tests.Background;
+namespace BleepStore.Tests.Maintenance.Background;
 
 /// <summary>Garbage that a reader holds is passed over, whatever else there is, and collected when it is let go.</summary>
 public sealed class HeldGarbageTests

@@ -1,6 +1,6 @@
 using BleepStore.Maintenance.Background;
 
-namespace BleepStore.Tests.Background;
+namespace BleepStore.Tests.Maintenance.Background;
 
 /// <summary>Memory is given back after a load, never during one and never without one.</summary>
 public sealed class IdleMemoryTrimmerTests : IDisposable

@@ -6,12 +6,12 @@ using BleepStore.Metadata.Memory;
 using BleepStore.Metadata.Records;
 using BleepStore.Storage;
 using BleepStore.Storage.Memory;
-using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Storage;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Tests.Background;
+namespace BleepStore.Tests.Maintenance.Background;
 
 /// <summary>Bytes that cannot be deleted keep nothing else from being collected, and are not forgotten.</summary>
 public sealed class UndeletableGarbageTests : IAsyncDisposable

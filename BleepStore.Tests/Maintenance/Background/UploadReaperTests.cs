@@ -3,7 +3,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Memory;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Tests.Background;
+namespace BleepStore.Tests.Maintenance.Background;
 
 /// <summary>Uploads that got no part for the time of the lease are aborted, and no others.</summary>
 public sealed class UploadReaperTests : IAsyncDisposable

@@ -3,13 +3,13 @@ using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
-using BleepStore.Tests.Api;
 using BleepStore.Tests.Metadata;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 
-namespace BleepStore.Tests.Integrity;
+namespace BleepStore.Tests.Maintenance.Integrity;
 
 /// <summary>Scrub, fsck and the orphan scan query a remote database per page of objects, not per object.</summary>
 [Slow]

@@ -3,7 +3,7 @@ using BleepStore.Api.Startup;
 using BleepStore.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Integrity;
+namespace BleepStore.Tests.Maintenance.Integrity;
 
 /// <summary>A check of a sound store finds nothing, changes nothing, and keeps its hands off a store that is in use.</summary>
 [Slow]

@@ -5,7 +5,7 @@ using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Local.Packs;
 
-namespace BleepStore.Tests.Integrity;
+namespace BleepStore.Tests.Maintenance.Integrity;
 
 /// <summary>Files of blobs that rotted, were cut or lost: both checks say whose they are, and nothing else.</summary>
 public sealed class DamagedFileTests : IDisposable

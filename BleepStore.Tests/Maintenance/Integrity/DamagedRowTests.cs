@@ -1,6 +1,6 @@
 using Amazon.S3;
 
-namespace BleepStore.Tests.Integrity;
+namespace BleepStore.Tests.Maintenance.Integrity;
 
 /// <summary>Bytes that the metadata store keeps itself: a flipped bit or a lost row is found as in a file.</summary>
 public sealed class DamagedRowTests : IDisposable

@@ -2,7 +2,7 @@ using BleepStore.Api.Startup;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Sqlite;
 
-namespace BleepStore.Tests.Integrity;
+namespace BleepStore.Tests.Maintenance.Integrity;
 
 /// <summary>Rows that contradict each other or the disk: found exactly, and repaired only where nothing can be lost.</summary>
 public sealed class FsckTests : IDisposable

@@ -2,9 +2,9 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Memory;
 using BleepStore.Metadata.Records;
-using BleepStore.Tests.Background;
+using BleepStore.Tests.Maintenance.Background;
 
-namespace BleepStore.Tests.Integrity;
+namespace BleepStore.Tests.Maintenance.Integrity;
 
 /// <summary>What waits to be collected is known however much it is, and is read once, in pages.</summary>
 public sealed class GarbageIndexTests : IAsyncDisposable

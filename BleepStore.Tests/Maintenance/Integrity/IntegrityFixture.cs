@@ -7,10 +7,9 @@ using Amazon.S3.Model;
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Startup;
 using BleepStore.Storage;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Integrity;
+namespace BleepStore.Tests.Maintenance.Integrity;
 
 /// <summary>A store directory that servers fill, tests damage, and the commands check as a user runs them.</summary>
 internal sealed class IntegrityFixture : IDisposable

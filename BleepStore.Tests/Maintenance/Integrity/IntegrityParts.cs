@@ -5,7 +5,7 @@ using BleepStore.S3.Content.Reading;
 using BleepStore.Storage.Memory;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Tests.Integrity;
+namespace BleepStore.Tests.Maintenance.Integrity;
 
 /// <summary>The checks of a server over stores of a test's own.</summary>
 internal static class IntegrityParts

@@ -10,10 +10,10 @@ using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Operations.Uploads;
 using BleepStore.Storage;
 using BleepStore.Storage.Memory;
-using BleepStore.Tests.Api;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Tests.Integrity;
+namespace BleepStore.Tests.Maintenance.Integrity;
 
 /// <summary>
 /// Whatever happens on a running server between any two steps of a check, and however fast it is collected, is no finding: every step is tried.

@@ -1,6 +1,6 @@
 using System.Reflection;
 
-namespace BleepStore.Tests.Integrity;
+namespace BleepStore.Tests.Maintenance.Integrity;
 
 /// <summary>A store that lets others work between two calls of whoever uses it: before the call of a chosen number something happens.</summary>
 #pragma warning disable CA1852 // The proxy is a subclass made at run time.

@@ -5,9 +5,9 @@ using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Amazon.S3;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Integrity;
+namespace BleepStore.Tests.Maintenance.Integrity;
 
 /// <summary>Checks of a running server over its admin API: they find damage, and nothing that writes and deletes in flight explain.</summary>
 [Slow]

@@ -6,7 +6,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Memory;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Tests.Integrity;
+namespace BleepStore.Tests.Maintenance.Integrity;
 
 /// <summary>A check leaves the disk to the requests, and comes when it is due.</summary>
 public sealed class PacingTests

@@ -4,7 +4,7 @@ using Amazon.S3.Model;
 using BleepStore.Api.Startup;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Tests.Integrity;
+namespace BleepStore.Tests.Maintenance.Integrity;
 
 /// <summary>Noncurrent versions are checked as the current ones are: their bytes, their owner rows, their counters and their order.</summary>
 public sealed class VersionCheckTests : IDisposable

@@ -1,7 +1,7 @@
 using System.Reflection;
 using BleepStore.Metadata;
 
-namespace BleepStore.Tests.Lifecycle;
+namespace BleepStore.Tests.Maintenance.Lifecycle;
 
 /// <summary>A store in which something else happens right before the first command of a kind: what a race does now and then.</summary>
 public class InterruptedMetadataStore : DispatchProxy

@@ -1,7 +1,7 @@
 using System.Globalization;
 using BleepStore.S3.Rules.Expiration;
 
-namespace BleepStore.Tests.Lifecycle;
+namespace BleepStore.Tests.Maintenance.Lifecycle;
 
 /// <summary>Days are counted from the moment and rounded up to midnight; short days have midnights of their own.</summary>
 public sealed class LifecycleCalendarTests

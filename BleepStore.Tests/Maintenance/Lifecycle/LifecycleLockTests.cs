@@ -1,11 +1,11 @@
 using System.Security.Cryptography;
 using System.Text;
 using BleepStore.S3.Rules.Expiration;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Configurations;
+using BleepStore.Tests.S3.BucketConfigurations;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Lifecycle;
+namespace BleepStore.Tests.Maintenance.Lifecycle;
 
 /// <summary>Ways to be rid of locked versions that go past their delete requests: rules with tiny days, and whoever owns everything.</summary>
 public sealed class LifecycleLockTests : IAsyncLifetime

@@ -10,7 +10,7 @@ using BleepStore.Storage;
 using BleepStore.Tests.Metadata;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Tests.Lifecycle;
+namespace BleepStore.Tests.Maintenance.Lifecycle;
 
 /// <summary>
 /// A pass of lifecycle rules that was cut off goes on where it was. What it has passed by is seen by objects that become due behind it: they wait for

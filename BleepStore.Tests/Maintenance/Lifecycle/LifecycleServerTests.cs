@@ -1,11 +1,11 @@
 using System.Globalization;
 using BleepStore.Maintenance.Lifecycle;
 using BleepStore.S3.Rules.Expiration;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Configurations;
+using BleepStore.Tests.S3.BucketConfigurations;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Lifecycle;
+namespace BleepStore.Tests.Maintenance.Lifecycle;
 
 /// <summary>Lifecycle rules as clients see them: the headers that announce them, and objects that are gone when their short days are over.</summary>
 public sealed class LifecycleServerTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>

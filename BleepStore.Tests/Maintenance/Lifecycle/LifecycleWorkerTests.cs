@@ -12,7 +12,7 @@ using BleepStore.S3.Rules.Expiration;
 using BleepStore.Storage;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Tests.Lifecycle;
+namespace BleepStore.Tests.Maintenance.Lifecycle;
 
 /// <summary>What lifecycle rules do as the days go by, on a clock that the tests turn.</summary>
 public sealed class LifecycleWorkerTests : IAsyncDisposable

@@ -1,8 +1,8 @@
 using BleepStore.Tests.Cluster;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Ownership;
+namespace BleepStore.Tests.Maintenance.Ownership;
 
 /// <summary>Converting a single node to a cluster keeps its objects and its ownership of the storage.</summary>
 public sealed class ClusterConversionTests
@@ -16,7 +16,7 @@ public sealed class ClusterConversionTests
         ThreeNodeCluster.RequireEtcd();
         using var directory = new TemporaryDirectory();
         await using var provider = await TestServer.StartAsync(_ => { });
-        await using var store = new Deployment(directory.Path);
+        await using var store = new TestDeployment(directory.Path);
         if (isGateway)
         {
             await store.UseProviderAsync(provider);

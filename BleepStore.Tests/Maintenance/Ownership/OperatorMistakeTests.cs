@@ -3,11 +3,11 @@ using Amazon.S3;
 using BleepStore.Api.Startup;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Storage;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Ownership;
+namespace BleepStore.Tests.Maintenance.Ownership;
 
 /// <summary>Stale metadata, clones, rollbacks, and missing disks, and the commands that recover from them.</summary>
 public sealed class OperatorMistakeTests : IAsyncLifetime
@@ -15,9 +15,9 @@ public sealed class OperatorMistakeTests : IAsyncLifetime
     private static readonly byte[] Body = [.. Enumerable.Range(0, 300_000).Select(index => (byte)(index % 251))];
 
     private readonly TemporaryDirectory _directory = new();
-    private readonly Deployment _store;
+    private readonly TestDeployment _store;
 
-    public OperatorMistakeTests() => _store = new Deployment(PathOf("production"));
+    public OperatorMistakeTests() => _store = new TestDeployment(PathOf("production"));
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -103,7 +103,7 @@ public sealed class OperatorMistakeTests : IAsyncLifetime
         await _store.UseProviderAsync(provider);
         await StoreOneObjectAsync();
         await using var clone = _store.At(PathOf("staging"));
-        Deployment.CopyDirectory(_store.Home, clone.Home);
+        TestDeployment.CopyDirectory(_store.Home, clone.Home);
         if (isDatabaseOnly)
         {
             // As on another host, where the original is not visible.
@@ -139,7 +139,7 @@ public sealed class OperatorMistakeTests : IAsyncLifetime
     {
         await StoreOneObjectAsync();
         await using var copy = _store.At(PathOf("copy"));
-        Deployment.CopyDirectory(_store.Home, copy.Home);
+        TestDeployment.CopyDirectory(_store.Home, copy.Home);
         var ids = new HashSet<BlobId>();
         foreach (var store in new[] { copy, _store })
         {
@@ -254,7 +254,7 @@ public sealed class OperatorMistakeTests : IAsyncLifetime
     private async Task<BlobId> WriteUncommittedAsync()
     {
         var services = _store.Server.Services;
-        var address = new BlobAddress(Deployment.Bucket, "key", services.GetRequiredService<BlobIdSource>().Next());
+        var address = new BlobAddress(TestDeployment.Bucket, "key", services.GetRequiredService<BlobIdSource>().Next());
         using var content = new MemoryStream(Body);
         return (await services.GetRequiredService<IObjectStorage>().WriteAsync(address, content, Body.Length, Token)).Id;
     }

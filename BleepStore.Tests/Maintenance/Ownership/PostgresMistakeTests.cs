@@ -1,10 +1,10 @@
 using BleepStore.ServiceDefaults;
-using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Metadata.Servers;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 using Npgsql;
 
-namespace BleepStore.Tests.Ownership;
+namespace BleepStore.Tests.Maintenance.Ownership;
 
 /// <summary>Operator mistakes with a real PostgreSQL server.</summary>
 public sealed class PostgresMistakeTests
@@ -17,7 +17,7 @@ public sealed class PostgresMistakeTests
         using var directory = new TemporaryDirectory();
         await using var postgres = await PostgresServer.StartAsync(isDurable: false, Token);
         await using var provider = await TestServer.StartAsync(_ => { });
-        await using var production = new Deployment(directory.Path);
+        await using var production = new TestDeployment(directory.Path);
         await production.UseProviderAsync(provider);
         production.Settings["metadata.engine"] = "postgres";
         production.Settings["metadata.postgres.connection_string"] = postgres.ConnectionString;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using BleepStore.Api.Startup;
 
-namespace BleepStore.Tests.Ownership;
+namespace BleepStore.Tests.Maintenance.Ownership;
 
 /// <summary>
 /// Applies operator mistakes in a seeded random order between writes, undoes each one, and checks that the store and its backup still have every
@@ -14,7 +14,7 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : IAsyncLifeti
 
     private readonly TemporaryDirectory _directory = new();
     private Dictionary<string, byte[]> _expected = [];
-    private Deployment _store = null!;
+    private TestDeployment _store = null!;
     private Random _random = null!;
     private int _paths;
 
@@ -24,7 +24,7 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : IAsyncLifeti
 
     public ValueTask InitializeAsync()
     {
-        _store = new Deployment(NewPath());
+        _store = new TestDeployment(NewPath());
         return ValueTask.CompletedTask;
     }
 
@@ -69,7 +69,7 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : IAsyncLifeti
     {
         var (copy, atCopy) = (NewPath(), new Dictionary<string, byte[]>(_expected));
         await _store.StopAsync();
-        Deployment.CopyDirectory(_store.Home, copy);
+        TestDeployment.CopyDirectory(_store.Home, copy);
         await _store.StartAsync();
         await WriteAsync(_store, _expected);
         await VerifyBackupAsync();
@@ -93,7 +93,7 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : IAsyncLifeti
     {
         await _store.StopAsync();
         await using var clone = SharingStorage();
-        Deployment.CopyDirectory(_store.Home, clone.Home);
+        TestDeployment.CopyDirectory(_store.Home, clone.Home);
         await MisuseAsync(clone);
     }
 
@@ -151,7 +151,7 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : IAsyncLifeti
     }
 
     /// <summary>Deletes and overwrites objects through metadata that does not own the storage.</summary>
-    private async Task MisuseAsync(Deployment wrong)
+    private async Task MisuseAsync(TestDeployment wrong)
     {
         await wrong.StartAsync();
         foreach (var key in _expected.Keys)
@@ -164,7 +164,7 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : IAsyncLifeti
         (await wrong.GetHealthAsync()).ShouldBe("degraded");
     }
 
-    private async Task WriteAsync(Deployment store, Dictionary<string, byte[]> acknowledged)
+    private async Task WriteAsync(TestDeployment store, Dictionary<string, byte[]> acknowledged)
     {
         var deleted = $"key{_random.Next(12)}";
         await store.DeleteAsync(deleted);
@@ -178,12 +178,12 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : IAsyncLifeti
         }
     }
 
-    private async Task VerifyAsync(Deployment store)
+    private async Task VerifyAsync(TestDeployment store)
     {
         await store.StartAsync();
         await store.RunMaintenanceAsync();
         (await store.GetHealthAsync()).ShouldBe("ok");
-        var listing = await store.Server.Client.ListObjectsAsync(Deployment.Bucket, Token);
+        var listing = await store.Server.Client.ListObjectsAsync(TestDeployment.Bucket, Token);
         listing.S3Objects.Select(entry => entry.Key).ShouldBe(_expected.Keys, ignoreOrder: true);
         foreach (var (key, body) in _expected)
         {
@@ -202,7 +202,7 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : IAsyncLifeti
         Directory.Delete(restored.Home, recursive: true);
     }
 
-    private Deployment SharingStorage()
+    private TestDeployment SharingStorage()
     {
         var other = _store.At(NewPath());
         other.Settings["storage.local.root_dir"] = _store.Objects;

@@ -2,10 +2,10 @@ using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata.Commands;
 using BleepStore.Storage;
-using BleepStore.Tests.Background;
+using BleepStore.Tests.Maintenance.Background;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Tests.Ownership;
+namespace BleepStore.Tests.Maintenance.Ownership;
 
 /// <summary>The token protocol under crashes, concurrent servers, and rollbacks.</summary>
 public sealed class StorageOwnershipTests : IAsyncLifetime

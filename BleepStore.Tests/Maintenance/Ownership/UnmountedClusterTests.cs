@@ -2,7 +2,7 @@ using BleepStore.Api.Startup;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.Storage.Gateways;
 
-namespace BleepStore.Tests.Ownership;
+namespace BleepStore.Tests.Maintenance.Ownership;
 
 /// <summary>A cluster node accepts an empty disk only if a peer can refill it.</summary>
 public sealed class UnmountedClusterTests

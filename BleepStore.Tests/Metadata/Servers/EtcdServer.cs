@@ -1,6 +1,6 @@
 using System.Globalization;
 using BleepStore.Tests.Events.Brokers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Metadata.Servers;
 

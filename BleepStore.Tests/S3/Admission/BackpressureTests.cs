@@ -1,11 +1,11 @@
 using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Requests;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Configurations;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.S3.BucketConfigurations;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Admission;
+namespace BleepStore.Tests.S3.Admission;
 
 /// <summary>The memory budget as S3 clients see it. A tenant has room for one large upload at a time.</summary>
 public sealed class BackpressureTests : IAsyncLifetime

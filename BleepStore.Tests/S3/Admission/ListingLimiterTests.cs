@@ -1,7 +1,7 @@
 using BleepStore.S3.Operations.Buckets;
 using BleepStore.S3.Requests;
 
-namespace BleepStore.Tests.Admission;
+namespace BleepStore.Tests.S3.Admission;
 
 /// <summary>The order in which the listings of several tenants run.</summary>
 public sealed class ListingLimiterTests

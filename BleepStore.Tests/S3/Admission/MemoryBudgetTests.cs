@@ -1,7 +1,7 @@
 using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Requests;
 
-namespace BleepStore.Tests.Admission;
+namespace BleepStore.Tests.S3.Admission;
 
 /// <summary>How the memory budget is divided among tenants. The budget has 1,200 bytes for running requests and 400 for waiting ones.</summary>
 public sealed class MemoryBudgetTests

@@ -3,10 +3,10 @@ using Amazon.S3;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Requests;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Admission;
+namespace BleepStore.Tests.S3.Admission;
 
 /// <summary>Per-account rate limits, from the configuration to the response and the metrics.</summary>
 public sealed class RateLimitTests

@@ -6,14 +6,14 @@ using BleepStore.S3.Operations;
 using BleepStore.S3.Operations.QueryApi;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Requests;
-using BleepStore.Tests.Golden;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Http;
-using BleepStore.Tests.Identities.Oidc;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.Identities.Oidc;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Golden;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Audit;
+namespace BleepStore.Tests.S3.Audit;
 
 /// <summary>Which requests the audit log records, and what the records contain.</summary>
 public sealed class AuditLogTests

@@ -1,7 +1,7 @@
 using System.Net;
 using BleepStore.S3.Pipeline.Audit;
 
-namespace BleepStore.Tests.Audit;
+namespace BleepStore.Tests.S3.Audit;
 
 /// <summary>The bounds on audit records that need no credentials.</summary>
 public sealed class FailedSignInLimiterTests

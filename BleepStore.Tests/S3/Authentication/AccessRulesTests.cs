@@ -8,9 +8,9 @@ using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Acl;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>
 /// The decision by itself, for the owner's account, its user, another account, that one's user, a session and nobody: what their own policies, the

@@ -1,7 +1,7 @@
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>What an <c>Authorization</c> header and a credential in it may look like, and the words that others are refused with.</summary>
 public sealed class AuthMechanismTests

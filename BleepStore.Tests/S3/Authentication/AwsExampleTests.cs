@@ -1,9 +1,9 @@
 using System.Text;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Bodies;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>The examples that AWS publishes for Signature Version 4, against the verifier and against our own signer.</summary>
 public sealed class AwsExampleTests

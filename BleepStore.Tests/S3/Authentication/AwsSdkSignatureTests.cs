@@ -4,9 +4,9 @@ using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Bodies;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>What the AWS SDK signs, the verifier accepts: the SDK's requests are caught before they reach a network.</summary>
 public sealed class AwsSdkSignatureTests : IDisposable

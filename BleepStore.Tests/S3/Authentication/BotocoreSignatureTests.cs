@@ -1,15 +1,15 @@
 using System.Text.Json;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>Requests that boto3 signed, kept as they were sent: both versions, in the header and presigned.</summary>
 public sealed class BotocoreSignatureTests
 {
     private static readonly JsonElement[] Vectors = JsonSerializer.Deserialize<JsonElement[]>(
-        File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Auth", "Golden", "botocore-1.43.11.json")))!;
+        File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "S3", "Authentication", "Golden", "botocore-1.43.11.json")))!;
 
     public static TheoryData<string> Names => [.. Vectors.Select(vector => vector.GetProperty("name").GetString()!)];
 

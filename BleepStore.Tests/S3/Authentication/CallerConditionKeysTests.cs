@@ -1,7 +1,7 @@
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>Every condition key that says who calls, for every kind of caller.</summary>
 public sealed class CallerConditionKeysTests

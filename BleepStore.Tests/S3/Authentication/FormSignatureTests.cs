@@ -1,8 +1,8 @@
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>What is no signature of a form, and the words it is refused with.</summary>
 public sealed class FormSignatureTests

@@ -2,9 +2,9 @@ using System.Text;
 using BleepStore.S3.Authentication.Forms;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Bodies;
+using BleepStore.Tests.S3.Wire.Bodies;
 
-namespace BleepStore.Tests.Forms;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>The parser of form bodies: the same parts, however the bytes arrive and whatever they look like.</summary>
 public sealed class MultipartBodyTests

@@ -1,9 +1,9 @@
 using System.Globalization;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>Signed requests with one character changed somewhere: refused in S3's words, nobody's, or still saying what was signed.</summary>
 public sealed class MutationTests

@@ -1,9 +1,9 @@
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>Every value of x-amz-content-sha256 under every way to sign: none may get past the signature.</summary>
 public sealed class PayloadDeclarationTests

@@ -9,9 +9,9 @@ using BleepStore.S3.Operations.Objects;
 using BleepStore.S3.Operations.Uploads;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>Every condition key of a request: its value where the request has one, and none where it has not.</summary>
 public sealed class RequestConditionKeysTests

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>
 /// RFC 3986 lets one address be written in many ways. Clients sign one of them, and proxies, browsers and mail programs send another: a link works in all.

@@ -5,11 +5,11 @@ using BleepStore.Metadata.Sqlite;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>A new root key for a store in use: nothing that was wrapped is lost, wherever the process dies.</summary>
 public sealed class RootKeyRotationTests : IDisposable

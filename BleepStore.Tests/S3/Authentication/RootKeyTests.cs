@@ -2,7 +2,7 @@ using System.Text;
 using BleepStore.Api.RootKeys;
 using BleepStore.S3.Authentication.Signatures;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>The root key: made once, private, and nothing that it wrapped opens under another key, in another place, or changed.</summary>
 public sealed class RootKeyTests : IDisposable

@@ -1,9 +1,9 @@
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>Signature Version 2: AWS's examples, what the configuration allows of it, and what attackers try.</summary>
 public sealed class SignatureV2Tests

@@ -1,9 +1,9 @@
 using System.Globalization;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>What attackers and broken clients try with a signature in the Authorization header.</summary>
 public sealed class SignatureV4HeaderTests

@@ -1,8 +1,8 @@
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>What attackers and broken clients try with a presigned URL.</summary>
 public sealed class SignatureV4QueryTests

@@ -1,8 +1,8 @@
 using System.Text;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>A signature counts over what the client saw: the host before a proxy changed it, and the bytes that its text was sent as.</summary>
 public sealed class SignedFormsTests

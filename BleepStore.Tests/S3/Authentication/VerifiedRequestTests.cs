@@ -2,9 +2,9 @@ using System.Reflection;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>That nobody but the verifier makes a verified request, and what it remembers of the key.</summary>
 public sealed class VerifiedRequestTests

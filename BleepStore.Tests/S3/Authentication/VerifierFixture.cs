@@ -1,8 +1,8 @@
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Auth;
+namespace BleepStore.Tests.S3.Authentication;
 
 /// <summary>A verifier with an active key, a disabled key, and a clock at AWS's example date: where tests of signatures start.</summary>
 internal sealed class VerifierFixture : ICredentialLookup

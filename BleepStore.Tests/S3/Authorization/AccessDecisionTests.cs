@@ -1,11 +1,11 @@
 using System.Text;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Golden;
-using static BleepStore.Tests.Access.PolicyFixture;
+using BleepStore.Tests.Support.Golden;
+using BleepStore.Tests.Support.Servers;
+using static BleepStore.Tests.S3.Authorization.PolicyFixture;
 
-namespace BleepStore.Tests.Access;
+namespace BleepStore.Tests.S3.Authorization;
 
 /// <summary>Who may read an object, for every mixture of identity policy, session policy, bucket policy and list: a table to be read.</summary>
 public sealed class AccessDecisionTests : IAsyncLifetime

@@ -2,10 +2,11 @@ using System.Text;
 using BleepStore.S3.Operations;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Policies;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Golden;
+using BleepStore.Tests.S3.Operations;
+using BleepStore.Tests.Support.Golden;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Access;
+namespace BleepStore.Tests.S3.Authorization;
 
 /// <summary>Which actions on which resources each operation needs, and that it needs them: no more, no less.</summary>
 public sealed class ActionTableTests : IAsyncLifetime

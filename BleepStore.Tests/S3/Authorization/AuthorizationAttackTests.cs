@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Http;
-using static BleepStore.Tests.Access.PolicyFixture;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
+using static BleepStore.Tests.S3.Authorization.PolicyFixture;
 
-namespace BleepStore.Tests.Access;
+namespace BleepStore.Tests.S3.Authorization;
 
 /// <summary>Ways around the policy of a bucket that somebody will try: other versions, many keys at once, and what a client says about itself.</summary>
 public sealed class AuthorizationAttackTests : IAsyncLifetime

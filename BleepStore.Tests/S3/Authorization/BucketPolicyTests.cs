@@ -1,8 +1,8 @@
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.Tests.Api;
-using static BleepStore.Tests.Access.PolicyFixture;
+using BleepStore.Tests.Support.Servers;
+using static BleepStore.Tests.S3.Authorization.PolicyFixture;
 
-namespace BleepStore.Tests.Access;
+namespace BleepStore.Tests.S3.Authorization;
 
 /// <summary>PutBucketPolicy, GetBucketPolicy, DeleteBucketPolicy and GetBucketPolicyStatus.</summary>
 public sealed class BucketPolicyTests : IAsyncLifetime

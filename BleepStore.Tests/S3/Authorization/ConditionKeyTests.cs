@@ -1,8 +1,8 @@
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.Tests.Api;
-using static BleepStore.Tests.Access.PolicyFixture;
+using BleepStore.Tests.Support.Servers;
+using static BleepStore.Tests.S3.Authorization.PolicyFixture;
 
-namespace BleepStore.Tests.Access;
+namespace BleepStore.Tests.S3.Authorization;
 
 /// <summary>Each condition key with a request that has its value and one that has another, and what a client cannot say of itself.</summary>
 public sealed class ConditionKeyTests : IAsyncLifetime

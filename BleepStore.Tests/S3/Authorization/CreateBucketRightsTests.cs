@@ -1,7 +1,7 @@
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Access;
+namespace BleepStore.Tests.S3.Authorization;
 
 /// <summary>CreateBucket: what its headers say takes the rights of the operations that would say it later, also where the bucket is there already.</summary>
 public sealed class CreateBucketRightsTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>

@@ -1,11 +1,11 @@
 using System.Security.Cryptography;
 using System.Text;
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Http;
-using static BleepStore.Tests.Access.PolicyFixture;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
+using static BleepStore.Tests.S3.Authorization.PolicyFixture;
 
-namespace BleepStore.Tests.Access;
+namespace BleepStore.Tests.S3.Authorization;
 
 /// <summary>Ways around a policy: other actions, other buckets, other keys, other operations that do the same. None may lead anywhere.</summary>
 public sealed class PolicyAttackTests : IAsyncLifetime

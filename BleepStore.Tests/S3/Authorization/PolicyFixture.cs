@@ -1,9 +1,9 @@
 using System.Text.Json;
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Access;
+namespace BleepStore.Tests.S3.Authorization;
 
 /// <summary>A bucket of Alice's whose policy a test chooses, and requests of all kinds of callers to it.</summary>
 internal sealed class PolicyFixture(AttackHost attack, string bucket)

@@ -1,7 +1,7 @@
-using BleepStore.Tests.Api;
-using static BleepStore.Tests.Access.PolicyFixture;
+using BleepStore.Tests.Support.Servers;
+using static BleepStore.Tests.S3.Authorization.PolicyFixture;
 
-namespace BleepStore.Tests.Access;
+namespace BleepStore.Tests.S3.Authorization;
 
 /// <summary>PutPublicAccessBlock, GetPublicAccessBlock, DeletePublicAccessBlock, and what each of the four settings does.</summary>
 public sealed class PublicAccessBlockTests : IAsyncLifetime

@@ -1,7 +1,7 @@
-using BleepStore.Tests.Api;
-using static BleepStore.Tests.Access.PolicyFixture;
+using BleepStore.Tests.Support.Servers;
+using static BleepStore.Tests.S3.Authorization.PolicyFixture;
 
-namespace BleepStore.Tests.Access;
+namespace BleepStore.Tests.S3.Authorization;
 
 /// <summary>CopyObject of an object with tags: they go along only for who may read them there and set them here.</summary>
 public sealed class TagCopyAuthorizerTests : IAsyncLifetime

@@ -1,7 +1,7 @@
-using BleepStore.Tests.Api;
-using static BleepStore.Tests.Access.PolicyFixture;
+using BleepStore.Tests.Support.Servers;
+using static BleepStore.Tests.S3.Authorization.PolicyFixture;
 
-namespace BleepStore.Tests.Access;
+namespace BleepStore.Tests.S3.Authorization;
 
 /// <summary>How many tags an object has is told to those alone who may read them.</summary>
 public sealed class TagCountTests : IAsyncLifetime

@@ -3,7 +3,7 @@ using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Rules.Policies;
 
-namespace BleepStore.Tests.Access;
+namespace BleepStore.Tests.S3.Authorization;
 
 /// <summary>Policies of users as a test sets them, by access key.</summary>
 internal sealed class TestPrincipalPolicies : IPrincipalPolicies

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
-using BleepStore.Tests.Api;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Configurations;
+namespace BleepStore.Tests.S3.BucketConfigurations;
 
 /// <summary>PutBucketTagging, GetBucketTagging and DeleteBucketTagging.</summary>
 public abstract class BucketTaggingTests(ApiHost fixture)

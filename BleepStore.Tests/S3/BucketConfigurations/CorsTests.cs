@@ -1,8 +1,8 @@
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Configurations;
+namespace BleepStore.Tests.S3.BucketConfigurations;
 
 /// <summary>What browsers are told: preflights, answers and errors, by the bucket's rules.</summary>
 public sealed class CorsTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>

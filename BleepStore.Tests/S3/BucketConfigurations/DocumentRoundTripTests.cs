@@ -1,6 +1,7 @@
-using BleepStore.Tests.Api;
+using BleepStore.Tests.S3.Operations;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Configurations;
+namespace BleepStore.Tests.S3.BucketConfigurations;
 
 /// <summary>Every configuration document of a bucket: absent at first, kept, shown in AWS's order of elements, replaced and removed.</summary>
 public sealed class DocumentRoundTripTests(DurableApiHost fixture) : IClassFixture<DurableApiHost>

@@ -1,7 +1,8 @@
 using System.Globalization;
-using BleepStore.Tests.Api;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Configurations;
+namespace BleepStore.Tests.S3.BucketConfigurations;
 
 /// <summary>What S3 refuses in the documents of encryption, notification, website, logging, acceleration and request payment.</summary>
 public sealed class DocumentRuleTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>
@@ -84,8 +85,8 @@ public sealed class DocumentRuleTests(MemoryApiHost fixture) : IClassFixture<Mem
     public async Task A_bucket_whose_name_has_dots_cannot_be_accelerated()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
-        (await bucket.SendAsync(new Http.TestRequest("PUT", "/with.dots", fixture.Host.Endpoint.Authority))).Status.ShouldBe(200);
-        var request = new Http.TestRequest("PUT", "/with.dots?accelerate", fixture.Host.Endpoint.Authority)
+        (await bucket.SendAsync(new TestRequest("PUT", "/with.dots", fixture.Host.Endpoint.Authority))).Status.ShouldBe(200);
+        var request = new TestRequest("PUT", "/with.dots?accelerate", fixture.Host.Endpoint.Authority)
         {
             Body = "<AccelerateConfiguration><Status>Enabled</Status></AccelerateConfiguration>"u8.ToArray(),
         };

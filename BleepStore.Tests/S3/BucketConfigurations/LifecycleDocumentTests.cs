@@ -1,7 +1,8 @@
 using System.Globalization;
-using BleepStore.Tests.Api;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Configurations;
+namespace BleepStore.Tests.S3.BucketConfigurations;
 
 /// <summary>What PutBucketLifecycleConfiguration takes and refuses.</summary>
 public sealed class LifecycleDocumentTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>
@@ -101,6 +102,6 @@ public sealed class LifecycleDocumentTests(MemoryApiHost fixture) : IClassFixtur
         (await bucket.SendAsync("PUT", null, "lifecycle", "<LifecycleConfiguration/>"u8.ToArray())).ShouldRefuse(400, "InvalidRequest");
     }
 
-    private static Task<Http.RawResponse> PutAsync(TestBucket bucket, string rules)
+    private static Task<RawResponse> PutAsync(TestBucket bucket, string rules)
         => bucket.PutDocumentAsync("lifecycle", $"<LifecycleConfiguration>{rules}</LifecycleConfiguration>");
 }

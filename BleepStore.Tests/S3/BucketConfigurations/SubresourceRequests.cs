@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
 using System.Text;
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Configurations;
+namespace BleepStore.Tests.S3.BucketConfigurations;
 
 /// <summary>The requests that the tests of bucket configurations make: a document with its Content-MD5, and without one.</summary>
 internal static class SubresourceRequests

@@ -1,6 +1,6 @@
-using BleepStore.Tests.Api;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Configurations;
+namespace BleepStore.Tests.S3.BucketConfigurations;
 
 /// <summary>
 /// What of a bucket cannot be set may still be asked for: GetBucketReplication, GetBucketAnalyticsConfiguration, ListBucketAnalyticsConfigurations,

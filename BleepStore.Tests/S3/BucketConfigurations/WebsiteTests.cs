@@ -1,9 +1,9 @@
 using BleepStore.S3.Pipeline;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Configurations;
+namespace BleepStore.Tests.S3.BucketConfigurations;
 
 /// <summary>A bucket served to browsers: index and error documents, directories, redirects, rules, and nothing that anonymous callers may not read.</summary>
 public sealed class WebsiteTests : IAsyncLifetime

@@ -1,6 +1,6 @@
-using BleepStore.Tests.Api;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Aws;
+namespace BleepStore.Tests.S3.Conformance;
 
 /// <summary>
 /// The differential table: requests and the answers that AWS documents for them, each with the page it comes from (Golden/Aws). A case that fails is a

@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Aws;
+namespace BleepStore.Tests.S3.Conformance;
 
 /// <summary>A behaviour that a page of AWS documents, as the requests that show it and the answers that the page promises.</summary>
 /// <param name="Area">Name of its file below Golden/Aws.</param>

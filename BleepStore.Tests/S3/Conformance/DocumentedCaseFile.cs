@@ -1,13 +1,13 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using BleepStore.Tests.Repository;
+using BleepStore.Tests.Support.Repository;
 
-namespace BleepStore.Tests.Aws;
+namespace BleepStore.Tests.S3.Conformance;
 
 /// <summary>Reads the files below Golden/Aws; their README tells the format.</summary>
 internal static partial class DocumentedCaseFile
 {
-    private const string Folder = "BleepStore.Tests/Golden/Aws";
+    private const string Folder = "BleepStore.Tests/Support/Golden/Aws";
 
     /// <summary>The cases of all files, in the order of files and lines.</summary>
     public static IReadOnlyList<DocumentedCase> ReadAll()

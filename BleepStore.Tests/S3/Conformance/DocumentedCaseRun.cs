@@ -3,10 +3,10 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Xml.Linq;
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Aws;
+namespace BleepStore.Tests.S3.Conformance;
 
 /// <summary>Sends the requests of a case and holds every answer against its page.</summary>
 internal sealed class DocumentedCaseRun(S3TestHost host, DocumentedCase documented)

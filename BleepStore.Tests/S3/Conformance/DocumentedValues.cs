@@ -3,9 +3,9 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
 using BleepStore.S3.Wire.Checksums;
-using BleepStore.Tests.Api;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Aws;
+namespace BleepStore.Tests.S3.Conformance;
 
 /// <summary>The placeholders of a case: names made for it, values captured from answers, digests and times.</summary>
 internal sealed partial class DocumentedValues

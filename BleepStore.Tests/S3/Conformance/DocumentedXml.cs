@@ -1,6 +1,6 @@
 using System.Xml.Linq;
 
-namespace BleepStore.Tests.Aws;
+namespace BleepStore.Tests.S3.Conformance;
 
 /// <summary>
 /// Holds a document against the one a page shows: the same elements with the same texts. The order counts among elements of one name, for it is that

@@ -1,7 +1,7 @@
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Wire.Checksums;
 
-namespace BleepStore.Tests.Content;
+namespace BleepStore.Tests.S3.Content;
 
 /// <summary>A copy that is given up holds no file of its source any longer.</summary>
 public sealed class DigestingStreamTests

@@ -1,6 +1,6 @@
 using BleepStore.S3.Content.Writing;
 
-namespace BleepStore.Tests.Content;
+namespace BleepStore.Tests.S3.Content;
 
 /// <summary>The last part of a disk stays free, whichever of the two file systems it is.</summary>
 public sealed class FreeSpaceGuardTests

@@ -1,7 +1,7 @@
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 
-namespace BleepStore.Tests.Content;
+namespace BleepStore.Tests.S3.Content;
 
 /// <summary>The seal of bytes that the metadata keeps: what is not exactly what was written is an error.</summary>
 public sealed class InlineBodyTests

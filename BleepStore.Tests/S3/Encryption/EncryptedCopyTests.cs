@@ -1,8 +1,9 @@
 using System.Text;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.S3.Operations;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Encryption;
+namespace BleepStore.Tests.S3.Encryption;
 
 /// <summary>CopyObject, multipart uploads, forms and bucket defaults between all kinds of encryption.</summary>
 public abstract class EncryptedCopyTests(ApiHost fixture)

@@ -1,8 +1,8 @@
 using System.Text;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Encryption;
+namespace BleepStore.Tests.S3.Encryption;
 
 /// <summary>PutObject, GetObject and HeadObject of encrypted objects, and how every wrong header is refused.</summary>
 public abstract class EncryptedObjectTests(ApiHost fixture)

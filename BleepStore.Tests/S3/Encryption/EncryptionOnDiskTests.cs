@@ -2,9 +2,9 @@ using System.Text;
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Encryption;
+namespace BleepStore.Tests.S3.Encryption;
 
 /// <summary>A real process, its directory and its log: neither holds plain bytes nor keys, also after it was killed and started again.</summary>
 public sealed class EncryptionOnDiskTests

@@ -1,7 +1,7 @@
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Rules.Encryption;
 
-namespace BleepStore.Tests.Encryption;
+namespace BleepStore.Tests.S3.Encryption;
 
 /// <summary>Wrapped data keys: one key opens one, for one purpose, or it is an error.</summary>
 public sealed class KeyEnvelopeTests

@@ -1,6 +1,6 @@
 using BleepStore.S3.Rules.Encryption;
 
-namespace BleepStore.Tests.Encryption;
+namespace BleepStore.Tests.S3.Encryption;
 
 /// <summary>How keys of the ring are named.</summary>
 public sealed class KmsKeyRingTests

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.Storage;
-using BleepStore.Tests.Api;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Encryption;
+namespace BleepStore.Tests.S3.Encryption;
 
 /// <summary>The bytes of an encrypted segment: any range of them is what was written, or an error.</summary>
 public sealed class SealedStreamTests

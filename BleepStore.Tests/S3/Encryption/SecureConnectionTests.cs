@@ -1,8 +1,8 @@
 using BleepStore.S3.Rules.Encryption;
-using BleepStore.Tests.Api;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Encryption;
+namespace BleepStore.Tests.S3.Encryption;
 
 /// <summary>What the configuration decides: keys of customers over plain HTTP, and encryption by default.</summary>
 public sealed class SecureConnectionTests

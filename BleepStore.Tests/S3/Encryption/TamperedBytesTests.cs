@@ -5,10 +5,10 @@ using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.Storage;
-using BleepStore.Tests.Api;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Encryption;
+namespace BleepStore.Tests.S3.Encryption;
 
 /// <summary>
 /// Somebody who can write to the disk, checksums included, but has no keys: what he changes is an error to readers and copies, and found by a check.

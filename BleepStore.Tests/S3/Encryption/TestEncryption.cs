@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using BleepStore.S3.Rules.Encryption;
 
-namespace BleepStore.Tests.Encryption;
+namespace BleepStore.Tests.S3.Encryption;
 
 /// <summary>Keys of tests, and the headers that bring them.</summary>
 internal static class TestEncryption

@@ -1,6 +1,6 @@
-using BleepStore.Tests.Api;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Fuzz;
+namespace BleepStore.Tests.S3.Fuzz;
 
 /// <summary>Steps on buckets and the service.</summary>
 internal sealed class BucketSteps(FuzzWorld world)

@@ -1,8 +1,8 @@
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Fuzz;
+namespace BleepStore.Tests.S3.Fuzz;
 
 /// <summary>Signs and sends steps in every way there is, and spoils some signatures.</summary>
 internal sealed class FuzzSender(S3TestHost host, Random random)

@@ -1,8 +1,8 @@
 using System.Globalization;
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Fuzz;
+namespace BleepStore.Tests.S3.Fuzz;
 
 /// <summary>A request, and what the model says of its answer.</summary>
 /// <param name="Operation">AWS name of the operation.</param>

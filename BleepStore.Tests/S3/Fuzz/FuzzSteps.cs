@@ -1,6 +1,6 @@
 using BleepStore.S3.Operations;
 
-namespace BleepStore.Tests.Fuzz;
+namespace BleepStore.Tests.S3.Fuzz;
 
 /// <summary>Chooses the next step: mostly one that the model predicts, sometimes garbage.</summary>
 internal sealed class FuzzSteps

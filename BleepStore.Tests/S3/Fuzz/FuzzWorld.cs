@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text;
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Fuzz;
+namespace BleepStore.Tests.S3.Fuzz;
 
 /// <summary>The model and the dice: what the steps of all kinds choose from.</summary>
 internal sealed class FuzzWorld(S3Model model, Random random, string host)

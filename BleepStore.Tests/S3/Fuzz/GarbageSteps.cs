@@ -1,8 +1,8 @@
 using BleepStore.S3.Operations;
 using BleepStore.S3.Requests;
-using BleepStore.Tests.Api;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Fuzz;
+namespace BleepStore.Tests.S3.Fuzz;
 
 /// <summary>
 /// Requests of every operation that there is, made from its definition and filled with values that fit or do not, on a bucket of their own: nothing

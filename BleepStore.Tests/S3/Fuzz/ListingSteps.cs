@@ -1,7 +1,7 @@
 using System.Globalization;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Fuzz;
+namespace BleepStore.Tests.S3.Fuzz;
 
 /// <summary>Steps that list a bucket, with a listing of our own beside the server's.</summary>
 internal sealed class ListingSteps(FuzzWorld world)

@@ -1,7 +1,7 @@
 using System.Globalization;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Fuzz;
+namespace BleepStore.Tests.S3.Fuzz;
 
 /// <summary>Steps that write, copy and delete objects.</summary>
 internal sealed class ObjectSteps(FuzzWorld world)

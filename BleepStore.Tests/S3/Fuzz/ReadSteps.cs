@@ -1,8 +1,8 @@
 using System.Globalization;
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 
-namespace BleepStore.Tests.Fuzz;
+namespace BleepStore.Tests.S3.Fuzz;
 
 /// <summary>Steps that read objects, their tags and lists, and that set those.</summary>
 internal sealed class ReadSteps(FuzzWorld world)

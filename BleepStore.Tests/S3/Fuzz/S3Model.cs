@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace BleepStore.Tests.Fuzz;
+namespace BleepStore.Tests.S3.Fuzz;
 
 /// <summary>What S3 holds, as the fuzzer believes: plain collections that no code of the server had a part in.</summary>
 internal sealed class S3Model

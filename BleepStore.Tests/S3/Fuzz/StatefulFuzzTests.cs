@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text;
 using BleepStore.S3.Operations;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Fuzz;
+namespace BleepStore.Tests.S3.Fuzz;
 
 /// <summary>
 /// Random sequences of requests, valid and broken, of every operation, beside a model of S3: statuses, error codes, bodies and listings are the

@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Fuzz;
+namespace BleepStore.Tests.S3.Fuzz;
 
 /// <summary>Steps on multipart uploads. Parts are small, so that a list of two is always refused for its first.</summary>
 internal sealed class UploadSteps(FuzzWorld world)

@@ -5,7 +5,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;
 
-namespace BleepStore.Tests.Identities;
+namespace BleepStore.Tests.S3.Identities;
 
 /// <summary>Session tokens: what is sealed comes back, and nothing else is opened.</summary>
 public sealed class SessionTokensTests

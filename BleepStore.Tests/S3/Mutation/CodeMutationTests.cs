@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using BleepStore.S3.Rules.Policies;
 
-namespace BleepStore.Tests.Mutation;
+namespace BleepStore.Tests.S3.Mutation;
 
 /// <summary>
 /// Every instruction at the heart of the policy engine and of the signer that can be turned round is turned round, one at a time, and the tests must

@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Mutation;
+namespace BleepStore.Tests.S3.Mutation;
 
 /// <summary>The changes that no test can tell from the original, by name, and why.</summary>
 internal static class ExplainedMutants

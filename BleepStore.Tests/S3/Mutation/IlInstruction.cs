@@ -2,7 +2,7 @@ using System.Reflection.Emit;
 using System.Reflection.Metadata;
 using System.Reflection.Metadata.Ecma335;
 
-namespace BleepStore.Tests.Mutation;
+namespace BleepStore.Tests.S3.Mutation;
 
 /// <summary>One instruction of a compiled method, as far as a change of it has to know.</summary>
 /// <param name="Code">What it does.</param>

@@ -4,7 +4,7 @@ using System.Reflection.Metadata;
 using System.Reflection.PortableExecutable;
 using System.Text.RegularExpressions;
 
-namespace BleepStore.Tests.Mutation;
+namespace BleepStore.Tests.S3.Mutation;
 
 /// <summary>One change of one instruction of a compiled assembly: a branch taken the other way, a comparison or a constant turned round.</summary>
 /// <param name="Method">Type and method.</param>

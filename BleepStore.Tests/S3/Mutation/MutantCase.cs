@@ -1,6 +1,6 @@
 using System.Reflection;
 
-namespace BleepStore.Tests.Mutation;
+namespace BleepStore.Tests.S3.Mutation;
 
 /// <summary>One case of a test class of copies: its name, and what it takes to run it.</summary>
 /// <param name="Name">Class, method, and the number of the row.</param>

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 
-namespace BleepStore.Tests.Mutation;
+namespace BleepStore.Tests.S3.Mutation;
 
 /// <summary>A <see cref="MutantWorker"/> and its process, which is started again when a change ended it or took too long or too much.</summary>
 internal sealed class MutantProcess(IReadOnlyList<string> testClasses) : IAsyncDisposable

@@ -5,7 +5,7 @@ using BleepStore.S3.Rules.Policies;
 using Xunit.Sdk;
 using Xunit.v3;
 
-namespace BleepStore.Tests.Mutation;
+namespace BleepStore.Tests.S3.Mutation;
 
 /// <summary>Runs the cases of test classes against a changed copy of the server's assembly, loaded beside the real one.</summary>
 internal sealed class MutantRun(byte[] server, IReadOnlyList<string> testClasses)

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Threading.Channels;
 
-namespace BleepStore.Tests.Mutation;
+namespace BleepStore.Tests.S3.Mutation;
 
 /// <summary>
 /// Tries changes one after the other in a process of its own: what runs in circles, fills the memory or the stack ends with the process. A line says

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Reflection.Metadata;
 
-namespace BleepStore.Tests.Mutation;
+namespace BleepStore.Tests.S3.Mutation;
 
 /// <summary>Tells where in the source an instruction of a compiled assembly was written.</summary>
 internal sealed class SourceLines(string assembly) : IDisposable

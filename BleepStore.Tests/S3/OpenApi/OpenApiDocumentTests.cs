@@ -4,9 +4,9 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using BleepStore.S3.Operations;
 using BleepStore.S3.Operations.OpenApi;
-using BleepStore.Tests.Golden;
+using BleepStore.Tests.Support.Golden;
 
-namespace BleepStore.Tests.OpenApi;
+namespace BleepStore.Tests.S3.OpenApi;
 
 /// <summary>The API document tells of every operation, and tools can read it.</summary>
 public sealed class OpenApiDocumentTests

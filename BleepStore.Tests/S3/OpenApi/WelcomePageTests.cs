@@ -1,7 +1,7 @@
 using System.Net;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.OpenApi;
+namespace BleepStore.Tests.S3.OpenApi;
 
 /// <summary>Who opens the endpoint in a browser reads what it is; programs get S3's answer.</summary>
 public sealed class WelcomePageTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>

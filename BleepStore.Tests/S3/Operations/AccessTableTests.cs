@@ -1,8 +1,9 @@
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Operations;
 using BleepStore.S3.Requests;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Which operation each permission of an access control list opens, for whom, and that it opens no other.</summary>
 public sealed class AccessTableTests : IAsyncLifetime

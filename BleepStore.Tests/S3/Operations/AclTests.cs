@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Xml.Linq;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Access control lists as they are given and shown: canned, in headers, in documents.</summary>
 public sealed class AclTests : IAsyncLifetime

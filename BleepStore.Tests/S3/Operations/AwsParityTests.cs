@@ -1,8 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Details of requests and responses that AWS does not document but that clients observe.</summary>
 public sealed class AwsParityTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>

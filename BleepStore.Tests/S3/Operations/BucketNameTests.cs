@@ -1,7 +1,8 @@
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>What a bucket may be called, where it may lie, and how a host can name it.</summary>
 public sealed class BucketNameTests

@@ -1,8 +1,9 @@
 using System.Net;
 using Amazon.S3;
 using Amazon.S3.Model;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>The life of a bucket through the SDK: made, found, described, listed, removed.</summary>
 public sealed class BucketTests

@@ -1,7 +1,8 @@
 using BleepStore.S3.Wire.Checksums;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Every checksum that S3 knows, wherever one can stand.</summary>
 public sealed class ChecksumTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>

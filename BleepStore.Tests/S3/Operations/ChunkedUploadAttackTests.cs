@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Text;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Broken <c>aws-chunked</c> uploads over the wire: each is refused with its own error, and nothing is stored.</summary>
 public sealed class ChunkedUploadAttackTests(ChunkedUploadAttackTests.Fixture fixture) : IClassFixture<ChunkedUploadAttackTests.Fixture>

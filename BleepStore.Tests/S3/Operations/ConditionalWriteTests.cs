@@ -1,6 +1,7 @@
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Writes and removals that hold only under a condition, alone, racing and repeated.</summary>
 public abstract class ConditionalWriteTests(ApiHost fixture)

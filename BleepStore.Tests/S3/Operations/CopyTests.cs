@@ -1,8 +1,9 @@
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Wire.Checksums;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>CopyObject: what is taken over, what is replaced, what is refused.</summary>
 public abstract class CopyTests(ApiHost fixture)

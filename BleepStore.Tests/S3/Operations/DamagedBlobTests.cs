@@ -1,6 +1,7 @@
 using BleepStore.Storage;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Bytes that rotted on disk: an error or a cut connection, never wrong bytes.</summary>
 public sealed class DamagedBlobTests(DurableApiHost fixture) : IClassFixture<DurableApiHost>

@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Xml.Linq;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>What clients parse of a refusal: the XML, the headers, the request id.</summary>
 public sealed class ErrorFormatTests : IAsyncLifetime

@@ -1,7 +1,8 @@
 using BleepStore.S3.Wire.Checksums;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>GetObjectAttributes: what is told of objects put whole and in parts, page by page, and what is refused.</summary>
 public abstract class GetObjectAttributesTests(ApiHost fixture)

@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Thousands of names at once, all different or all the same, wherever a request can carry names: answered soon, and refused where they are too many.</summary>
 [Collection(nameof(NonParallel))]

@@ -3,10 +3,11 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Wire.Checksums;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Small bodies are kept by the metadata: no blob is written for them, and nothing else about them differs.</summary>
 public sealed class InlineObjectTests(DurableApiHost fixture) : IClassFixture<DurableApiHost>

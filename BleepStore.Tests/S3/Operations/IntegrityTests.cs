@@ -1,6 +1,7 @@
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Digests that are sent, verified, stored and shown; and that whatever does not keep its promise stores nothing.</summary>
 public abstract class IntegrityTests(ApiHost fixture)

@@ -5,11 +5,12 @@ using BleepStore.S3.Operations;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Copies and completions that take long: white space keeps the connection alive, and an error stands in a 200 body.</summary>
 public sealed class LateAnswerTests

@@ -1,6 +1,7 @@
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Headers that travel in the query of a presigned link, as SDKs put them there.</summary>
 public sealed class LinkHeaderTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>

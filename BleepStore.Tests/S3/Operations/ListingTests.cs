@@ -1,7 +1,8 @@
 using System.Globalization;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Listings of both versions, compared with a plain computation over the same keys.</summary>
 public sealed class ListingTests(ListingTests.Fixture fixture) : IClassFixture<ListingTests.Fixture>

@@ -1,4 +1,6 @@
-namespace BleepStore.Tests.Api;
+using BleepStore.Tests.Support.Servers;
+
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Parameters, headers and values that belong to another request are refused in the words of S3, and nothing is done.</summary>
 public sealed class MisplacedParameterTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>

@@ -1,4 +1,6 @@
-namespace BleepStore.Tests.Api;
+using BleepStore.Tests.Support.Servers;
+
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>ListParts and ListMultipartUploads: order, pages, markers, prefixes.</summary>
 public abstract class MultipartListingTests(ApiHost fixture)

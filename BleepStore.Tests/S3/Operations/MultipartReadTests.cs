@@ -4,8 +4,9 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Wire.Checksums;
 using BleepStore.Storage;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Reads of objects that were uploaded in parts: by part, over the borders of parts, with checksums, of ten thousand parts.</summary>
 public abstract class MultipartReadTests(ApiHost fixture)

@@ -1,4 +1,6 @@
-namespace BleepStore.Tests.Api;
+using BleepStore.Tests.Support.Servers;
+
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Uploads in parts: what makes an object of them, what does not, and what becomes of the rest.</summary>
 public abstract class MultipartTests(ApiHost fixture)

@@ -1,6 +1,7 @@
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Whatever a client can send of headers, parameters and bodies, the answer is never that the server failed.</summary>
 public abstract class NoServerErrorTests(ApiHost fixture)

@@ -1,9 +1,10 @@
 using System.Security;
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Keys that attackers and careless clients send: each names exactly its own object, in every place where a key can stand.</summary>
 public sealed class ObjectNameTests : IAsyncLifetime

@@ -1,7 +1,8 @@
-using BleepStore.Tests.Encryption;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.S3.Encryption;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Ranges, response overrides and conditions of reads, in every form.</summary>
 public abstract class ObjectReadHandlerTests(ApiHost fixture)

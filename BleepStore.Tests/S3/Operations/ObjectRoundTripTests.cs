@@ -1,8 +1,9 @@
 using System.Text;
 using Amazon.S3;
 using Amazon.S3.Model;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>What an SDK user relies on first: bytes, headers and metadata come back as they went.</summary>
 public sealed class ObjectRoundTripTests

@@ -1,6 +1,7 @@
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>What a write stores and a read gives back: bytes, headers, metadata, classes.</summary>
 public abstract class ObjectWriteTests(ApiHost fixture)

@@ -1,6 +1,8 @@
 using BleepStore.S3.Wire.Checksums;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>UploadPartCopy: whole sources and strict ranges of them.</summary>
 public abstract class PartCopyTests(ApiHost fixture)
@@ -68,7 +70,7 @@ public abstract class PartCopyTests(ApiHost fixture)
         (await PutPartCopyAsync(bucket, id, 1, "source?versionId=null")).Status.ShouldBe(200);
     }
 
-    private static Task<Http.RawResponse> PutPartCopyAsync(
+    private static Task<RawResponse> PutPartCopyAsync(
         TestBucket bucket, string uploadId, int number, string source, (string Name, string Value)? header = null, string key = "key")
     {
         List<(string, string)> headers = [("x-amz-copy-source", $"{bucket.Name}/{source}")];

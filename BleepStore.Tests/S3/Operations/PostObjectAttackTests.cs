@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Text;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>What a form must not get past its policy, and bodies that are no form: refused, without effect.</summary>
 public sealed class PostObjectAttackTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>

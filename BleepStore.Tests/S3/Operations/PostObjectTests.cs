@@ -1,9 +1,10 @@
 using System.Globalization;
 using System.Text;
 using BleepStore.S3.Wire.Checksums;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>PostObject: what a browser's form can upload, and what it is answered with.</summary>
 public abstract class PostObjectTests(ApiHost fixture)

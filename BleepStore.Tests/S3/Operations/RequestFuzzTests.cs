@@ -2,9 +2,10 @@ using System.Globalization;
 using System.Text;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Operations;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>
 /// Random requests, valid and broken in every way, made from the definitions: whatever comes, the server answers soon and never with an error of

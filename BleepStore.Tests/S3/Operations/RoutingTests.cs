@@ -4,10 +4,11 @@ using BleepStore.S3.Operations;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Golden;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Golden;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Which operation every method, resource and subresource leads to: what does not exist is refused, never taken for something else.</summary>
 public sealed class RoutingTests

@@ -2,9 +2,10 @@ using System.Security.Cryptography;
 using System.Text;
 using BleepStore.S3.Operations;
 using BleepStore.S3.Requests;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>One valid request for every operation, made from its definition, so that a new operation is attacked without being asked.</summary>
 /// <param name="Bucket">A bucket that exists.</param>

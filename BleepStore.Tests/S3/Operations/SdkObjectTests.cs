@@ -2,8 +2,9 @@ using System.Net;
 using Amazon.S3;
 using Amazon.S3.Model;
 using Amazon.S3.Transfer;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>The same operations as a program sees them through the SDK, unconfigured but for the endpoint.</summary>
 public abstract class SdkObjectTests(ApiHost fixture)

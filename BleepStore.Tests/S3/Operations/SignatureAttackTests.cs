@@ -1,9 +1,10 @@
 using System.Globalization;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Requests;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Forged signatures against every operation and every payload form, over the wire: refused, without effect, nothing stored.</summary>
 [Slow]

@@ -1,7 +1,8 @@
 using System.Text;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>A body that is held back until another object stands under the key: what was authorised is not done to what came meanwhile.</summary>
 public sealed class StalledChangeTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>

@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Text;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Tags of objects: in a header, as a document, copied, counted, and refused where S3 refuses them.</summary>
 public abstract class TaggingTests(ApiHost fixture)

@@ -1,7 +1,8 @@
 using System.Globalization;
 using BleepStore.S3.Wire.Checksums;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Uploads that name no checksum algorithm: what their parts may come with, and what the object has in the end.</summary>
 public sealed class UnnamedAlgorithmTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>

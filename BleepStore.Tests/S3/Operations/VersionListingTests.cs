@@ -1,6 +1,8 @@
 using System.Globalization;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>ListObjectVersions as clients see it: shape, order, pages, prefixes and what is refused.</summary>
 public abstract class VersionListingTests(ApiHost fixture)
@@ -148,7 +150,7 @@ public abstract class VersionListingTests(ApiHost fixture)
 
         (await bucket.SendAsync("DELETE", null, "", null)).Status.ShouldBe(204);
 
-        Task<Http.RawResponse> ListAsync() => bucket.SendAsync("GET", null, "versions&max-keys=2" + more, null);
+        Task<RawResponse> ListAsync() => bucket.SendAsync("GET", null, "versions&max-keys=2" + more, null);
     }
 
     [Fact]

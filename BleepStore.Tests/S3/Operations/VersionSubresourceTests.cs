@@ -1,8 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Tags, access lists, copies and batch deletes of one version among others.</summary>
 public abstract class VersionSubresourceTests(ApiHost fixture)

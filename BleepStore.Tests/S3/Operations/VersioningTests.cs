@@ -1,6 +1,7 @@
 using System.Text;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>GetBucketVersioning, PutBucketVersioning, and versions of objects as clients see them: what PUT, GET, HEAD and DELETE tell and do in each state of a bucket.</summary>
 public abstract class VersioningTests(ApiHost fixture)

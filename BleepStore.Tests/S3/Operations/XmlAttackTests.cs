@@ -1,8 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.S3.Operations;
 
 /// <summary>Hostile XML to every operation that takes a document: refused soon, with bounded memory, without effect.</summary>
 [Collection(nameof(NonParallel))]

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using BleepStore.S3.Rules.Policies;
 
-namespace BleepStore.Tests.Policies;
+namespace BleepStore.Tests.S3.Policies;
 
 /// <summary>Every documented operator, with values that fulfil it, values that do not, and no value at all.</summary>
 public sealed class ConditionTests

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Rules.Policies.Minio;
 
-namespace BleepStore.Tests.Policies;
+namespace BleepStore.Tests.S3.Policies;
 
 /// <summary>The expected decisions were observed on a MinIO server. Statements use single quotes, and <c>~</c> stands for the S3 ARN prefix.</summary>
 public sealed class MinioPolicyTranslatorTests

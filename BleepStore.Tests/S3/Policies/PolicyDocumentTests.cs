@@ -1,6 +1,6 @@
 using BleepStore.S3.Rules.Policies;
 
-namespace BleepStore.Tests.Policies;
+namespace BleepStore.Tests.S3.Policies;
 
 /// <summary>What a policy says to a question: effects, actions, resources and principals, plain and negated.</summary>
 public sealed class PolicyDocumentTests

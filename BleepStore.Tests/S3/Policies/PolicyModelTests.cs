@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using BleepStore.S3.Rules.Policies;
 
-namespace BleepStore.Tests.Policies;
+namespace BleepStore.Tests.S3.Policies;
 
 /// <summary>Random policies and questions, answered by the engine and by a second one that was written to be obvious, not fast.</summary>
 [Slow]

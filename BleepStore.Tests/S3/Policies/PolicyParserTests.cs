@@ -1,6 +1,6 @@
 using BleepStore.S3.Rules.Policies;
 
-namespace BleepStore.Tests.Policies;
+namespace BleepStore.Tests.S3.Policies;
 
 /// <summary>What is no policy, and the sentence it is refused with.</summary>
 public sealed class PolicyParserTests

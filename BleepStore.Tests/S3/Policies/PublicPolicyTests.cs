@@ -1,6 +1,6 @@
 using BleepStore.S3.Rules.Policies;
 
-namespace BleepStore.Tests.Policies;
+namespace BleepStore.Tests.S3.Policies;
 
 /// <summary>Which policies are open to the public, as AWS defines it.</summary>
 public sealed class PublicPolicyTests

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using BleepStore.S3.Rules.Policies;
 
-namespace BleepStore.Tests.Policies;
+namespace BleepStore.Tests.S3.Policies;
 
 /// <summary>Condition keys of a test's choice, written <c>aws:SourceIp=10.0.0.1</c>; a key can come several times.</summary>
 internal sealed class TestKeys(params string[] pairs) : IConditionKeys

@@ -1,6 +1,6 @@
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.QueryApi;
+namespace BleepStore.Tests.S3.QueryApi;
 
 /// <summary>IAM behavior that provisioning tools rely on when they import, update and delete identities.</summary>
 public sealed class IamProvisioningTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>

@@ -1,6 +1,6 @@
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.QueryApi;
+namespace BleepStore.Tests.S3.QueryApi;
 
 /// <summary>What IAM refuses, with the sentences that AWS refuses it with.</summary>
 public sealed class IamRefusalTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>

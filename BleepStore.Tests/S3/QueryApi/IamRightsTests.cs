@@ -1,6 +1,6 @@
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.QueryApi;
+namespace BleepStore.Tests.S3.QueryApi;
 
 /// <summary>Actions on identities that take more than one right: renaming, and making with tags.</summary>
 public sealed class IamRightsTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>

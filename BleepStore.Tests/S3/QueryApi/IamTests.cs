@@ -1,7 +1,7 @@
 using System.Globalization;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.QueryApi;
+namespace BleepStore.Tests.S3.QueryApi;
 
 /// <summary>IAM as clients see it: users, keys, groups, roles, policies, their pages and their errors.</summary>
 public sealed class IamTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>

@@ -1,6 +1,6 @@
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.QueryApi;
+namespace BleepStore.Tests.S3.QueryApi;
 
 /// <summary>Managed policy versions and tags.</summary>
 public sealed class PolicyVersionTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>

@@ -1,6 +1,6 @@
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.QueryApi;
+namespace BleepStore.Tests.S3.QueryApi;
 
 /// <summary>A policy that names a user means that user: not who gets the name later, and still the one who gets another name.</summary>
 public sealed class PrincipalBindingTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>

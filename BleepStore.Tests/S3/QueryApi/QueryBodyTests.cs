@@ -1,8 +1,8 @@
 using System.Net.Sockets;
 using System.Text;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.QueryApi;
+namespace BleepStore.Tests.S3.QueryApi;
 
 /// <summary>Forms for IAM and STS that are none, and such that are not for them.</summary>
 public sealed class QueryBodyTests

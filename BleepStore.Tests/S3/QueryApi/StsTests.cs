@@ -1,7 +1,7 @@
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.QueryApi;
+namespace BleepStore.Tests.S3.QueryApi;
 
 /// <summary>STS as clients see it: who gets temporary credentials, what they may do, and when they end.</summary>
 public sealed class StsTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>

@@ -2,11 +2,11 @@ using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Identities.Oidc;
+using BleepStore.Tests.S3.Identities.Oidc;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.AspNetCore.Http;
 
-namespace BleepStore.Tests.QueryApi;
+namespace BleepStore.Tests.S3.QueryApi;
 
 /// <summary>AssumeRoleWithWebIdentity with a provider on this machine: who gets a session, what it may do, and who gets none.</summary>
 public sealed class WebIdentityTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>, IAsyncLifetime

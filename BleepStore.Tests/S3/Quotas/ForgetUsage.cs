@@ -1,7 +1,7 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 
-namespace BleepStore.Tests.Quotas;
+namespace BleepStore.Tests.S3.Quotas;
 
 /// <summary>Leaves a bucket without counters of versions and uploads, as an earlier release or a restore does.</summary>
 internal sealed record ForgetUsage(long BucketId) : MetadataCommand<bool>

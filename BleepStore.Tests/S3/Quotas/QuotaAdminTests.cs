@@ -5,11 +5,11 @@ using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Quotas;
+namespace BleepStore.Tests.S3.Quotas;
 
 /// <summary>The operator manages quotas with the CLI and the admin API, and sees usage in the metrics.</summary>
 public sealed class QuotaAdminTests

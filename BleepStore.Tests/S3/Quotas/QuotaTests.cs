@@ -2,11 +2,11 @@ using BleepStore.Events.Delivery;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Rules.Quotas;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Quotas;
+namespace BleepStore.Tests.S3.Quotas;
 
 /// <summary>Every S3 operation that stores data respects the bucket's quota.</summary>
 public sealed class QuotaTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>

@@ -1,6 +1,6 @@
 using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Tests.Http;
+namespace BleepStore.Tests.S3.Wire;
 
 /// <summary>Metadata beyond plain ASCII in the form that S3 gives it.</summary>
 public sealed class EncodedWordsTests

@@ -4,7 +4,7 @@ using System.Text;
 using System.Xml;
 using BleepStore.S3.Wire.Xml;
 
-namespace BleepStore.Tests.Xml;
+namespace BleepStore.Tests.S3.Wire;
 
 /// <summary>The writer of answers writes, after its declaration, byte for byte what the framework's writer would, for every character that a key can hold.</summary>
 public sealed class S3XmlWriterTests

@@ -1,8 +1,8 @@
 using BleepStore.Emulators;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Credentials;
+namespace BleepStore.Tests.Storage.CloudCredentials;
 
 /// <summary>Runs the server and its commands with each kind of AWS role.</summary>
 public sealed class AwsCredentialTests : IAsyncLifetime

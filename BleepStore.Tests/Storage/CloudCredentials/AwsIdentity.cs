@@ -3,11 +3,11 @@ using System.Text.Json;
 using System.Xml.Linq;
 using Amazon.Runtime;
 using Amazon.SecurityToken;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.AspNetCore.Http;
 using SessionKeys = Amazon.SecurityToken.Model.Credentials;
 
-namespace BleepStore.Tests.Credentials;
+namespace BleepStore.Tests.Storage.CloudCredentials;
 
 /// <summary>
 /// Adds STS, IAM Identity Center, and the container and instance endpoints to an <see cref="IdentityServer"/>. They return session credentials

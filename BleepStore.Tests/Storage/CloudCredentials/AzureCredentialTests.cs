@@ -4,11 +4,11 @@ using BleepStore.Emulators;
 using BleepStore.Metadata.Cosmos;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 using Microsoft.AspNetCore.Http;
 using Npgsql;
 
-namespace BleepStore.Tests.Credentials;
+namespace BleepStore.Tests.Storage.CloudCredentials;
 
 /// <summary>Runs the server with each kind of Microsoft Entra ID identity.</summary>
 public sealed class AzureCredentialTests : IAsyncLifetime

@@ -2,11 +2,11 @@ using System.Security.Cryptography;
 using Amazon.Runtime;
 using BleepStore.Api.Configuration;
 using BleepStore.Storage.CloudCredentials;
-using BleepStore.Tests.Configuration;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Api.Configuration;
+using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Tests.Credentials;
+namespace BleepStore.Tests.Storage.CloudCredentials;
 
 /// <summary>Tests that common mistakes either work or fail with an error that contains no secret.</summary>
 public sealed class CredentialMistakeTests

@@ -1,6 +1,6 @@
 using BleepStore.Storage.CloudCredentials;
 
-namespace BleepStore.Tests.Credentials;
+namespace BleepStore.Tests.Storage.CloudCredentials;
 
 /// <summary>Tests the timeout, sharing and error handling around SDK credential providers.</summary>
 public sealed class CredentialSourceTests

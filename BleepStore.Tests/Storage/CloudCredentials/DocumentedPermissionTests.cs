@@ -12,15 +12,15 @@ using BleepStore.Storage.Aws;
 using BleepStore.Storage.Azure;
 using BleepStore.Storage.Gateways;
 using BleepStore.Storage.Gcp;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Import;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Processes;
 using BleepStore.Tests.Storage.Gateways;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
+using BleepStore.Tests.Transfer.Import;
 using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Tests.Credentials;
+namespace BleepStore.Tests.Storage.CloudCredentials;
 
 /// <summary>Runs every operation of each integration with the permissions in <c>docs/cloud-credentials.md</c>.</summary>
 public sealed class DocumentedPermissionTests

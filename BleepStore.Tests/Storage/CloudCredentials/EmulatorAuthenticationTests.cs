@@ -3,7 +3,7 @@ using BleepStore.Storage;
 using BleepStore.Storage.Azure;
 using BleepStore.Tests.Storage.Gateways;
 
-namespace BleepStore.Tests.Credentials;
+namespace BleepStore.Tests.Storage.CloudCredentials;
 
 /// <summary>Verifies that the emulators cannot hide missing or incorrect credentials.</summary>
 public sealed class EmulatorAuthenticationTests

@@ -5,12 +5,12 @@ using System.Text.Json;
 using BleepStore.Api.Startup;
 using BleepStore.Emulators;
 using BleepStore.Storage.CloudCredentials;
-using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.AspNetCore.Http;
 
-namespace BleepStore.Tests.Credentials;
+namespace BleepStore.Tests.Storage.CloudCredentials;
 
 /// <summary>Runs Firestore and Cloud Storage with Google credentials files and the metadata server.</summary>
 public sealed class GoogleCredentialTests : IAsyncLifetime

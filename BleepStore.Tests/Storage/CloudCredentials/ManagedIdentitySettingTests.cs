@@ -1,7 +1,7 @@
 using BleepStore.Api.Configuration;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Credentials;
+namespace BleepStore.Tests.Storage.CloudCredentials;
 
 /// <summary>Tests the validation of <c>use_managed_identity</c>.</summary>
 public sealed class ManagedIdentitySettingTests

@@ -1,9 +1,9 @@
 using System.Net;
 using Amazon.S3;
-using BleepStore.Tests.Processes;
 using BleepStore.Tests.Storage.Gateways;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Credentials;
+namespace BleepStore.Tests.Storage.CloudCredentials;
 
 /// <summary>Runs a server through an identity outage. It uses a separate process because the SDKs read process-wide environment variables.</summary>
 internal static class RenewalScenario

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using BleepStore.Metadata.Firestore.Api;
 using Microsoft.AspNetCore.Http;
 
-namespace BleepStore.Tests.Credentials;
+namespace BleepStore.Tests.Storage.CloudCredentials;
 
 /// <summary>Maps requests to the permissions that each cloud requires. An unknown request maps to a permission that is never granted.</summary>
 internal static class RequiredPermissions

@@ -1,8 +1,9 @@
 using BleepStore.Storage;
 using BleepStore.Storage.Aws;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Background;
-using BleepStore.Tests.Encryption;
+using BleepStore.Tests.Maintenance.Background;
+using BleepStore.Tests.S3.Encryption;
+using BleepStore.Tests.S3.Operations;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Storage.Gateways;
 

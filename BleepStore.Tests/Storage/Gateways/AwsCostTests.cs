@@ -3,8 +3,8 @@ using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Storage.Aws;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Storage.Gateways;

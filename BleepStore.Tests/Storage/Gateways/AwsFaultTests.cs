@@ -2,7 +2,7 @@ using Amazon.Runtime;
 using Amazon.S3;
 using BleepStore.Storage.Aws;
 using BleepStore.Storage.Gateways;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Storage.Gateways;
 

@@ -3,8 +3,8 @@ using Amazon.S3.Model;
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Startup;
 using BleepStore.Storage;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Storage.Gateways;
 

@@ -1,6 +1,6 @@
 using BleepStore.Storage.Aws;
 using BleepStore.Storage.Gateways;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Storage.Gateways;
 

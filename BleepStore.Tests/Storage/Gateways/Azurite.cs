@@ -1,7 +1,7 @@
 using Azure.Storage.Blobs;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Storage.Gateways;
 

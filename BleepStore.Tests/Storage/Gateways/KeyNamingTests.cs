@@ -6,7 +6,7 @@ using BleepStore.Storage.Aws;
 using BleepStore.Storage.Azure;
 using BleepStore.Storage.Gateways;
 using BleepStore.Storage.Gcp;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Storage.Gateways;
 

@@ -1,7 +1,7 @@
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Storage.Gateways;
 

@@ -1,7 +1,8 @@
 using BleepStore.Storage;
 using BleepStore.Storage.Sqlite;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Background;
+using BleepStore.Tests.Maintenance.Background;
+using BleepStore.Tests.S3.Operations;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Storage.Gateways;
 

@@ -5,7 +5,7 @@ using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Gateways;
 using BleepStore.Storage.Sqlite;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Storage.Gateways;
 

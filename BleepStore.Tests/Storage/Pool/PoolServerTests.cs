@@ -9,7 +9,7 @@ using BleepStore.Maintenance.Integrity;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Storage.Pool;

@@ -1,15 +1,15 @@
-using BleepStore.Tests.Repository;
+using BleepStore.Tests.Support.Repository;
 
-namespace BleepStore.Tests.Golden;
+namespace BleepStore.Tests.Support.Golden;
 
 /// <summary>Compares text with a file of the repository. <c>UPDATE_GOLDEN=1</c> rewrites the file instead; CI refuses that.</summary>
 internal static class GoldenFile
 {
     /// <summary>Fails where the text is not that of the golden file.</summary>
-    /// <param name="name">Path below BleepStore.Tests/Golden.</param>
+    /// <param name="name">Path below BleepStore.Tests/Support/Golden.</param>
     /// <param name="actual">What the code says now.</param>
     public static void ShouldMatch(string name, string actual)
-        => ShouldMatchAt(RepositoryFiles.Absolute(Path.Combine("BleepStore.Tests", "Golden", name)), actual);
+        => ShouldMatchAt(RepositoryFiles.Absolute(Path.Combine("BleepStore.Tests", "Support", "Golden", name)), actual);
 
     /// <summary>Compares with a file anywhere.</summary>
     public static void ShouldMatchAt(string path, string actual)

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 
-namespace BleepStore.Tests.Http;
+namespace BleepStore.Tests.Support.Http;
 
 /// <summary>Writes bytes to a socket and reads one answer: for requests that no HTTP client would send.</summary>
 internal static class RawClient

@@ -2,7 +2,7 @@ using System.Text;
 using System.Xml;
 using System.Xml.Linq;
 
-namespace BleepStore.Tests.Http;
+namespace BleepStore.Tests.Support.Http;
 
 /// <summary>An HTTP answer as it came over the socket.</summary>
 /// <param name="Status">Status code; 0 when the connection was cut without an answer.</param>

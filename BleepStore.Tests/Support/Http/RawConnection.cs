@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 
-namespace BleepStore.Tests.Http;
+namespace BleepStore.Tests.Support.Http;
 
 /// <summary>One TCP connection to a server, for what no HTTP client would send or show.</summary>
 internal sealed class RawConnection : IDisposable

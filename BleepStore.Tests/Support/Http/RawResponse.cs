@@ -3,7 +3,7 @@ using System.Text;
 using System.Xml;
 using System.Xml.Linq;
 
-namespace BleepStore.Tests.Http;
+namespace BleepStore.Tests.Support.Http;
 
 /// <summary>A response as it came over the wire: nothing normalised, nothing hidden.</summary>
 internal sealed class RawResponse

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace BleepStore.Tests.Http;
+namespace BleepStore.Tests.Support.Http;
 
 /// <summary>A browser's form upload, built field after field, signed, spoiled, and written into a request.</summary>
 internal sealed class TestForm

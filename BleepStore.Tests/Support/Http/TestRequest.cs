@@ -6,7 +6,7 @@ using BleepStore.S3.Wire.Protocol;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Primitives;
 
-namespace BleepStore.Tests.Http;
+namespace BleepStore.Tests.Support.Http;
 
 /// <summary>A request as raw text, to be signed, spoiled, and given to the verifier or written to a socket byte for byte.</summary>
 internal sealed class TestRequest(string method, string target, string host = "127.0.0.1:9000")

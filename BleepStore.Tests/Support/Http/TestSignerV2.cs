@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 
-namespace BleepStore.Tests.Http;
+namespace BleepStore.Tests.Support.Http;
 
 /// <summary>Signs requests with the old Signature Version 2, as boto and s3cmd still do. Shares no code with the server.</summary>
 internal sealed class TestSignerV2(string accessKey, string secret)

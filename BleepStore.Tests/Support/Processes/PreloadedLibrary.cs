@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Processes;
+namespace BleepStore.Tests.Support.Processes;
 
 /// <summary>Compiles the C libraries that tests load into a server before all others.</summary>
 internal static class PreloadedLibrary

@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Processes;
+namespace BleepStore.Tests.Support.Processes;
 
 /// <summary>Keeps what a process wrote, line by line, so that a failure can show it. Safe from several threads.</summary>
 internal sealed class ProcessLog

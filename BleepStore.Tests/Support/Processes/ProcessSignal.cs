@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 
-namespace BleepStore.Tests.Processes;
+namespace BleepStore.Tests.Support.Processes;
 
 /// <summary>Sends the signals that .NET's <see cref="Process"/> cannot send, to one process by its id.</summary>
 internal static partial class ProcessSignal

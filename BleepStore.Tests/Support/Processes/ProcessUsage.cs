@@ -3,7 +3,7 @@ using System.Reflection;
 using Aspire.Hosting.Testing;
 using Mono.Cecil;
 
-namespace BleepStore.Tests.Processes;
+namespace BleepStore.Tests.Support.Processes;
 
 /// <summary>Finds the tests that can start a process or require an installed program, by following calls within the test assembly.</summary>
 internal sealed class ProcessUsage : IDisposable

@@ -1,6 +1,6 @@
 using System.Reflection;
 
-namespace BleepStore.Tests.Processes;
+namespace BleepStore.Tests.Support.Processes;
 
 /// <summary>Where the working copy, its scripts and the server's executable lie, seen from the running test assembly.</summary>
 internal static class RepositoryPaths

@@ -3,7 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 
-namespace BleepStore.Tests.Processes;
+namespace BleepStore.Tests.Support.Processes;
 
 /// <summary>
 /// The real server as a process of its own, with a data directory that outlives it: start, stop, kill and start again.

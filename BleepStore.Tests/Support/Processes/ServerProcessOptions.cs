@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Processes;
+namespace BleepStore.Tests.Support.Processes;
 
 /// <summary>What a server under test is started with; the defaults give a store of its own on free loopback ports.</summary>
 internal sealed record ServerProcessOptions

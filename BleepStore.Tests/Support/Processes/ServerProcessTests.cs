@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace BleepStore.Tests.Processes;
+namespace BleepStore.Tests.Support.Processes;
 
 /// <summary>What the tests of whole processes stand on: a server that starts, ends by each signal and starts again on its data.</summary>
 public sealed class ServerProcessTests

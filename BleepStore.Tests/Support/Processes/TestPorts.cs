@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace BleepStore.Tests.Processes;
+namespace BleepStore.Tests.Support.Processes;
 
 /// <summary>
 /// Allocates loopback ports for servers that cannot listen on port 0. The ports are below the ephemeral range, so the operating system

@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Processes;
+namespace BleepStore.Tests.Support.Processes;
 
 /// <summary>Handles missing test dependencies.</summary>
 internal static class TestRequirement

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 
-namespace BleepStore.Tests.Processes;
+namespace BleepStore.Tests.Support.Processes;
 
 /// <summary>A command to run to its end: program, arguments, surroundings and the time it may take.</summary>
 internal sealed record ToolCommand(string FileName, params IReadOnlyList<string> Arguments)

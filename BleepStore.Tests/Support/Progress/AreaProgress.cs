@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace BleepStore.Tests.Progress;
+namespace BleepStore.Tests.Support.Progress;
 
 /// <summary>Tracks test progress by area. An area is a top-level folder of the test project.</summary>
 /// <param name="classes">The number of test classes in each area. An area is done when all of them have finished.</param>

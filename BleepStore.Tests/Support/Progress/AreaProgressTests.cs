@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Progress;
+namespace BleepStore.Tests.Support.Progress;
 
 /// <summary>Tests the progress output of a test run.</summary>
 public sealed class AreaProgressTests

@@ -1,13 +1,13 @@
 using System.Collections.Concurrent;
 using System.Reflection;
-using BleepStore.Tests.Progress;
+using BleepStore.Tests.Support.Progress;
 using Xunit.Runner.Common;
 using Xunit.Sdk;
 using Xunit.v3;
 
 [assembly: RegisterRunnerReporter(typeof(AreaReporter))]
 
-namespace BleepStore.Tests.Progress;
+namespace BleepStore.Tests.Support.Progress;
 
 /// <summary>
 /// Adds a progress line every 30 seconds and a final list of failed tests to the default output. <c>test.sh</c> selects it with <c>-reporter areas</c>.

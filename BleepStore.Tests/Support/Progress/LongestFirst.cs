@@ -1,18 +1,18 @@
 using System.Collections.Immutable;
 using BleepStore.Tests.AppHost;
-using BleepStore.Tests.Clients;
-using BleepStore.Tests.Clients.Cli;
 using BleepStore.Tests.Cluster;
-using BleepStore.Tests.Crash;
+using BleepStore.Tests.EndToEnd.Clients;
+using BleepStore.Tests.EndToEnd.Clients.Cli;
+using BleepStore.Tests.EndToEnd.Formats;
+using BleepStore.Tests.EndToEnd.OpenTofu;
 using BleepStore.Tests.Events;
-using BleepStore.Tests.Formats;
-using BleepStore.Tests.OpenTofu;
-using BleepStore.Tests.Progress;
+using BleepStore.Tests.Faults.Crash;
+using BleepStore.Tests.Support.Progress;
 using Xunit.v3;
 
 [assembly: TestCollectionOrderer(typeof(LongestFirst))]
 
-namespace BleepStore.Tests.Progress;
+namespace BleepStore.Tests.Support.Progress;
 
 /// <summary>Starts the longest test classes first so that none of them runs alone at the end.</summary>
 public sealed class LongestFirst : ITestCollectionOrderer

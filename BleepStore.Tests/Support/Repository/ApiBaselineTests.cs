@@ -1,6 +1,6 @@
 using System.Xml.Linq;
 
-namespace BleepStore.Tests.Repository;
+namespace BleepStore.Tests.Support.Repository;
 
 /// <summary>ApiCompat checks only the projects that have a baseline, so a missing file would silently disable the check.</summary>
 public sealed class ApiBaselineTests

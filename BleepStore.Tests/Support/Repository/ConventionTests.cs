@@ -4,7 +4,7 @@ using System.Xml.Linq;
 using BleepStore.S3.Operations;
 using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Tests.Repository;
+namespace BleepStore.Tests.Support.Repository;
 
 /// <summary>The rules of the repository that a compiler does not know.</summary>
 public sealed class ConventionTests
@@ -77,7 +77,7 @@ public sealed class ConventionTests
     [Fact]
     public void Every_operation_is_tested()
     {
-        string[] tables = ["BleepStore.Tests/Repository/", "BleepStore.Tests/OpenApi/", "BleepStore.Tests/Documentation/", "BleepStore.Tests/Observability/"];
+        string[] tables = ["BleepStore.Tests/Support/Repository/", "BleepStore.Tests/S3/OpenApi/", "BleepStore.Tests/EndToEnd/Documentation/", "BleepStore.Tests/Api/Observability/"];
         var tests = RepositoryFiles.Find(".cs", "BleepStore.Tests")
             .Where(path => !tables.Any(table => RepositoryFiles.Relative(path).StartsWith(table, StringComparison.Ordinal)))
             .Select(File.ReadAllText)

@@ -1,7 +1,7 @@
 using Mono.Cecil;
 using Mono.Cecil.Cil;
 
-namespace BleepStore.Tests.Repository;
+namespace BleepStore.Tests.Support.Repository;
 
 /// <summary>
 /// Lists each project's layers, lowest first. Code may depend on its own layer and lower ones. A layer is a comma-separated list of folders, where <c>.</c> is the

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace BleepStore.Tests.Repository;
+namespace BleepStore.Tests.Support.Repository;
 
 /// <summary>Operators filter and alert on log event IDs, so each ID must identify one message.</summary>
 public sealed class LogEventIdTests

@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Repository;
+namespace BleepStore.Tests.Support.Repository;
 
 /// <summary>The files of the repository that these tests were built from, without what builds leave behind.</summary>
 internal static class RepositoryFiles

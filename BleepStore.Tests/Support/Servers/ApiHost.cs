@@ -2,7 +2,7 @@ using BleepStore.Metadata;
 using BleepStore.Storage;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.Support.Servers;
 
 /// <summary>One server for all tests of a class; each makes a bucket of its own.</summary>
 public abstract class ApiHost(TestEngines engines) : IAsyncLifetime

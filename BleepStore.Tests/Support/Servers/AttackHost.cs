@@ -3,12 +3,12 @@ using System.Text;
 using BleepStore.Metadata.Listing;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
-using BleepStore.Tests.Access;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.S3.Authorization;
+using BleepStore.Tests.Support.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.Support.Servers;
 
 /// <summary>A test host with credentials of every kind, raw requests, and a picture of all that is stored.</summary>
 public sealed class AttackHost : IAsyncLifetime

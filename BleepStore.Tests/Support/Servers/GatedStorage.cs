@@ -1,6 +1,6 @@
 using BleepStore.Storage;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.Support.Servers;
 
 /// <summary>A storage whose copies and writes wait for the test, and fail when it says so: how a slow or broken disk looks to a request.</summary>
 internal sealed class GatedStorage(IObjectStorage inner) : IObjectStorage

@@ -20,7 +20,7 @@ using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Local.Packs;
 using BleepStore.Storage.Memory;
-using BleepStore.Tests.Encryption;
+using BleepStore.Tests.S3.Encryption;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
@@ -29,7 +29,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.Support.Servers;
 
 /// <summary>Which engines a test host runs on.</summary>
 public enum TestEngines

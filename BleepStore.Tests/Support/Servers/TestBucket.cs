@@ -4,10 +4,10 @@ using System.Text;
 using BleepStore.Maintenance.Presence;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Checksums;
-using BleepStore.Tests.Http;
+using BleepStore.Tests.Support.Http;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Api;
+namespace BleepStore.Tests.Support.Servers;
 
 /// <summary>A fresh bucket on a test host, and the requests that tests make of it: signed, sent and read byte for byte.</summary>
 internal sealed class TestBucket

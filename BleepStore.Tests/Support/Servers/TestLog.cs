@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Support.Servers;
 
 /// <summary>Keeps every log line of a server under test.</summary>
 public sealed class TestLog : ILoggerProvider

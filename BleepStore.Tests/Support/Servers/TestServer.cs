@@ -3,7 +3,7 @@ using Amazon.S3;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Hosting;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Support.Servers;
 
 /// <summary>
 /// The whole server in this process on free ports, over memory or over a temporary directory; or, with <c>BLEEPSTORE_TEST_ENDPOINT</c>,

@@ -7,7 +7,7 @@ using BleepStore.Storage.Pool.Disks;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
-namespace BleepStore.Tests.Hosting;
+namespace BleepStore.Tests.Support.Servers;
 
 /// <summary>How a test wants its server. By default everything is in memory, on free ports, with the well-known credentials.</summary>
 public sealed class TestServerOptions

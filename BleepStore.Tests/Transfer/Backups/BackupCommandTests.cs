@@ -9,13 +9,12 @@ using BleepStore.Api.Store;
 using BleepStore.Api.Store.Restore;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata.Commands;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Integrity;
+using BleepStore.Tests.Maintenance.Integrity;
+using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Backups;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Backups;
+namespace BleepStore.Tests.Transfer.Backups;
 
 /// <summary><c>backup</c> and <c>restore</c> as users run them, on real servers and files.</summary>
 public sealed class BackupCommandTests : IDisposable

@@ -3,10 +3,10 @@ using System.Text.Json.Nodes;
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Api.Startup;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Integrity;
+using BleepStore.Tests.Maintenance.Integrity;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Backups;
+namespace BleepStore.Tests.Transfer.Backups;
 
 /// <summary>A store, a folder for its backups and an empty place, between which the commands work as a user runs them.</summary>
 internal sealed class BackupFixture : IDisposable

@@ -1,8 +1,8 @@
 using BleepStore.Api.Startup;
-using BleepStore.Tests.Integrity;
-using BleepStore.Tests.Ownership;
+using BleepStore.Tests.Maintenance.Integrity;
+using BleepStore.Tests.Maintenance.Ownership;
 
-namespace BleepStore.Tests.Backups;
+namespace BleepStore.Tests.Transfer.Backups;
 
 /// <summary>Backups of stores that are rolled back or separated from their root key.</summary>
 public sealed class BackupRecoveryTests : IDisposable
@@ -17,13 +17,13 @@ public sealed class BackupRecoveryTests : IDisposable
     public async Task A_rolled_back_store_that_catches_up_does_not_prune_the_lost_history()
     {
         await _fixture.Source.ServeOneObjectAsync();
-        Deployment.CopyDirectory(_fixture.Source.Data, _fixture.Restored.Data);
+        TestDeployment.CopyDirectory(_fixture.Source.Data, _fixture.Restored.Data);
         await _fixture.Source.ServeAsync(client => IntegrityFixture.PutAsync(client, "lost"));
         await _fixture.BackUpAsync(server: null);
         var lost = Snapshots.Single();
 
         Directory.Delete(_fixture.Source.Data, recursive: true);
-        Deployment.CopyDirectory(_fixture.Restored.Data, _fixture.Source.Data);
+        TestDeployment.CopyDirectory(_fixture.Restored.Data, _fixture.Source.Data);
         await _fixture.Source.ServeAsync(client => IntegrityFixture.PutAsync(client, "b"));
         await ShouldKeepAsync(lost);
     }

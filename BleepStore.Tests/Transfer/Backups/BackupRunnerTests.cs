@@ -1,12 +1,12 @@
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Targets;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Backups;
+namespace BleepStore.Tests.Transfer.Backups;
 
 /// <summary>Incremental backups of a running server.</summary>
 public sealed class BackupRunnerTests : BackupTest

@@ -5,13 +5,12 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Targets;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Backups;
+namespace BleepStore.Tests.Transfer.Backups;
 
 /// <summary>Backups and prunes on targets that are corrupt, shared or in use.</summary>
 public sealed class BackupSafetyTests : BackupTest

@@ -1,11 +1,11 @@
 using System.Text.Json.Nodes;
 using BleepStore.Common;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Integrity;
+using BleepStore.Tests.Maintenance.Integrity;
+using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Backups;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Backups;
+namespace BleepStore.Tests.Transfer.Backups;
 
 /// <summary>Scheduled backups, their monitoring, and long durations.</summary>
 public sealed class BackupScheduleTests

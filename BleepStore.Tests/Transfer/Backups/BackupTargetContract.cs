@@ -1,9 +1,8 @@
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Storage.Gateways;
+using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Tests.Backups;
+namespace BleepStore.Tests.Transfer.Backups;
 
 /// <summary>What every target of backups promises.</summary>
 public abstract class BackupTargetContract : IAsyncLifetime

@@ -4,13 +4,12 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Targets;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Backups;
+namespace BleepStore.Tests.Transfer.Backups;
 
 /// <summary>Provides an in-process server and an in-memory backup target.</summary>
 public abstract class BackupTest : IAsyncLifetime

@@ -1,6 +1,6 @@
 using BleepStore.Storage;
 
-namespace BleepStore.Tests.Backups;
+namespace BleepStore.Tests.Transfer.Backups;
 
 /// <summary>Compares the bitmap with a reference implementation.</summary>
 public sealed class BlobIdSetTests

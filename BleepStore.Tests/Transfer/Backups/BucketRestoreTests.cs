@@ -3,15 +3,14 @@ using Amazon.S3.Model;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Rules.Quotas;
-using BleepStore.Tests.Api;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Integrity;
+using BleepStore.Tests.Maintenance.Integrity;
+using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Buckets;
 using BleepStore.Transfer.Backups.Targets;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Backups;
+namespace BleepStore.Tests.Transfer.Backups;
 
 /// <summary>Restores of a bucket or prefix into a running store. Every restore is followed by a consistency check.</summary>
 public sealed class BucketRestoreTests : BackupTest

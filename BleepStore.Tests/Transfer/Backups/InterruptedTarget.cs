@@ -1,6 +1,6 @@
 using BleepStore.Transfer.Backups.Targets;
 
-namespace BleepStore.Tests.Backups;
+namespace BleepStore.Tests.Transfer.Backups;
 
 /// <summary>An in-memory backup target with fault injection.</summary>
 internal sealed class InterruptedTarget : IBackupTarget

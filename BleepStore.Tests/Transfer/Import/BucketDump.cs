@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using Amazon.S3;
 using Amazon.S3.Model;
 
-namespace BleepStore.Tests.Import;
+namespace BleepStore.Tests.Transfer.Import;
 
 /// <summary>Describes a bucket as the AWS SDK sees it. It shares no code with the import, so equal descriptions are independent evidence.</summary>
 internal static class BucketDump

@@ -3,13 +3,13 @@ using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Metadata;
-using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Storage.Gateways;
+using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Import;
 using Microsoft.Extensions.DependencyInjection;
-using static BleepStore.Tests.Import.ImportFixture;
+using static BleepStore.Tests.Transfer.Import.ImportFixture;
 
-namespace BleepStore.Tests.Import;
+namespace BleepStore.Tests.Transfer.Import;
 
 /// <summary>Tests what a first import preserves, and how it reports the rest.</summary>
 public sealed class BucketImportTests(ImportFixture fixture) : IClassFixture<ImportFixture>

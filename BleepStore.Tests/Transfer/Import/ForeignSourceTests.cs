@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Import;
+namespace BleepStore.Tests.Transfer.Import;
 
 /// <summary>Tests the import against behavior that only other servers have.</summary>
 public sealed class ForeignSourceTests(ImportFixture fixture) : IClassFixture<ImportFixture>

@@ -3,11 +3,11 @@ using System.Text;
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Api.CommandLine;
-using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Storage;
+using BleepStore.Tests.Support.Servers;
 using Algorithm = BleepStore.S3.Wire.Checksums.ChecksumAlgorithm;
 
-namespace BleepStore.Tests.Import;
+namespace BleepStore.Tests.Transfer.Import;
 
 /// <summary>Two in-process servers, and the <c>import</c> command between them.</summary>
 public sealed class ImportFixture : IAsyncLifetime

@@ -10,15 +10,15 @@ using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Operations.Import;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Migration;
 using BleepStore.Tests.Minio;
-using BleepStore.Tests.QueryApi;
+using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Storage.Gateways;
+using BleepStore.Tests.Support.Servers;
+using BleepStore.Tests.Transfer.Migration;
 using BleepStore.Transfer.Import;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Import;
+namespace BleepStore.Tests.Transfer.Import;
 
 /// <summary>Tests that the state written by <c>import</c> and <c>import iam</c> survives every way of moving a store.</summary>
 public sealed class ImportedStateTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>, IDisposable

@@ -4,13 +4,13 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Pipeline;
 using BleepStore.Tests.Events.Brokers;
-using BleepStore.Tests.Hosting;
-using BleepStore.Tests.Processes;
 using BleepStore.Tests.Storage.Gateways;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Import;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Import;
+namespace BleepStore.Tests.Transfer.Import;
 
 /// <summary>Imports a real MinIO server.</summary>
 public sealed class MinioImportTests

@@ -1,11 +1,11 @@
 using System.Text.Json.Nodes;
 using BleepStore.Events.Delivery;
 using BleepStore.Tests.Events;
-using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Minio;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Import;
+namespace BleepStore.Tests.Transfer.Import;
 
 /// <summary>Imports MinIO's own lifecycle actions and notification rules.</summary>
 public sealed class MinioModeImportTests(MinioModeFixture fixture) : IClassFixture<MinioModeFixture>

@@ -1,10 +1,10 @@
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Storage.Gateways;
-using static BleepStore.Tests.Import.ImportFixture;
+using BleepStore.Tests.Support.Servers;
+using static BleepStore.Tests.Transfer.Import.ImportFixture;
 
-namespace BleepStore.Tests.Import;
+namespace BleepStore.Tests.Transfer.Import;
 
 /// <summary>Tests how a later run merges changes at the source with local changes.</summary>
 public sealed class RepeatedImportTests(ImportFixture fixture) : IClassFixture<ImportFixture>

@@ -1,9 +1,9 @@
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Tests.Storage.Gateways;
-using static BleepStore.Tests.Import.ImportFixture;
+using static BleepStore.Tests.Transfer.Import.ImportFixture;
 
-namespace BleepStore.Tests.Import;
+namespace BleepStore.Tests.Transfer.Import;
 
 /// <summary>Fills a server with one of everything that both MinIO and BleepStore can store.</summary>
 internal static class SampleBuckets

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 
-namespace BleepStore.Tests.Migration;
+namespace BleepStore.Tests.Transfer.Migration;
 
 /// <summary>Exports that were re-saved, corrupted, or written without secrets.</summary>
 public sealed class MetaImportFileTests : MigrationTest

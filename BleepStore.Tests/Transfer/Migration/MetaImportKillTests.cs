@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Migration;
+namespace BleepStore.Tests.Transfer.Migration;
 
 /// <summary>Imports that are killed or that meet a running server.</summary>
 public sealed class MetaImportKillTests : MigrationTest

@@ -1,7 +1,7 @@
 using Amazon.S3;
 using Amazon.S3.Model;
 
-namespace BleepStore.Tests.Migration;
+namespace BleepStore.Tests.Transfer.Migration;
 
 /// <summary>Imports into a database that already has rows.</summary>
 public sealed class MetaImportRepeatTests : MigrationTest

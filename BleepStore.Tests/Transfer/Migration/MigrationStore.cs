@@ -1,10 +1,10 @@
 using BleepStore.Api.CommandLine;
-using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Migration;
+namespace BleepStore.Tests.Transfer.Migration;
 
 /// <summary>One side of a migration: a metadata database and root key of its own, over storage that both sides share.</summary>
 internal sealed class MigrationStore(string root, string name)

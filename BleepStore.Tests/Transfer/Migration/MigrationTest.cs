@@ -3,10 +3,10 @@ using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Api.Startup;
 using BleepStore.Maintenance.Background;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Migration;
+namespace BleepStore.Tests.Transfer.Migration;
 
 /// <summary>A source store, an empty target and an export file for tests of <c>meta import</c>.</summary>
 public abstract class MigrationTest : IDisposable

@@ -1,13 +1,13 @@
 using System.Globalization;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Tests.Api.Pairs;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.S3.Operations.Pairs;
 using BleepStore.Tests.Storage;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Migration;
+namespace BleepStore.Tests.Transfer.Migration;
 
 /// <summary>Stores that move: their metadata to another engine, their buckets to another server.</summary>
 public sealed class MoveTests

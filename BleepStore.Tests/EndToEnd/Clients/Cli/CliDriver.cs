@@ -2,10 +2,10 @@ using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using BleepStore.Tests.Processes;
-using BleepStore.Tests.Repository;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Repository;
 
-namespace BleepStore.Tests.Clients.Cli;
+namespace BleepStore.Tests.EndToEnd.Clients.Cli;
 
 /// <summary>
 /// The installed AWS CLI as one process that runs many commands: its own driver, parsing, signing and formatting, without the second that each start of it takes.
@@ -34,7 +34,7 @@ internal sealed class CliDriver : IAsyncDisposable
         if (check.ExitCode != 0)
             TestRequirement.Missing($"The AWS CLI is not installed for {Python}. Install the awscli package.");
 
-        var start = new ProcessStartInfo(Python, [RepositoryFiles.Absolute("BleepStore.Tests/Clients/scripts/aws_cli.py")])
+        var start = new ProcessStartInfo(Python, [RepositoryFiles.Absolute("BleepStore.Tests/EndToEnd/Clients/scripts/aws_cli.py")])
         {
             WorkingDirectory = directory,
             UseShellExecute = false,

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
-using BleepStore.Tests.Aws;
+using BleepStore.Tests.S3.Conformance;
 
-namespace BleepStore.Tests.Clients.Cli;
+namespace BleepStore.Tests.EndToEnd.Clients.Cli;
 
 /// <summary>Compares what the CLI printed with what a story expects: the same fields, neither fewer nor more.</summary>
 internal static class CliJson

@@ -1,7 +1,7 @@
-using BleepStore.Tests.Identities.Oidc;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.S3.Identities.Oidc;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Clients.Cli;
+namespace BleepStore.Tests.EndToEnd.Clients.Cli;
 
 /// <summary>
 /// The server that stories run against, with a second account, keys for SSE-KMS, and SSE-C over plain HTTP; and an OpenID Connect provider, which a story

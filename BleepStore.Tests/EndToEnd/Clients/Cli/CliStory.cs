@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Clients.Cli;
+namespace BleepStore.Tests.EndToEnd.Clients.Cli;
 
 /// <summary>What people do with the AWS CLI, told as a session in a shell: each command sees what the ones before it left.</summary>
 /// <param name="Area">Name of its file below Golden/Cli.</param>

@@ -1,14 +1,14 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using BleepStore.Tests.Repository;
+using BleepStore.Tests.Support.Repository;
 
-namespace BleepStore.Tests.Clients.Cli;
+namespace BleepStore.Tests.EndToEnd.Clients.Cli;
 
 /// <summary>Reads the stories below Golden/Cli; their README tells the format.</summary>
 internal static partial class CliStoryFile
 {
-    private const string Folder = "BleepStore.Tests/Golden/Cli";
+    private const string Folder = "BleepStore.Tests/Support/Golden/Cli";
 
     /// <summary>All stories, by the names of their files.</summary>
     public static IReadOnlyList<CliStory> ReadAll()

@@ -1,10 +1,10 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using BleepStore.Tests.Aws;
-using BleepStore.Tests.Identities.Oidc;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.S3.Conformance;
+using BleepStore.Tests.S3.Identities.Oidc;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Clients.Cli;
+namespace BleepStore.Tests.EndToEnd.Clients.Cli;
 
 /// <summary>Runs a story against a server and says at which line it is not as told.</summary>
 internal sealed class CliStoryRun(Uri endpoint, TestProvider provider, CliStory story, string directory)

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using BleepStore.S3.Operations;
 using BleepStore.S3.Operations.QueryApi;
 
-namespace BleepStore.Tests.Clients.Cli;
+namespace BleepStore.Tests.EndToEnd.Clients.Cli;
 
 /// <summary>
 /// The real AWS CLI through every operation: each story below Golden/Cli is run against a server, and each operation has a command that succeeds and one that

@@ -6,10 +6,10 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Rules.Encryption;
-using BleepStore.Tests.Hosting;
 using BleepStore.Tests.Metadata;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>Opens a data directory as the next start does after a loss of power, and holds it against what clients were told.</summary>
 internal sealed class CrashDisk(string directory, History history, long moment)

@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>
 /// A file system that takes the records of a trace one by one and knows, at every moment, what a loss of power cannot take and what it may.

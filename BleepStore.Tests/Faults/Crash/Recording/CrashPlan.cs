@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>A disk to be made: the power fails after a record.</summary>
 /// <param name="Number">Number of the disk: with the recording it says everything.</param>

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>A disk that is not as promised.</summary>
 /// <param name="Point">Which one.</param>

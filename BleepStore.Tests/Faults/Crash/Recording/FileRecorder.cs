@@ -1,7 +1,7 @@
 using System.Globalization;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>Records into one trace what servers do to the files below a root, one server after the other: <c>recorder.c</c>.</summary>
 internal sealed class FileRecorder
@@ -28,7 +28,7 @@ internal sealed class FileRecorder
     /// <summary>Makes the recorder; library and trace are put into <paramref name="directory"/>, outside of the root.</summary>
     public static async Task<FileRecorder> CompileAsync(string directory, string root, CancellationToken cancellationToken)
     {
-        var source = Path.Combine(RepositoryPaths.Root, "BleepStore.Tests", "Crash", "Recording", "recorder.c");
+        var source = Path.Combine(RepositoryPaths.Root, "BleepStore.Tests", "Faults", "Crash", "Recording", "recorder.c");
         var library = await PreloadedLibrary.CompileAsync(source, directory, cancellationToken);
         return new FileRecorder(library, root, Path.Combine(directory, "trace"));
     }

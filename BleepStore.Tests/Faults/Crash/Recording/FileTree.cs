@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>Compares what two directories hold.</summary>
 internal static class FileTree

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>One change of a key that a client asked for, or what it read there after a restart.</summary>
 /// <param name="Key">The key.</param>

@@ -2,9 +2,9 @@ using System.Globalization;
 using System.Net;
 using System.Text.Json;
 using BleepStore.Api.Startup;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>A server that ends because a sync failed, and another that goes on with its files: what it reads there may not be on the disk.</summary>
 internal static class LostSyncRecording

@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>A file or directory of the model: what is durable of it, and what a loss of power may still take.</summary>
 internal sealed class ModelFile(bool isDirectory, string path)

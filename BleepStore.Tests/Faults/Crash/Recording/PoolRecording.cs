@@ -7,9 +7,9 @@ using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Repair;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>
 /// Records a server with four disks while clients write. One disk fails its syncs and is repaired after a restart. Then a fifth disk is added and

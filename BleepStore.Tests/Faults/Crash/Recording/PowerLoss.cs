@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>What a loss of power leaves of changes of names that no sync made durable.</summary>
 internal enum NameSurvival

@@ -5,7 +5,7 @@ using System.Text;
 using System.Xml.Linq;
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>
 /// Changes versions in a bucket of its own, one request at a time, and writes down what the bucket holds after each: puts, copies, uploads, delete

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>Makes requests of all kinds to keys of its own, one at a time, and writes down when each was sent and when its success was told.</summary>
 internal sealed class RecordedWorker(int number, CrashClient client, FileRecorder recorder, int seed)

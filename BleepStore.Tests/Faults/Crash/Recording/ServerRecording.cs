@@ -1,7 +1,7 @@
 using System.Text.Json;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>Several lives of a real server on one data directory, all their changes to files, and what their clients were told.</summary>
 internal sealed class ServerRecording(List<TraceRecord> trace, History history)

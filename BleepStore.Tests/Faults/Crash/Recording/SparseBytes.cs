@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>The bytes of a file, zeros where nothing was written; copies share what neither changes.</summary>
 internal sealed class SparseBytes

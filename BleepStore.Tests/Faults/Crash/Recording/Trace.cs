@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>What one record of the recorder says. The numbers are those of <c>trace.h</c>.</summary>
 internal enum TraceOperation

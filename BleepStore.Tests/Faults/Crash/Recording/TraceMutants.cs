@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using BleepStore.Storage;
 
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>
 /// Turns the trace of a correct server into that of a broken one. What was synced, and in which order, is all that a loss of power can tell

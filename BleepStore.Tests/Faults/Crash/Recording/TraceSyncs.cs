@@ -1,4 +1,4 @@
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>One sync of a trace.</summary>
 /// <param name="Begin">Index of the record of its beginning.</param>

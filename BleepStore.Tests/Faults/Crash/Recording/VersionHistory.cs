@@ -1,6 +1,6 @@
 using BleepStore.Metadata.Records;
 
-namespace BleepStore.Tests.Crash.Recording;
+namespace BleepStore.Tests.Faults.Crash.Recording;
 
 /// <summary>A version or delete marker as a client knows it.</summary>
 /// <param name="Key">The key.</param>

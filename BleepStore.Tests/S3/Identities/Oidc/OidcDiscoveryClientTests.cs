@@ -7,7 +7,7 @@ using BleepStore.Events.Http;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities.Oidc;
 
-namespace BleepStore.Tests.Identities.Oidc;
+namespace BleepStore.Tests.S3.Identities.Oidc;
 
 /// <summary>Where providers' documents are fetched from, and whose certificates are believed.</summary>
 public sealed class OidcDiscoveryClientTests

@@ -10,7 +10,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
-namespace BleepStore.Tests.Identities.Oidc;
+namespace BleepStore.Tests.S3.Identities.Oidc;
 
 /// <summary>An OpenID Connect provider on this machine: publishes its keys and makes out tokens.</summary>
 internal sealed class TestProvider : IAsyncDisposable

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
 
-namespace BleepStore.Tests.Identities.Oidc;
+namespace BleepStore.Tests.S3.Identities.Oidc;
 
 /// <summary>A key that a test's provider signs with: its own reading of https://www.rfc-editor.org/rfc/rfc7518, apart from the server's library.</summary>
 internal sealed class TestProviderKey(string id, string algorithm = "RS256", RSA? rsaKey = null) : IDisposable

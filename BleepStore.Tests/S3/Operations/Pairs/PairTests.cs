@@ -1,8 +1,9 @@
 using BleepStore.Metadata;
 using BleepStore.Storage;
 using BleepStore.Tests.Metadata;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api.Pairs;
+namespace BleepStore.Tests.S3.Operations.Pairs;
 
 /// <summary>
 /// A server on a given metadata engine and storage backend. Contract suites test each engine and backend, and the full API suite runs on the

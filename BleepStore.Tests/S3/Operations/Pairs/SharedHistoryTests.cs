@@ -1,11 +1,11 @@
 using System.Net;
 using BleepStore.Tests.Cluster.Faults;
-using BleepStore.Tests.Crash;
+using BleepStore.Tests.Faults.Crash;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Api.Pairs;
+namespace BleepStore.Tests.S3.Operations.Pairs;
 
 /// <summary>Runs the history checker against three server processes on PostgreSQL.</summary>
 public sealed class SharedHistoryTests(ITestOutputHelper output)

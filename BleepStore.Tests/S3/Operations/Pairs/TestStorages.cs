@@ -5,8 +5,9 @@ using BleepStore.Storage.Azure;
 using BleepStore.Storage.Gcp;
 using BleepStore.Storage.Sqlite;
 using BleepStore.Tests.Storage.Gateways;
+using BleepStore.Tests.Support.Servers;
 
-namespace BleepStore.Tests.Api.Pairs;
+namespace BleepStore.Tests.S3.Operations.Pairs;
 
 /// <summary>Opens the bytes of one backend for a server, with whatever keeps them.</summary>
 public interface ITestStorage : IAsyncDisposable

@@ -2,9 +2,9 @@ using Amazon.Runtime;
 using Amazon.S3;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Processes;
+using BleepStore.Tests.Support.Processes;
 
-namespace BleepStore.Tests.Api.Pairs;
+namespace BleepStore.Tests.S3.Operations.Pairs;
 
 /// <summary>Two processes that serve one store: its metadata is in PostgreSQL, its bytes are at a third S3 server.</summary>
 public sealed class TwoServers : IAsyncLifetime

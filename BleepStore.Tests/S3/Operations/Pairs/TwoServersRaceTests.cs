@@ -6,7 +6,7 @@ using Amazon.S3.Model;
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Configuration;
 
-namespace BleepStore.Tests.Api.Pairs;
+namespace BleepStore.Tests.S3.Operations.Pairs;
 
 /// <summary>What two servers of one store are asked for in the same moment comes out as if one had been asked.</summary>
 public sealed class TwoServersRaceTests(TwoServers servers) : IClassFixture<TwoServers>

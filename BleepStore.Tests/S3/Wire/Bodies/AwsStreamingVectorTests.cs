@@ -3,7 +3,7 @@ using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Checksums;
 
-namespace BleepStore.Tests.Bodies;
+namespace BleepStore.Tests.S3.Wire.Bodies;
 
 /// <summary>
 /// The two worked examples of the AWS documentation, byte for byte:

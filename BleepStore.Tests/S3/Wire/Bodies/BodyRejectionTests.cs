@@ -4,7 +4,7 @@ using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Checksums;
 using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Tests.Bodies;
+namespace BleepStore.Tests.S3.Wire.Bodies;
 
 /// <summary>Each reason to refuse a body, with the error that S3 gives for it.</summary>
 public sealed class BodyRejectionTests

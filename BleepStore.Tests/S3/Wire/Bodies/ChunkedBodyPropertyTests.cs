@@ -3,7 +3,7 @@ using System.Text;
 using BleepStore.S3.Wire.Checksums;
 using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Tests.Bodies;
+namespace BleepStore.Tests.S3.Wire.Bodies;
 
 /// <summary>What holds for every chunked body, however it arrives and wherever it is damaged.</summary>
 public sealed class ChunkedBodyPropertyTests(ITestOutputHelper output)

@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
-namespace BleepStore.Tests.Bodies;
+namespace BleepStore.Tests.S3.Wire.Bodies;
 
 /// <summary>Bodies as a real server gets them from clients that send too little, break off, or wait to be asked.</summary>
 public sealed class KestrelBodyTests : IAsyncLifetime

@@ -6,7 +6,7 @@ using BleepStore.S3.Wire.Protocol;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 
-namespace BleepStore.Tests.Bodies;
+namespace BleepStore.Tests.S3.Wire.Bodies;
 
 /// <summary>What an operation gets from a body that is right, and from a client that goes away.</summary>
 public sealed class RequestBodyTests

@@ -9,7 +9,7 @@ using BleepStore.Storage;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Primitives;
 
-namespace BleepStore.Tests.Bodies;
+namespace BleepStore.Tests.S3.Wire.Bodies;
 
 /// <summary>A request with a body as a client would send it, signed by an implementation of its own where the mode asks for it.</summary>
 internal sealed class SentBody

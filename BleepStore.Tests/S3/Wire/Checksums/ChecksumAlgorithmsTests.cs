@@ -1,7 +1,7 @@
 using BleepStore.S3.Wire.Checksums;
 using BleepStore.S3.Wire.Protocol;
 
-namespace BleepStore.Tests.Checksums;
+namespace BleepStore.Tests.S3.Wire.Checksums;
 
 /// <summary>What names a checksum is understood, or refused; never ignored.</summary>
 public sealed class ChecksumAlgorithmsTests

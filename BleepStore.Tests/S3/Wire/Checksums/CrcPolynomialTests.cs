@@ -1,7 +1,7 @@
 using System.Globalization;
 using BleepStore.S3.Wire.Checksums;
 
-namespace BleepStore.Tests.Checksums;
+namespace BleepStore.Tests.S3.Wire.Checksums;
 
 /// <summary>The three CRCs against their published check values and against the definition, bit by bit.</summary>
 public sealed class CrcPolynomialTests(ITestOutputHelper output)

@@ -4,7 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using BleepStore.S3.Wire.Checksums;
 
-namespace BleepStore.Tests.Checksums;
+namespace BleepStore.Tests.S3.Wire.Checksums;
 
 /// <summary>MD5 alone and beside others, against RFC 1321's own suite and the framework's.</summary>
 public sealed class Md5DigestTests(ITestOutputHelper output)

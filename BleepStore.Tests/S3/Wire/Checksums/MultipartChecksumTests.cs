@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using BleepStore.S3.Wire.Checksums;
 
-namespace BleepStore.Tests.Checksums;
+namespace BleepStore.Tests.S3.Wire.Checksums;
 
 /// <summary>Checksums of multipart objects, made from those of the parts.</summary>
 public sealed class MultipartChecksumTests

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using BleepStore.S3.Wire.Checksums;
 
-namespace BleepStore.Tests.Checksums;
+namespace BleepStore.Tests.S3.Wire.Checksums;
 
 /// <summary>The MD5 of a large body that is hashed on a second thread.</summary>
 public sealed class PipelinedMd5Tests

@@ -1,6 +1,6 @@
 using BleepStore.S3.Wire.Checksums;
 
-namespace BleepStore.Tests.Checksums;
+namespace BleepStore.Tests.S3.Wire.Checksums;
 
 /// <summary>The xxHash family in the byte order that AWS's SDKs send: values that the SDK for JavaScript computed.</summary>
 public sealed class XxHashTests

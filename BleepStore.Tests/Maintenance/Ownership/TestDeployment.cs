@@ -4,13 +4,13 @@ using BleepStore.Api.CommandLine;
 using BleepStore.Api.Startup;
 using BleepStore.Maintenance.Background;
 using BleepStore.Storage;
-using BleepStore.Tests.Hosting;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Ownership;
+namespace BleepStore.Tests.Maintenance.Ownership;
 
 /// <summary>A durable store that a test starts, stops, and copies as an operator would. Deletion delays are off, so only ownership protects data.</summary>
-internal sealed class Deployment(string home) : IAsyncDisposable
+internal sealed class TestDeployment(string home) : IAsyncDisposable
 {
     public const string Bucket = "files";
 
@@ -50,7 +50,7 @@ internal sealed class Deployment(string home) : IAsyncDisposable
         }
     }
 
-    public Deployment At(string otherHome) => new(otherHome) { Settings = new(Settings) };
+    public TestDeployment At(string otherHome) => new(otherHome) { Settings = new(Settings) };
 
     public async Task UseProviderAsync(TestServer provider)
     {
