@@ -7,7 +7,7 @@ using static BleepStore.Tests.Access.PolicyFixture;
 
 namespace BleepStore.Tests.Access;
 
-/// <summary>Who may read an object, for every mixture of identity policy, session policy, bucket policy and list: a table to be read.</summary>
+/// <summary>Tabulates who may read an object for every combination of identity policy, session policy, bucket policy and ACL.</summary>
 public sealed class AccessDecisionTests : IAsyncLifetime
 {
     private const string AllowGet = "{'Effect':'Allow','Action':'s3:GetObject','Resource':'*'}";
@@ -46,7 +46,7 @@ public sealed class AccessDecisionTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _attack.DisposeAsync();
 
     [Fact]
-    public async Task The_table_of_decisions_is_as_recorded()
+    public async Task The_decision_table_matches_the_golden_file()
     {
         var table = new StringBuilder("# Who may read an object of a bucket: +, and who may not: -. Anonymous callers and accounts' roots have no identity policy.\n");
         foreach (var (policyName, statements) in BucketPolicies)

@@ -7,7 +7,7 @@ using BleepStore.Tests.Golden;
 
 namespace BleepStore.Tests.Access;
 
-/// <summary>Which actions on which resources each operation needs, and that it needs them: no more, no less.</summary>
+/// <summary>Each operation requires exactly its listed actions and resources.</summary>
 public sealed class ActionTableTests : IAsyncLifetime
 {
     private readonly AttackHost _attack = new();
@@ -17,7 +17,7 @@ public sealed class ActionTableTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _attack.DisposeAsync();
 
     [Fact]
-    public async Task The_actions_of_all_operations_are_as_recorded()
+    public async Task The_actions_of_all_operations_match_the_golden_file()
     {
         var samples = await SampleRequests.PrepareAsync(_attack, S3TestHost.Alice, "actions");
         var table = new StringBuilder("# What each operation needs: action, resource, and the permission of a list that grants it. Then the actions that headers need.\n");
@@ -29,7 +29,7 @@ public sealed class ActionTableTests : IAsyncLifetime
                 var kind = demand.Resource == S3Resource.Service ? ActionTarget.None : demand.Key is null ? ActionTarget.Bucket : ActionTarget.Object;
                 kind = demand.Action == "s3:CreateBucket" ? ActionTarget.Bucket
 
-                    // The keys of a batch stand in its document, that of a form among its fields.
+                    // The keys of a batch are in its document, and the key of a form is in its fields.
                     : demand.IsPerKey || definition.TakesForm ? ActionTarget.Object
                     : kind;
                 S3Actions.All[demand.Action].ShouldBe(kind, demand.Action);
@@ -51,7 +51,7 @@ public sealed class ActionTableTests : IAsyncLifetime
     [Theory]
     [MemberData(nameof(SampleRequests.Names), MemberType = typeof(SampleRequests))]
     [Slow]
-    public async Task A_user_needs_every_one_of_them_and_no_other(string operation)
+    public async Task A_user_needs_every_listed_action_and_no_other(string operation)
     {
         var definition = SampleRequests.Definition(operation);
         var samples = await SampleRequests.PrepareAsync(_attack, S3TestHost.Alice, "needed");
@@ -63,7 +63,7 @@ public sealed class ActionTableTests : IAsyncLifetime
         var actions = Demands(samples, definition).Select(demand => demand.Action).Distinct().ToList();
         foreach (var missing in actions)
         {
-            // Without it, or with it denied by either side.
+            // The action is missing, or either side denies it.
             await ExpectAsync(samples, definition, isAllowed: false, [.. actions.Where(action => action != missing).Select(action => Statement("Allow", action))]);
             await ExpectAsync(samples, definition, isAllowed: false, Statement("Allow", "s3:*"), Statement("Deny", missing));
         }

@@ -6,7 +6,7 @@ using static BleepStore.Tests.Access.PolicyFixture;
 
 namespace BleepStore.Tests.Access;
 
-/// <summary>Ways around the policy of a bucket that somebody will try: other versions, many keys at once, and what a client says about itself.</summary>
+/// <summary>Attempts to bypass a bucket policy with other versions, batch deletes and client-supplied condition values.</summary>
 public sealed class AuthorizationAttackTests : IAsyncLifetime
 {
     private const string Bob = "{'AWS':'bob'}";
@@ -19,7 +19,7 @@ public sealed class AuthorizationAttackTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _attack.DisposeAsync();
 
     [Fact]
-    public async Task A_copy_of_an_older_version_needs_the_right_to_versions()
+    public async Task Copying_an_older_version_requires_the_version_permission()
     {
         var bed = await CreateAsync(_attack);
         await EnableVersionsAsync(bed);
@@ -53,7 +53,7 @@ public sealed class AuthorizationAttackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_batch_deletes_no_version_with_the_right_to_delete_objects_alone()
+    public async Task Permission_to_delete_objects_does_not_allow_a_batch_to_delete_versions()
     {
         var bed = await CreateAsync(_attack);
         await EnableVersionsAsync(bed);
@@ -74,7 +74,7 @@ public sealed class AuthorizationAttackTests : IAsyncLifetime
     [InlineData("{'StringEquals':{'s3:ExistingObjectTag/open':'yes'}}", "x-amz-tagging", "open=yes")]
     [InlineData("{'StringEquals':{'aws:username':'ann'}}", "aws:username", "ann")]
     [InlineData("{'StringEquals':{'aws:PrincipalTag/team':'red'}}", "aws:PrincipalTag/team", "red")]
-    public async Task A_client_cannot_set_what_the_server_has_to_know(string condition, string name, string value)
+    public async Task A_client_cannot_set_server_side_condition_keys(string condition, string name, string value)
     {
         var bed = await CreateAsync(_attack);
         await bed.MustPutPolicyAsync(Allow(Everybody, "s3:GetObject", "BUCKET/*", condition));

@@ -39,7 +39,7 @@ public sealed class BucketPolicyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Anonymous_callers_who_may_put_objects_may_say_no_more_of_them_than_the_policy_lets_them()
+    public async Task Anonymous_upload_headers_need_their_own_permissions()
     {
         var bed = await CreateAsync(_attack);
         await bed.MustPutPolicyAsync(Allow(Everybody, "s3:PutObject", "BUCKET/*"));
@@ -60,7 +60,7 @@ public sealed class BucketPolicyTests : IAsyncLifetime
     [InlineData("<policy/>")]
     [InlineData("{}")]
     [InlineData("{\"Statement\":[{\"Effect\":\"Allow\",\"Principal\":\"*\",\"Action\":\"s3:GetObject\",\"Resource\":\"arn:aws:s3:::other/*\"}]}")]
-    public async Task What_is_no_policy_of_the_bucket_is_refused_and_changes_nothing(string text)
+    public async Task An_invalid_policy_is_rejected_and_changes_nothing(string text)
     {
         var bed = await CreateAsync(_attack);
         await bed.MustPutPolicyAsync(Allow(Everybody, "s3:GetObject", "BUCKET/*"));
@@ -70,7 +70,7 @@ public sealed class BucketPolicyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_principal_that_cannot_be_is_shown_in_the_answer()
+    public async Task An_invalid_principal_is_named_in_the_response()
     {
         var bed = await CreateAsync(_attack);
         foreach (var principal in (string[])["{'AWS':'no-such-account'}", "{'CanonicalUser':'0123456789abcdef'}", "{'AWS':'arn:aws:iam::111122223333:group/g'}"])
@@ -104,7 +104,7 @@ public sealed class BucketPolicyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Only_the_owners_account_touches_the_policy_whatever_it_says()
+    public async Task Only_the_owner_account_can_manage_the_policy_regardless_of_its_content()
     {
         var bed = await CreateAsync(_attack);
         var own = Deny(Everybody, "s3:GetBucketPolicy s3:PutBucketPolicy s3:DeleteBucketPolicy s3:ListBucket", "BUCKET");
@@ -128,7 +128,7 @@ public sealed class BucketPolicyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_user_who_shuts_itself_out_has_to_confirm_it()
+    public async Task A_user_must_confirm_a_policy_that_locks_the_user_out()
     {
         var bed = await CreateAsync(_attack);
         var allow = Allow(Everybody, "s3:*", "BUCKET");
@@ -139,7 +139,7 @@ public sealed class BucketPolicyTests : IAsyncLifetime
         (await bed.OutcomeAsync(AttackHost.Powerless, "PUT", "?policy", shut, ("x-amz-confirm-remove-self-bucket-access", "true"))).ShouldBe("204");
         (await bed.OutcomeAsync(AttackHost.Powerless, "PUT", "?policy", shut, ("x-amz-confirm-remove-self-bucket-access", "true"))).ShouldBe("403 AccessDenied");
 
-        // The account's root is never shut out.
+        // The account's root is never locked out.
         (await bed.OutcomeAsync(S3TestHost.Alice, "PUT", "?policy", shut)).ShouldBe("204");
     }
 
@@ -153,7 +153,7 @@ public sealed class BucketPolicyTests : IAsyncLifetime
     [InlineData(null, "'Principal':{'AWS':'arn:aws:iam::111122223333:root'}", "false")]
     [InlineData(null, "'Principal':'*','Condition':{'IpAddress':{'aws:SourceIp':'10.0.0.0/32'}}", "false")]
     [InlineData("public-read", "'Principal':{'AWS':'bob'}", "true")]
-    public async Task The_status_says_whether_list_or_policy_is_public(string? acl, string? statement, string expected)
+    public async Task The_status_reports_whether_the_ACL_or_policy_is_public(string? acl, string? statement, string expected)
     {
         var bed = await CreateAsync(_attack);
         if (acl is not null)

@@ -4,7 +4,7 @@ using static BleepStore.Tests.Access.PolicyFixture;
 
 namespace BleepStore.Tests.Access;
 
-/// <summary>Each condition key with a request that has its value and one that has another, and what a client cannot say of itself.</summary>
+/// <summary>Tests each condition key with a matching and a nonmatching request, and checks that clients cannot forge keys.</summary>
 public sealed class ConditionKeyTests : IAsyncLifetime
 {
     private const string Bob = "{'AWS':'bob'}";
@@ -22,7 +22,7 @@ public sealed class ConditionKeyTests : IAsyncLifetime
     [InlineData("'StringLike':{'s3:delimiter':['/','-']}", "?delimiter=-", "?delimiter=x")]
     [InlineData("'NumericLessThanEquals':{'s3:max-keys':10}", "?max-keys=10", "?max-keys=11")]
     [InlineData("'NumericLessThanEquals':{'s3:max-keys':10}", "?max-keys=1", "")]
-    public async Task A_listing_is_allowed_by_what_it_asks_for(string condition, string allowed, string denied)
+    public async Task Conditions_on_a_listing_match_its_parameters(string condition, string allowed, string denied)
     {
         var bed = await CreateAsync(_attack);
         await bed.MustPutPolicyAsync(Allow(Bob, "s3:ListBucket s3:ListBucketVersions", "BUCKET", $"{{{condition}}}"));
@@ -43,7 +43,7 @@ public sealed class ConditionKeyTests : IAsyncLifetime
     [InlineData("'Null':{'s3:x-amz-acl':true}", "", "x-amz-acl:private")]
     [InlineData("'Null':{'s3:RequestObjectTagKeys':'false'}", "x-amz-tagging:a=1", "")]
     [InlineData("'StringEquals':{'s3:if-none-match':'*'}", "If-None-Match:*", "")]
-    public async Task A_write_is_allowed_by_its_headers(string condition, string allowed, string denied)
+    public async Task Conditions_on_a_write_match_its_headers(string condition, string allowed, string denied)
     {
         var bed = await CreateAsync(_attack);
         await bed.MustPutPolicyAsync(Allow(Bob, "s3:PutObject", "BUCKET/*", $"{{{condition}}}"));
@@ -85,7 +85,7 @@ public sealed class ConditionKeyTests : IAsyncLifetime
     [InlineData("'StringEquals':{'s3:x-amz-content-sha256':'UNSIGNED-PAYLOAD'}", false)]
     [InlineData("'StringNotEquals':{'aws:PrincipalOrgID':'o-1'}", true)]
     [InlineData("'StringEquals':{'aws:PrincipalOrgID':'o-1'}", false)]
-    public async Task A_read_is_allowed_by_who_asks_how_and_for_what(string condition, bool isAllowed)
+    public async Task Conditions_on_a_read_match_the_caller_and_the_request(string condition, bool isAllowed)
     {
         var bed = await CreateAsync(_attack);
         await bed.CallAsync(S3TestHost.Alice, "PUT", "/key", "content", ("x-amz-tagging", "security=public"));
@@ -96,7 +96,7 @@ public sealed class ConditionKeyTests : IAsyncLifetime
         await bed.MustPutPolicyAsync(Allow(Bob, "s3:GetObject", "BUCKET/*", $"{{{condition}}}"));
         (await bed.OutcomeAsync(S3TestHost.Bob, "GET", "/key", "", ("User-Agent", "tester"), ("Referer", "http://example.com/page"))).ShouldBe(isAllowed ? "200" : "403 AccessDenied");
 
-        // What denies by the same condition denies the owner too.
+        // A Deny with the same condition also applies to the owner.
         if (!condition.Contains("aws:Principal", StringComparison.Ordinal))
         {
             await bed.MustPutPolicyAsync(Deny("'*'", "s3:GetObject", "BUCKET/*", $"{{{condition}}}"));
@@ -119,7 +119,7 @@ public sealed class ConditionKeyTests : IAsyncLifetime
     [InlineData("'Bool':{'aws:MultiFactorAuthPresent':'true'}")]
     [InlineData("'Bool':{'aws:PrincipalIsAWSService':'true'}")]
     [InlineData("'StringEquals':{'s3:DataAccessPointArn':'admin'}")]
-    public async Task A_client_cannot_say_of_itself_what_the_server_knows(string condition)
+    public async Task A_client_cannot_forge_server_side_condition_keys(string condition)
     {
         var bed = await CreateAsync(_attack);
         await bed.MustPutPolicyAsync(Allow("'*'", "s3:GetObject", "BUCKET/*", $"{{{condition}}}"));
@@ -142,7 +142,7 @@ public sealed class ConditionKeyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_presigned_request_is_told_from_one_with_a_header()
+    public async Task Conditions_distinguish_presigned_from_header_signed_requests()
     {
         var bed = await CreateAsync(_attack);
         await bed.MustPutPolicyAsync(Deny("'*'", "s3:GetObject", "BUCKET/*", "{'StringNotEquals':{'s3:authType':'REST-QUERY-STRING'}}"),
@@ -157,7 +157,7 @@ public sealed class ConditionKeyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Tags_in_a_document_are_held_against_the_policy_before_they_are_set()
+    public async Task Tags_in_a_document_are_checked_against_the_policy_before_they_are_set()
     {
         var bed = await CreateAsync(_attack);
         await bed.CallAsync(S3TestHost.Alice, "PUT", "/key", "content", ("x-amz-tagging", "security=public"));
@@ -172,7 +172,7 @@ public sealed class ConditionKeyTests : IAsyncLifetime
         (await bed.OutcomeAsync(S3TestHost.Bob, "PUT", "/key?tagging", Tags())).ShouldBe("403 AccessDenied");
         (await bed.OutcomeAsync(S3TestHost.Bob, "PUT", "/key?tagging", "<Tagging")).ShouldBe("403 AccessDenied");
 
-        // A header says nothing where the document is what is stored.
+        // The header is ignored when the tags come from the document.
         (await bed.OutcomeAsync(S3TestHost.Bob, "PUT", "/key?tagging", Tags("security=private"), ("x-amz-tagging", "security=public"))).ShouldBe("403 AccessDenied");
         (await bed.OutcomeAsync(S3TestHost.Bob, "PUT", "/key?tagging", "<Tagging", ("x-amz-tagging", "security=public"))).ShouldNotBe("200");
         (await bed.OutcomeAsync(S3TestHost.Bob, "PUT", "/key?tagging", Tags("security=public", "team=red"))).ShouldBe("200");

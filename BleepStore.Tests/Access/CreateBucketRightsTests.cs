@@ -3,7 +3,7 @@ using BleepStore.Tests.QueryApi;
 
 namespace BleepStore.Tests.Access;
 
-/// <summary>CreateBucket: what its headers say takes the rights of the operations that would say it later, also where the bucket is there already.</summary>
+/// <summary>CreateBucket headers require the permissions of the equivalent operations, even if the bucket already exists.</summary>
 public sealed class CreateBucketRightsTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>
 {
     private readonly QueryClient _root = new(fixture.Server);
@@ -13,7 +13,7 @@ public sealed class CreateBucketRightsTests(TestServerFixture fixture) : IClassF
     [InlineData("x-amz-grant-read", "uri=\"http://acs.amazonaws.com/groups/global/AllUsers\"", "s3:PutBucketAcl")]
     [InlineData("x-amz-object-ownership", "BucketOwnerPreferred", "s3:PutBucketOwnershipControls")]
     [InlineData("x-amz-bucket-object-lock-enabled", "true", "s3:PutBucketObjectLockConfiguration,s3:PutBucketVersioning")]
-    public async Task A_header_takes_the_right_to_what_it_does(string header, string value, string actions)
+    public async Task A_header_requires_the_permission_for_its_setting(string header, string value, string actions)
     {
         var name = $"rights-{header}";
         var user = await CreateUserAsync(name, "s3:CreateBucket");
@@ -25,7 +25,7 @@ public sealed class CreateBucketRightsTests(TestServerFixture fixture) : IClassF
     }
 
     [Fact]
-    public async Task A_header_that_asks_for_no_lock_takes_no_right_to_locks()
+    public async Task A_header_that_disables_object_lock_requires_no_lock_permission()
     {
         var user = await CreateUserAsync("rights-no-lock", "s3:CreateBucket");
         (await user.S3Async("PUT", "/rights-no-lock-a", "", ("x-amz-bucket-object-lock-enabled", "false"))).ShouldBe((200, null));
@@ -34,7 +34,7 @@ public sealed class CreateBucketRightsTests(TestServerFixture fixture) : IClassF
     }
 
     [Fact]
-    public async Task A_bucket_is_made_with_tags_by_those_alone_who_may_tag()
+    public async Task Creating_a_bucket_with_tags_requires_the_tagging_permission()
     {
         const string document = "<CreateBucketConfiguration><Tags><Tag><Key>team</Key><Value>red</Value></Tag></Tags></CreateBucketConfiguration>";
         var user = await CreateUserAsync("rights-tags", "s3:CreateBucket", "s3:PutBucketTagging");
@@ -46,7 +46,7 @@ public sealed class CreateBucketRightsTests(TestServerFixture fixture) : IClassF
     }
 
     [Fact]
-    public async Task A_policy_of_a_user_can_say_where_buckets_are_made()
+    public async Task A_user_policy_can_restrict_the_location_of_new_buckets()
     {
         const string policy = """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"s3:CreateBucket","Resource":"*","Condition":{"StringEquals":{"s3:LocationConstraint":"eu-west-1"}}}]}""";
         var user = await CreateUserAsync("rights-place", "s3:ListAllMyBuckets");
@@ -54,14 +54,14 @@ public sealed class CreateBucketRightsTests(TestServerFixture fixture) : IClassF
         (await user.S3Async("PUT", "/rights-place")).ShouldBe((403, "AccessDenied"));
         (await user.S3Async("PUT", "/rights-place", Place("eu-central-1"))).ShouldBe((403, "AccessDenied"));
 
-        // Allowed, and not possible here.
+        // The policy allows this location, but the server does not.
         (await user.S3Async("PUT", "/rights-place", Place("eu-west-1"))).ShouldBe((400, "IllegalLocationConstraintException"));
 
         static string Place(string name) => $"<CreateBucketConfiguration><LocationConstraint>{name}</LocationConstraint></CreateBucketConfiguration>";
     }
 
     [Fact]
-    public async Task To_create_a_bucket_again_is_no_way_around_what_it_says_of_lists()
+    public async Task Recreating_a_bucket_does_not_bypass_its_ACL_restrictions()
     {
         const string block = "<PublicAccessBlockConfiguration><BlockPublicAcls>true</BlockPublicAcls></PublicAccessBlockConfiguration>";
         const string enforced = "<OwnershipControls><Rule><ObjectOwnership>BucketOwnerEnforced</ObjectOwnership></Rule></OwnershipControls>";

@@ -37,7 +37,7 @@ public sealed class OwnershipControlsTests : IAsyncLifetime
     [InlineData("<OwnershipControls><Rule/></OwnershipControls>")]
     [InlineData("<OwnershipControls><Rule><ObjectOwnership>Mine</ObjectOwnership></Rule></OwnershipControls>")]
     [InlineData("<OwnershipControls><Rule><ObjectOwnership>ObjectWriter</ObjectOwnership></Rule><Rule><ObjectOwnership>ObjectWriter</ObjectOwnership></Rule></OwnershipControls>")]
-    public async Task Controls_have_one_rule_of_one_ownership(string document)
+    public async Task Controls_require_exactly_one_rule_with_one_ownership_value(string document)
     {
         var bed = await CreateAsync(_attack);
         (await bed.OutcomeAsync(S3TestHost.Alice, "PUT", "?ownershipControls", document)).ShouldBe("400 MalformedXML");
@@ -45,7 +45,7 @@ public sealed class OwnershipControlsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Enforced_ownership_takes_no_lists_and_no_account_of_those_there_are()
+    public async Task Enforced_ownership_rejects_new_ACLs_and_ignores_existing_ones()
     {
         var bed = await CreateAsync(_attack);
         await bed.CallAsync(S3TestHost.Alice, "PUT", "/key?acl", "", ("x-amz-acl", "public-read"));
@@ -76,23 +76,23 @@ public sealed class OwnershipControlsTests : IAsyncLifetime
         (await bed.OutcomeAsync(S3TestHost.Alice, "PUT", "/key?acl", "", ("x-amz-acl", FullControl))).ShouldBe("200");
         (await bed.OutcomeAsync(S3TestHost.Alice, "PUT", "/plain", "content")).ShouldBe("200");
 
-        // Whoever the policy lets write, the bucket's owner owns it.
+        // The bucket owner owns the object, regardless of who wrote it.
         await bed.MustPutPolicyAsync(Allow("{'AWS':'bob'}", "s3:PutObject", "BUCKET/*"));
         (await bed.OutcomeAsync(S3TestHost.Bob, "PUT", "/bobs-again", "content")).ShouldBe("200");
         (await bed.OutcomeAsync(S3TestHost.Alice, "GET", "/bobs-again")).ShouldBe("200");
         (await bed.OutcomeAsync(S3TestHost.Bob, "GET", "/bobs-again")).ShouldBe("403 AccessDenied");
 
-        // Lists that were there count again afterwards.
+        // Existing ACLs apply again afterward.
         (await bed.OutcomeAsync(S3TestHost.Alice, "DELETE", "?ownershipControls")).ShouldBe("204");
         (await bed.OutcomeAsync(S3TestHost.Bob, "GET", "/bobs")).ShouldBe("200");
 
-        // What was written meanwhile stays the bucket owner's.
+        // The bucket owner keeps the objects written in the meantime.
         (await bed.OutcomeAsync(S3TestHost.Alice, "GET", "/bobs-again")).ShouldBe("200");
         (await bed.OutcomeAsync(S3TestHost.Bob, "GET", "/bobs-again")).ShouldBe("403 AccessDenied");
     }
 
     [Fact]
-    public async Task Without_controls_an_object_is_its_writers_whatever_else_is_configured()
+    public async Task Without_controls_the_writer_owns_the_object()
     {
         var bed = await CreateAsync(_attack);
         await bed.MustPutPolicyAsync(Allow("{'AWS':'bob'}", "s3:PutObject s3:PutObjectAcl", "BUCKET/*"));
@@ -101,7 +101,7 @@ public sealed class OwnershipControlsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_enforced_bucket_is_not_made_with_grants_to_others()
+    public async Task A_bucket_with_enforced_ownership_cannot_be_created_with_grants_to_other_accounts()
     {
         foreach (var (header, value, expected) in ((string, string, string)[])
             [
@@ -115,7 +115,7 @@ public sealed class OwnershipControlsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Preferred_ownership_is_the_bucket_owners_where_the_writer_gives_full_control()
+    public async Task Preferred_ownership_goes_to_the_bucket_owner_if_the_writer_grants_full_control()
     {
         var bed = await CreateAsync(_attack);
         await bed.CallAsync(S3TestHost.Alice, "PUT", "?acl", "", ("x-amz-acl", "public-read-write"));

@@ -7,7 +7,7 @@ using static BleepStore.Tests.Access.PolicyFixture;
 
 namespace BleepStore.Tests.Access;
 
-/// <summary>Ways around a policy: other actions, other buckets, other keys, other operations that do the same. None may lead anywhere.</summary>
+/// <summary>Attempts to bypass a policy with other actions, buckets, keys and equivalent operations. All must fail.</summary>
 public sealed class PolicyAttackTests : IAsyncLifetime
 {
     private const string Bob = "{'AWS':'bob'}";
@@ -37,7 +37,7 @@ public sealed class PolicyAttackTests : IAsyncLifetime
         (await bed.OutcomeAsync(S3TestHost.Alice, "GET", "/open/secret")).ShouldBe("200");
         (await bed.OutcomeAsync(S3TestHost.Alice, "GET", "/key")).ShouldBe("200");
 
-        // To remove a version for ever is another right.
+        // Permanently deleting a version requires a separate permission.
         (await BatchAsync(bed, S3TestHost.Bob, "open/a version")).Text.ShouldContain("AccessDenied");
         (await bed.OutcomeAsync(S3TestHost.Bob, "DELETE", "/open/a?versionId=null")).ShouldBe("403 AccessDenied");
     }
@@ -77,7 +77,7 @@ public sealed class PolicyAttackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Whether_a_key_exists_is_told_by_a_policy_only_with_the_right_to_list()
+    public async Task A_policy_reveals_whether_a_key_exists_only_with_the_list_permission()
     {
         var bed = await CreateAsync(_attack);
         await bed.MustPutPolicyAsync(Allow(Bob, "s3:GetObject s3:GetObjectTagging s3:GetObjectAcl", "BUCKET/*"));
@@ -97,7 +97,7 @@ public sealed class PolicyAttackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_headers_ask_for_beside_the_object_can_be_denied()
+    public async Task Additional_actions_requested_by_headers_can_be_denied()
     {
         var bed = await CreateAsync(_attack);
         await bed.MustPutPolicyAsync(Allow(Bob, "s3:PutObject", "BUCKET/*"), Deny(Bob, "s3:PutObjectTagging s3:PutObjectAcl", "BUCKET/*"));
@@ -106,7 +106,7 @@ public sealed class PolicyAttackTests : IAsyncLifetime
             (await bed.OutcomeAsync(S3TestHost.Bob, "PUT", "/new", "content", (name, value))).ShouldBe("403 AccessDenied");
             (await bed.OutcomeAsync(S3TestHost.Bob, "POST", "/new?uploads", "", (name, value))).ShouldBe("403 AccessDenied");
 
-            // In a presigned URL a parameter stands for the header.
+            // In a presigned URL, a query parameter replaces the header.
             var request = _attack.New("PUT", $"/{bed.Bucket}/new?{name}={Uri.EscapeDataString(value)}").WithBody("content");
             AttackHost.Signer(S3TestHost.Bob).Presign(request, AttackHost.Now);
             (await _attack.SendAsync(request)).Outcome.ShouldBe("403 AccessDenied");
@@ -114,7 +114,7 @@ public sealed class PolicyAttackTests : IAsyncLifetime
 
         (await bed.OutcomeAsync(S3TestHost.Bob, "PUT", "/new", "content")).ShouldBe("200");
 
-        // A user of the bucket's own account needs them allowed.
+        // A user in the bucket's account needs an explicit Allow for them.
         _attack.Policies.Set(AttackHost.Powerless, ["{'Effect':'Allow','Action':'s3:PutObject','Resource':'*'}"]);
         (await bed.OutcomeAsync(AttackHost.Powerless, "PUT", "/mine", "content")).ShouldBe("200");
         (await bed.OutcomeAsync(AttackHost.Powerless, "PUT", "/mine", "content", ("x-amz-tagging", "a=b"))).ShouldBe("403 AccessDenied");
@@ -123,7 +123,7 @@ public sealed class PolicyAttackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_policy_of_a_bucket_cannot_give_away_what_others_own_in_it_but_can_deny_it()
+    public async Task A_bucket_policy_can_deny_but_not_grant_access_to_objects_of_other_owners()
     {
         var bed = await CreateAsync(_attack);
         await bed.MustPutPolicyAsync(Allow("'*'", "s3:PutObject s3:GetObject", "BUCKET/*"));
@@ -139,7 +139,7 @@ public sealed class PolicyAttackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_upload_of_another_is_ended_and_looked_at_only_with_the_right_to()
+    public async Task Aborting_or_listing_the_upload_of_another_user_requires_permission()
     {
         var bed = await CreateAsync(_attack);
         var upload = (await bed.CallAsync(S3TestHost.Alice, "POST", "/parts?uploads")).Element("UploadId");
@@ -157,7 +157,7 @@ public sealed class PolicyAttackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Nobody_in_particular_gets_only_what_everybody_was_given()
+    public async Task Anonymous_callers_get_only_public_permissions()
     {
         var bed = await CreateAsync(_attack);
         await bed.MustPutPolicyAsync(Allow("'*'", "s3:GetObject", "BUCKET/*"), Allow("'*'", "s3:ListBucket", "BUCKET"), Allow("'*'", "s3:PutObject", "BUCKET/drop/*"));
@@ -175,7 +175,7 @@ public sealed class PolicyAttackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_policy_goes_with_its_bucket()
+    public async Task A_policy_is_deleted_with_its_bucket()
     {
         var bed = await CreateAsync(_attack);
         await bed.MustPutPolicyAsync(Allow("'*'", "s3:*", "BUCKET BUCKET/*"));

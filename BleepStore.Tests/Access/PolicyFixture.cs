@@ -5,14 +5,14 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Access;
 
-/// <summary>A bucket of Alice's whose policy a test chooses, and requests of all kinds of callers to it.</summary>
+/// <summary>Creates a bucket owned by Alice, sets its policy, and sends requests as any caller.</summary>
 internal sealed class PolicyFixture(AttackHost attack, string bucket)
 {
     private static int _buckets;
 
     public string Bucket { get; } = bucket;
 
-    /// <summary>A new bucket of Alice's with an object of hers under <c>key</c>.</summary>
+    /// <summary>Creates a bucket owned by Alice, with her object at <c>key</c>.</summary>
     public static async Task<PolicyFixture> CreateAsync(AttackHost attack)
     {
         var bed = new PolicyFixture(attack, $"policy-{Interlocked.Increment(ref _buckets)}");
@@ -42,7 +42,7 @@ internal sealed class PolicyFixture(AttackHost attack, string bucket)
     public async Task<string> OutcomeAsync(Credential? who, string method, string target, string body = "", params (string Name, string Value)[] headers)
         => (await CallAsync(who, method, target, body, headers)).Outcome;
 
-    /// <summary>A statement as a policy writes it.</summary>
+    /// <summary>Formats a policy statement.</summary>
     public static string Statement(string effect, string principal, string action, string resource, string? condition = null)
         => $"{{'Effect':'{effect}','Principal':{principal},'Action':{Quoted(action)},'Resource':{Quoted(resource)}{(condition is null ? "" : ",'Condition':" + condition)}}}";
 

@@ -36,7 +36,7 @@ public sealed class PublicAccessBlockTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task BlockPublicAcls_refuses_new_public_lists_alone()
+    public async Task BlockPublicAcls_rejects_only_new_public_ACLs()
     {
         var bed = await CreateAsync(_attack);
         await bed.CallAsync(S3TestHost.Alice, "PUT", "?acl", "", ("x-amz-acl", "public-read"));
@@ -55,12 +55,12 @@ public sealed class PublicAccessBlockTests : IAsyncLifetime
         (await bed.OutcomeAsync(S3TestHost.Alice, "PUT", "/new", "content", ("x-amz-acl", "private"))).ShouldBe("200");
         (await bed.OutcomeAsync(S3TestHost.Alice, "PUT", "/new?acl", "", ("x-amz-grant-read", "id=bob"))).ShouldBe("200");
 
-        // What was public before stays so.
+        // Existing public ACLs stay in effect.
         (await bed.OutcomeAsync(null, "GET", "")).ShouldBe("200");
     }
 
     [Fact]
-    public async Task IgnorePublicAcls_passes_over_grants_to_everybody()
+    public async Task IgnorePublicAcls_ignores_public_grants()
     {
         var bed = await CreateAsync(_attack);
         await bed.CallAsync(S3TestHost.Alice, "PUT", "?acl", "", ("x-amz-acl", "public-read-write"));
@@ -74,13 +74,13 @@ public sealed class PublicAccessBlockTests : IAsyncLifetime
         (await bed.OutcomeAsync(S3TestHost.Bob, "GET", "/key")).ShouldBe("200");
         (await bed.CallAsync(S3TestHost.Alice, "GET", "?policyStatus")).Element("IsPublic").ShouldBe("false");
 
-        // New ones are taken, and mean nothing.
+        // New public ACLs are accepted but have no effect.
         (await bed.OutcomeAsync(S3TestHost.Alice, "PUT", "/key?acl", "", ("x-amz-acl", "public-read"))).ShouldBe("200");
         (await bed.OutcomeAsync(null, "GET", "/key")).ShouldBe("403 AccessDenied");
     }
 
     [Fact]
-    public async Task BlockPublicPolicy_refuses_a_public_policy_alone()
+    public async Task BlockPublicPolicy_rejects_only_public_policies()
     {
         var bed = await CreateAsync(_attack);
         await BlockAsync(bed, "BlockPublicPolicy");

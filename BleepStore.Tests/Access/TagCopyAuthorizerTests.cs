@@ -3,7 +3,7 @@ using static BleepStore.Tests.Access.PolicyFixture;
 
 namespace BleepStore.Tests.Access;
 
-/// <summary>CopyObject of an object with tags: they go along only for who may read them there and set them here.</summary>
+/// <summary>CopyObject copies tags only if the caller may read them on the source and set them on the target.</summary>
 public sealed class TagCopyAuthorizerTests : IAsyncLifetime
 {
     private const string Bob = "{'CanonicalUser':'bob'}";
@@ -14,7 +14,7 @@ public sealed class TagCopyAuthorizerTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _attack.DisposeAsync();
 
     [Fact]
-    public async Task To_copy_tags_takes_the_right_to_read_them_and_the_right_to_set_them()
+    public async Task Copying_tags_requires_permission_to_read_and_to_set_them()
     {
         var bed = await CreateAsync(_attack);
         await bed.CallAsync(S3TestHost.Alice, "PUT", "/tagged", "content", ("x-amz-tagging", "secret=yes"));

@@ -3,7 +3,7 @@ using static BleepStore.Tests.Access.PolicyFixture;
 
 namespace BleepStore.Tests.Access;
 
-/// <summary>How many tags an object has is told to those alone who may read them.</summary>
+/// <summary>The tag count is returned only to callers that may read the tags.</summary>
 public sealed class TagCountTests : IAsyncLifetime
 {
     private const string Bob = "{'AWS':'bob'}";
@@ -17,7 +17,7 @@ public sealed class TagCountTests : IAsyncLifetime
     [Theory]
     [InlineData("GET")]
     [InlineData("HEAD")]
-    public async Task Who_may_read_an_object_and_not_its_tags_is_not_told_their_number(string method)
+    public async Task The_tag_count_is_omitted_without_permission_to_read_tags(string method)
     {
         var bed = await CreateAsync(_attack);
         await bed.CallAsync(S3TestHost.Alice, "PUT", "/tagged", "content", ("x-amz-tagging", "a=1&b=2"), ("x-amz-acl", "public-read"));
@@ -36,7 +36,7 @@ public sealed class TagCountTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_tags_of_a_version_take_the_right_to_those_of_versions()
+    public async Task The_tag_count_of_a_version_requires_the_version_tagging_permission()
     {
         var bed = await CreateAsync(_attack);
         await bed.CallAsync(S3TestHost.Alice, "PUT", "/tagged", "content", ("x-amz-tagging", "a=1"));

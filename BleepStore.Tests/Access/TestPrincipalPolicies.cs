@@ -10,7 +10,7 @@ internal sealed class TestPrincipalPolicies : IPrincipalPolicies
 {
     private readonly ConcurrentDictionary<string, PrincipalPolicies> _policies = new();
 
-    /// <summary>Gives a user these statements, and its session those; single quotes stand for double ones.</summary>
+    /// <summary>Sets the statements of a user and its session. Single quotes are replaced with double quotes.</summary>
     public void Set(Credential user, string[] identity, string[]? session = null)
         => _policies[user.AccessKey] = new PrincipalPolicies([.. identity.Select(Parse)], session is null ? null : [.. session.Select(Parse)]);
 

@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.AccessLogs;
 
-/// <summary>What buckets with logging tell of the requests to them, in objects of their target bucket.</summary>
+/// <summary>Server access logs, which are delivered as objects to a target bucket.</summary>
 public sealed partial class AccessLogTests : IAsyncLifetime
 {
     private const int Fields = 26;
@@ -58,7 +58,7 @@ public sealed partial class AccessLogTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_clients_send_makes_no_other_fields_and_no_secret_is_told()
+    public async Task Client_input_cannot_inject_fields_and_secrets_are_not_logged()
     {
         var (bucket, target) = await CreateAsync("<TargetPrefix/>");
         await bucket.GetAsync("a\" 200 - \"b", ("User-Agent", "x\" 200 - \"y\\"));
@@ -82,7 +82,7 @@ public sealed partial class AccessLogTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_cannot_say_who_he_is_is_logged_as_nobody()
+    public async Task A_request_that_fails_authentication_is_logged_without_a_requester()
     {
         var (bucket, target) = await CreateAsync("<TargetPrefix/>");
         await bucket.SendAsync(bucket.Request("GET", "forged"), S3TestHost.Alice with { Secret = "not-the-secret-of-alice" });
@@ -111,7 +111,7 @@ public sealed partial class AccessLogTests : IAsyncLifetime
     [InlineData("POST", "key", "uploads", "REST.POST.UPLOADS")]
     [InlineData("POST", "key", "uploadId=1", "REST.POST.UPLOAD")]
     [InlineData("PUT", "key", "partNumber=1&uploadId=1", "REST.PUT.PART")]
-    public async Task Operations_have_the_names_of_S3s_logs(string method, string? key, string query, string name)
+    public async Task Operation_names_match_those_in_S3_access_logs(string method, string? key, string query, string name)
     {
         var (bucket, target) = await CreateAsync("<TargetPrefix/>");
         await bucket.SendAsync(method, key, query, null);
@@ -142,7 +142,7 @@ public sealed partial class AccessLogTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_bucket_that_is_not_logged_leaves_nothing_and_logging_can_be_ended()
+    public async Task A_bucket_without_logging_produces_no_logs_and_logging_can_be_disabled()
     {
         var (bucket, target) = await CreateAsync("<TargetPrefix/>");
         await Delivery.DeliverAsync(TestContext.Current.CancellationToken);
@@ -156,7 +156,7 @@ public sealed partial class AccessLogTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_target_that_is_gone_ends_the_lines_and_nothing_else()
+    public async Task A_deleted_target_bucket_stops_only_log_delivery()
     {
         var (bucket, target) = await CreateAsync("<TargetPrefix/>");
         await target.SendAsync("DELETE", null, "", null);
@@ -189,7 +189,7 @@ public sealed partial class AccessLogTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Lines_come_by_themselves_after_the_interval()
+    public async Task Lines_are_delivered_automatically_after_the_interval()
     {
         await using var host = await S3TestHost.StartAsync(configure: services => services.AddSingleton(new AccessLogSettings(TimeSpan.FromMilliseconds(100))));
         var bucket = await TestBucket.CreateAsync(host);
@@ -205,7 +205,7 @@ public sealed partial class AccessLogTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Lines_that_wait_are_delivered_when_the_server_stops()
+    public async Task Pending_lines_are_delivered_when_the_server_stops()
     {
         var (bucket, target) = await CreateAsync("<TargetPrefix>l/</TargetPrefix>");
         await bucket.GetAsync("key");
@@ -214,7 +214,7 @@ public sealed partial class AccessLogTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_full_buffer_drops_lines_and_says_so()
+    public void A_full_buffer_drops_lines_and_reports_it()
     {
         using var buffer = new AccessLogBuffer();
         var bucket = BleepStore.Tests.Metadata.RecordSamples.Bucket;
@@ -250,7 +250,7 @@ public sealed partial class AccessLogTests : IAsyncLifetime
 
     private static async Task<IReadOnlyList<string>> KeysAsync(TestBucket target) => (await target.SendAsync("GET", null, "", null)).Elements("Key");
 
-    /// <summary>Delivers, and reads the fields of all lines; a request has its line before its connection is closed, which every request of these tests waits for.</summary>
+    /// <summary>Delivers the log and parses all lines. A request is logged before its connection closes, which these tests wait for.</summary>
     private async Task<List<string[]>> DeliveredAsync(TestBucket target, int atLeast)
     {
         await Delivery.DeliverAsync(TestContext.Current.CancellationToken);

@@ -8,7 +8,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Admin;
 
-/// <summary>What an administrator can do over the admin listener, and that nobody else can do anything there.</summary>
+/// <summary>Admin API operations, and the rejection of all callers but administrators.</summary>
 public sealed class AdminApiTests
 {
     private const string AdminToken = "admin-token-of-the-tests";
@@ -33,7 +33,7 @@ public sealed class AdminApiTests
 
     [Theory]
     [MemberData(nameof(Endpoints))]
-    public async Task Nobody_but_the_root_credential_and_the_token_gets_in_or_learns_why(string method, string path)
+    public async Task Only_the_root_credential_and_the_token_are_accepted_and_rejections_give_no_reason(string method, string path)
     {
         await using var server = await StartAsync();
         var ann = new TestSigner("ann", "ann-secret");
@@ -69,7 +69,7 @@ public sealed class AdminApiTests
     }
 
     [Fact]
-    public async Task A_presigned_link_is_no_way_in()
+    public async Task A_presigned_URL_is_rejected()
     {
         await using var server = await StartAsync();
         var request = new TestRequest("GET", "/admin/status", server.AdminEndpoint!.Authority);
@@ -78,7 +78,7 @@ public sealed class AdminApiTests
     }
 
     [Fact]
-    public async Task Without_a_configured_token_no_token_is_right()
+    public async Task Without_a_configured_token_every_token_is_rejected()
     {
         await using var server = await TestServer.StartAsync(options => options.Set("server.port", "0"));
         foreach (var token in new[] { "", " ", "null" })
@@ -89,7 +89,7 @@ public sealed class AdminApiTests
     }
 
     [Fact]
-    public async Task The_root_credential_signs_its_way_in()
+    public async Task A_request_signed_with_the_root_credential_is_accepted()
     {
         await using var server = await StartAsync();
         var request = new TestRequest("GET", "/admin/status", server.AdminEndpoint!.Authority);
@@ -102,7 +102,7 @@ public sealed class AdminApiTests
     }
 
     [Fact]
-    public async Task A_signature_without_the_header_that_declares_the_body_is_told_what_it_lacks()
+    public async Task A_signature_without_the_payload_hash_header_gets_an_error_that_names_it()
     {
         await using var server = await StartAsync();
         var request = new TestRequest("GET", "/admin/status", server.AdminEndpoint!.Authority)
@@ -113,7 +113,7 @@ public sealed class AdminApiTests
     }
 
     [Fact]
-    public async Task A_signed_body_that_was_changed_on_the_way_does_nothing()
+    public async Task A_signed_body_that_was_modified_in_transit_has_no_effect()
     {
         await using var server = await StartAsync();
         var request = new TestRequest("POST", "/admin/credentials", server.AdminEndpoint!.Authority).WithBody("""{"access_key":"new-one"}""");
@@ -143,7 +143,7 @@ public sealed class AdminApiTests
     }
 
     [Fact]
-    public async Task A_credential_lives_from_create_to_delete_and_its_secret_is_shown_once()
+    public async Task A_credential_works_from_creation_to_deletion_and_its_secret_is_shown_once()
     {
         await using var server = await StartAsync();
         using var client = AdminClient(server);
@@ -184,7 +184,7 @@ public sealed class AdminApiTests
     }
 
     [Fact]
-    public async Task A_key_of_the_root_account_made_here_is_no_administrator()
+    public async Task A_root_account_key_created_through_the_API_is_not_an_administrator()
     {
         await using var server = await StartAsync();
         using var client = AdminClient(server);
@@ -209,7 +209,7 @@ public sealed class AdminApiTests
     [InlineData("""null""", HttpStatusCode.BadRequest)]
     [InlineData("", HttpStatusCode.BadRequest)]
     [InlineData("""{"a":[[[[[[[[[[[[[[[[[[[[[[]]]]]]]]]]]]]]]]]]]]]]}""", HttpStatusCode.BadRequest)]
-    public async Task A_credential_that_cannot_be_is_refused(string json, HttpStatusCode expected)
+    public async Task An_invalid_credential_is_rejected(string json, HttpStatusCode expected)
     {
         await using var server = await StartAsync();
         using var client = AdminClient(server);
@@ -227,7 +227,7 @@ public sealed class AdminApiTests
     }
 
     [Fact]
-    public async Task What_stands_in_the_configuration_is_changed_there()
+    public async Task Configured_credentials_cannot_be_deleted_and_root_cannot_be_disabled()
     {
         await using var server = await StartAsync();
         using var client = AdminClient(server);
@@ -243,7 +243,7 @@ public sealed class AdminApiTests
     }
 
     [Fact]
-    public async Task The_list_comes_in_pages()
+    public async Task The_list_is_paginated()
     {
         await using var server = await StartAsync();
         using var client = AdminClient(server);
@@ -275,7 +275,7 @@ public sealed class AdminApiTests
     [InlineData("GET", "/admin/credentials/%FF", HttpStatusCode.BadRequest)]
     [InlineData("GET", "/admin/Status", HttpStatusCode.NotFound)]
     [InlineData("GET", "/admin/x/../status", HttpStatusCode.NotFound)]
-    public async Task Other_methods_and_paths_are_told_apart(string method, string path, HttpStatusCode expected)
+    public async Task Unknown_methods_and_unknown_paths_get_different_errors(string method, string path, HttpStatusCode expected)
     {
         await using var server = await StartAsync();
         var request = new TestRequest(method, path, server.AdminEndpoint!.Authority).With("Authorization", "Bearer " + AdminToken);

@@ -6,7 +6,7 @@ using BleepStore.Tests.QueryApi;
 
 namespace BleepStore.Tests.Admin;
 
-/// <summary>Users, groups and their policies through the admin API, and what of them stands in the configuration.</summary>
+/// <summary>Users, groups and their policies, managed through the admin API or declared in the configuration.</summary>
 public sealed class AdminIdentityTests
 {
     private const string AdminToken = "admin-token-of-16-or-more";
@@ -14,7 +14,7 @@ public sealed class AdminIdentityTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_user_is_made_given_a_key_and_a_policy_and_taken_away()
+    public async Task A_user_is_created_given_a_key_and_a_policy_and_deleted()
     {
         await using var server = await StartAsync();
         using var admin = AdminClient(server);
@@ -39,7 +39,7 @@ public sealed class AdminIdentityTests
     }
 
     [Fact]
-    public async Task A_group_s_policies_reach_its_members_and_end_when_they_leave()
+    public async Task Group_policies_apply_to_members_until_they_leave()
     {
         await using var server = await StartAsync();
         using var admin = AdminClient(server);
@@ -72,7 +72,7 @@ public sealed class AdminIdentityTests
     [InlineData("DELETE", "/admin/users/ben/policies?name=none", "", HttpStatusCode.NotFound)]
     [InlineData("DELETE", "/admin/users/ben?force=true", "", HttpStatusCode.Conflict)]
     [InlineData("POST", "/admin/users/none/keys", "", HttpStatusCode.NotFound)]
-    public async Task What_cannot_be_done_is_refused(string method, string path, string body, HttpStatusCode status)
+    public async Task Invalid_requests_are_rejected(string method, string path, string body, HttpStatusCode status)
     {
         await using var server = await StartAsync();
         using var admin = AdminClient(server);

@@ -7,7 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Admission;
 
-/// <summary>The memory budget as S3 clients see it. A tenant has room for one large upload at a time.</summary>
+/// <summary>The memory budget as S3 clients see it. A tenant's share fits one large upload at a time.</summary>
 public sealed class BackpressureTests : IAsyncLifetime
 {
     private static readonly byte[] LargeBody = TestBucket.Bytes(2 << 20);

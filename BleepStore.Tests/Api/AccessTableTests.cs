@@ -4,7 +4,7 @@ using BleepStore.Api.Requests;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>Which operation each permission of an access control list opens, for whom, and that it opens no other.</summary>
+/// <summary>Each ACL permission allows exactly its operations.</summary>
 public sealed class AccessTableTests : IAsyncLifetime
 {
     private static readonly Dictionary<string, string[]> OpenedByBucketGrant = new()
@@ -23,7 +23,7 @@ public sealed class AccessTableTests : IAsyncLifetime
         ["WRITE_ACP"] = ["PutObjectAcl"],
     };
 
-    /// <summary>What no single grant opens to others: the owner's own, and what needs rights on two objects or on one's own upload.</summary>
+    /// <summary>Operations that no single grant allows: they are owner-only, or need permissions on two objects or on the caller's own upload.</summary>
     private static readonly string[] Unopened =
     [
         "CreateBucket", "ListBuckets", "DeleteBucket", "GetBucketLocation", "CopyObject", "GetObjectTagging", "PutObjectTagging", "DeleteObjectTagging", "UploadPart", "UploadPartCopy",
@@ -32,7 +32,7 @@ public sealed class AccessTableTests : IAsyncLifetime
         "GetObjectLegalHold", "PutObjectLegalHold",
     ];
 
-    /// <summary>The configuration of a bucket is its owner's alone until a policy says otherwise.</summary>
+    /// <summary>Only the owner can access a bucket's configuration, unless a policy allows others.</summary>
     private static readonly string[] BucketConfigurations =
     [
         "GetBucketVersioning", "PutBucketVersioning", "GetBucketTagging", "PutBucketTagging", "DeleteBucketTagging",
@@ -71,14 +71,14 @@ public sealed class AccessTableTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _attack.DisposeAsync();
 
     [Fact]
-    public void Every_operation_has_its_place_in_the_table()
+    public void Every_operation_is_listed_in_the_table()
         => OpenedByBucketGrant.Values.Concat(OpenedByObjectGrant.Values).SelectMany(names => names).Concat(Unopened).Concat(BucketConfigurations).Order(StringComparer.Ordinal)
             .ShouldBe(S3Operations.All.Where(route => !route.Definition.TakesForm).Select(route => route.Definition.Name).Order(StringComparer.Ordinal));
 
     [Theory]
     [MemberData(nameof(Grants))]
     [Slow]
-    public async Task A_grant_opens_its_operations_and_no_other(string permission, string on, string grantee)
+    public async Task A_grant_allows_only_its_operations(string permission, string on, string grantee)
     {
         var table = on == "bucket" ? OpenedByBucketGrant : OpenedByObjectGrant;
         var opened = permission == "FULL_CONTROL" ? table.Values.SelectMany(names => names).ToArray() : table[permission];
@@ -95,12 +95,12 @@ public sealed class AccessTableTests : IAsyncLifetime
                 };
                 var isExpected = isGranted && opened.Contains(definition.Name) && (caller is not null || definition.Name != "CreateMultipartUpload");
 
-                // A bucket's list lets others make objects, and leaves those that there are to their owners.
+                // A bucket ACL lets others create objects, but existing objects stay under their owners' control.
                 var request = (OpenedByBucketGrant["WRITE"].Contains(definition.Name) ? samples with { Key = "new" } : samples).Of(_attack, definition);
                 var answer = await _attack.CallAsync(caller, request);
                 var what = $"{definition.Name} by {caller?.AccountId ?? "nobody"}: {answer.Status} {answer.Text}";
 
-                // Each key of a batch has an answer of its own.
+                // Each key of a batch has its own result.
                 var status = answer.Text.Contains("<Code>AccessDenied</Code>", StringComparison.Ordinal) ? 403 : answer.Status;
                 status.ShouldBe(isExpected ? definition.SuccessStatus : 403, what);
                 if (isExpected && definition.Method is "PUT" or "POST" or "DELETE")
@@ -133,13 +133,13 @@ public sealed class AccessTableTests : IAsyncLifetime
             (await CopyAsync(S3TestHost.Bob, "/source/open")).ShouldBe("200");
         }
 
-        // What was copied is the copier's, under a list of its own.
+        // The caller owns the copy, which has its own ACL.
         (await _attack.MustAsync(S3TestHost.Bob, "GET", "/target/copy?acl")).Elements("ID").ShouldBe(["bob", "bob"]);
         (await _attack.CallAsync(null, "GET", "/target/copy")).Outcome.ShouldBe("403 AccessDenied");
     }
 
     [Fact]
-    public async Task Whether_a_key_exists_is_told_only_to_those_who_may_list()
+    public async Task Key_existence_is_revealed_only_to_callers_that_may_list()
     {
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/hidden");
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/hidden/there", "content");
@@ -162,7 +162,7 @@ public sealed class AccessTableTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Objects_belong_to_who_wrote_them()
+    public async Task Objects_belong_to_their_writer()
     {
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/shared", "", ("x-amz-acl", "public-read-write"));
         await _attack.MustAsync(S3TestHost.Bob, "PUT", "/shared/bobs", "content");
@@ -186,7 +186,7 @@ public sealed class AccessTableTests : IAsyncLifetime
         await _attack.MustAsync(S3TestHost.Bob, "PUT", "/shared/bobs?acl", "", ("x-amz-acl", "public-read"));
         (await _attack.MustAsync(null, "GET", "/shared/bobs")).Text.ShouldBe("content");
 
-        // The bucket is Alice's: she can always throw out what is in it, and close it.
+        // Alice owns the bucket, so she can always delete its objects and revoke access.
         await _attack.MustAsync(S3TestHost.Alice, "DELETE", "/shared/bobs");
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/shared?acl", "", ("x-amz-acl", "private"));
         (await _attack.CallAsync(S3TestHost.Bob, "PUT", "/shared/again", "content")).Outcome.ShouldBe("403 AccessDenied");
@@ -194,7 +194,7 @@ public sealed class AccessTableTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_upload_is_its_initiators_and_of_one_bucket_and_key()
+    public async Task An_upload_is_bound_to_its_initiator_bucket_and_key()
     {
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/uploads-a", "", ("x-amz-acl", "public-read-write"));
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/uploads-b", "", ("x-amz-acl", "public-read-write"));
@@ -216,14 +216,14 @@ public sealed class AccessTableTests : IAsyncLifetime
 
         (await _attack.PictureAsync()).ShouldBe(before);
 
-        // The owner of the bucket can see and end what others began in it.
+        // The bucket owner can list and abort uploads that others started.
         await _attack.MustAsync(S3TestHost.Alice, "GET", $"/uploads-a/key?uploadId={upload}");
         await _attack.MustAsync(S3TestHost.Bob, "POST", $"/uploads-a/key?uploadId={upload}", list);
         (await _attack.CallAsync(null, "POST", "/uploads-a/key?uploads")).Outcome.ShouldBe("403 AccessDenied");
     }
 
     [Fact]
-    public async Task Everybody_lists_only_the_buckets_of_the_own_account()
+    public async Task Callers_list_only_the_buckets_of_their_own_account()
     {
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/alice-1", "", ("x-amz-acl", "public-read-write"));
         await _attack.MustAsync(S3TestHost.Bob, "PUT", "/bob-1");
@@ -238,7 +238,7 @@ public sealed class AccessTableTests : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(SampleRequests.Names), MemberType = typeof(SampleRequests))]
-    public async Task A_bucket_of_another_owner_than_expected_is_refused(string operation)
+    public async Task A_mismatched_expected_bucket_owner_is_rejected(string operation)
     {
         var definition = SampleRequests.Definition(operation);
         if (definition.Resource == S3Resource.Service || operation == "CreateBucket")
@@ -251,7 +251,7 @@ public sealed class AccessTableTests : IAsyncLifetime
         var outcome = definition.Method == "HEAD" ? "403" : "403 AccessDenied";
         (await _attack.CallAsync(S3TestHost.Alice, samples.Of(_attack, definition).With("x-amz-expected-bucket-owner", "bob"))).Outcome.ShouldBe(outcome);
 
-        // In a presigned URL the header can stand as a parameter, and must not be passed over there.
+        // A presigned URL can carry the header as a query parameter, which must not be ignored.
         var presigned = samples.Of(_attack, definition).WithQuery("x-amz-expected-bucket-owner=bob");
         AttackHost.Signer(S3TestHost.Alice).Presign(
             presigned, AttackHost.Now, alsoSign: [.. presigned.Headers.Select(header => header.Key).Where(name => name.StartsWith("x-amz-", StringComparison.Ordinal))]);

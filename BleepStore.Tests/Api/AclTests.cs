@@ -4,7 +4,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>Access control lists as they are given and shown: canned, in headers, in documents.</summary>
+/// <summary>Setting and reading ACLs as canned ACLs, headers and documents.</summary>
 public sealed class AclTests : IAsyncLifetime
 {
     private const string Groups = "http://acs.amazonaws.com/groups/";
@@ -32,7 +32,7 @@ public sealed class AclTests : IAsyncLifetime
     [InlineData("Private", null, null)]
     [InlineData("public-read,private", null, null)]
     [InlineData("", null, null)]
-    public async Task A_canned_name_stands_for_its_grants(string name, string? onObject, string? onBucket)
+    public async Task A_canned_ACL_expands_to_its_grants(string name, string? onObject, string? onBucket)
     {
         await _attack.MustAsync(S3TestHost.Bob, "PUT", "/acls/old", "content");
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/acls-old");
@@ -83,7 +83,7 @@ public sealed class AclTests : IAsyncLifetime
     [InlineData("x-amz-grant-read", "uri=\"http://acs.amazonaws.com/groups/global/allusers\"", "400 InvalidArgument")]
     [InlineData("x-amz-grant-read", "emailAddress=\"nobody@example.com\"", "400 UnresolvableGrantByEmailAddress")]
     [InlineData("x-amz-grant-read", "id=bob, id=nobody", "400 InvalidArgument")]
-    public async Task A_grant_to_nobody_is_refused(string header, string value, string expected)
+    public async Task A_grant_to_an_invalid_grantee_is_rejected(string header, string value, string expected)
     {
         var before = await _attack.PictureAsync();
         foreach (var target in (string[])["/acls?acl", "/acls/key", "/acls-new"])
@@ -95,7 +95,7 @@ public sealed class AclTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_list_is_given_in_one_form_only()
+    public async Task An_ACL_must_be_specified_in_only_one_form()
     {
         var before = await _attack.PictureAsync();
         (await _attack.CallAsync(S3TestHost.Alice, "PUT", "/acls?acl", "", ("x-amz-acl", "private"), ("x-amz-grant-read", "id=bob"))).Outcome.ShouldBe("400 InvalidRequest");
@@ -125,7 +125,7 @@ public sealed class AclTests : IAsyncLifetime
             shown.Elements("DisplayName").ShouldBe(["Alice", "Bob", "Bob", "Alice"]);
             await _attack.MustAsync(S3TestHost.Bob, "GET", target);
 
-            // What is shown can be put again: clients read, change and write.
+            // The response is valid input, because clients read, modify and write ACLs.
             await _attack.MustAsync(S3TestHost.Alice, "PUT", target, shown.Text);
             (await _attack.MustAsync(S3TestHost.Alice, "GET", target)).Text.ShouldBe(shown.Text);
         }
@@ -141,7 +141,7 @@ public sealed class AclTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_grant_to_the_delivery_of_logs_is_one_to_nobody_else()
+    public async Task A_LogDelivery_grant_gives_no_access_to_other_callers()
     {
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/acls/key", "content");
         foreach (var target in (string[])["/acls?acl", "/acls/key?acl"])
@@ -160,7 +160,7 @@ public sealed class AclTests : IAsyncLifetime
     [InlineData("<EmailAddress>bob@example.com</EmailAddress>")]
     [InlineData($"<URI>{Groups}global/AllUsers</URI>")]
     [InlineData("")]
-    public async Task A_grantee_has_a_type(string grantee)
+    public async Task A_grantee_without_a_type_is_rejected(string grantee)
     {
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/acls/key", "content");
         (await _attack.CallAsync(S3TestHost.Alice, "PUT", "/acls/key?acl", Document($"<Grant><Grantee>{grantee}</Grantee><Permission>READ</Permission></Grant>")))
@@ -168,7 +168,7 @@ public sealed class AclTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_document_of_one_character_is_a_document()
+    public async Task A_one_character_document_is_malformed()
         => (await _attack.CallAsync(S3TestHost.Alice, "PUT", "/acls?acl", "x")).Outcome.ShouldBe("400 MalformedACLError");
 
     [Fact]
@@ -216,7 +216,7 @@ public sealed class AclTests : IAsyncLifetime
         var before = await _attack.PictureAsync();
         foreach (var target in (string[])["/acls?acl", "/acls/key?acl"])
         {
-            // Behind a right one, so that it would be seen if half a list were taken.
+            // It follows a valid grant, so a partially applied ACL would be detected.
             var document = Document(Grant("CanonicalUser", "<ID>bob</ID>", "FULL_CONTROL") + grant);
             (await _attack.CallAsync(S3TestHost.Alice, "PUT", target, document)).Outcome.ShouldBe($"400 {code}");
         }
@@ -225,7 +225,7 @@ public sealed class AclTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_document_cannot_make_somebody_else_the_owner()
+    public async Task A_document_cannot_change_the_owner()
     {
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/acls/key", "content");
         var before = await _attack.PictureAsync();
@@ -239,7 +239,7 @@ public sealed class AclTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Owners_keep_the_right_to_mend_their_lists()
+    public async Task Owners_can_always_change_their_ACLs()
     {
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/acls/key", "content");
         foreach (var target in (string[])["/acls?acl", "/acls/key?acl"])

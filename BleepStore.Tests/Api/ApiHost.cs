@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>One server for all tests of a class; each makes a bucket of its own.</summary>
+/// <summary>One server for all tests of a class. Each test creates its own bucket.</summary>
 public abstract class ApiHost(TestEngines engines) : IAsyncLifetime
 {
     private IObjectStorage? _storage;
@@ -34,14 +34,14 @@ public abstract class ApiHost(TestEngines engines) : IAsyncLifetime
         GC.SuppressFinalize(this);
     }
 
-    /// <summary>The metadata in place of that of the engines; null for theirs.</summary>
+    /// <summary>A metadata store that replaces the default one, or null.</summary>
     private protected virtual ValueTask<IMetadataStore?> OpenMetadataAsync() => ValueTask.FromResult<IMetadataStore?>(null);
 
-    /// <summary>The storage in place of that of the engines; null for theirs.</summary>
+    /// <summary>A storage backend that replaces the default one, or null.</summary>
     private protected virtual ValueTask<IObjectStorage?> OpenStorageAsync() => ValueTask.FromResult<IObjectStorage?>(null);
 }
 
-/// <summary>A server whose engines forget.</summary>
+/// <summary>A server with in-memory engines.</summary>
 public sealed class MemoryApiHost() : ApiHost(TestEngines.Memory);
 
 /// <summary>A server over SQLite and local files.</summary>

@@ -10,10 +10,10 @@ using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>A test host with credentials of every kind, raw requests, and a picture of all that is stored.</summary>
+/// <summary>A test host with every kind of credential, raw requests, and a snapshot of the store's contents.</summary>
 public sealed class AttackHost : IAsyncLifetime
 {
-    /// <summary>A user of Alice's account that no policy has given rights.</summary>
+    /// <summary>A user in Alice's account that has no permissions.</summary>
     internal static readonly Credential Powerless = new("user-key", "user-secret", "alice", "Alice", IsRoot: false, Active: true)
     {
         HasFullAccountAccess = false,
@@ -21,7 +21,7 @@ public sealed class AttackHost : IAsyncLifetime
         User = "powerless",
     };
 
-    /// <summary>A user of Bob's account, alike.</summary>
+    /// <summary>A user in Bob's account that has no permissions.</summary>
     internal static readonly Credential Stranger = new("stranger-key", "stranger-secret", "bob", "Bob", IsRoot: false, Active: true)
     {
         HasFullAccountAccess = false,
@@ -50,7 +50,7 @@ public sealed class AttackHost : IAsyncLifetime
 
     internal S3TestHost Host { get; private set; } = null!;
 
-    /// <summary>The policies of users, by access key; none for who is not in it.</summary>
+    /// <summary>User policies by access key. Unlisted users have none.</summary>
     internal TestPrincipalPolicies Policies { get; } = new();
 
     /// <summary>Errors that the server logged: there must be none for anything that a client can send.</summary>
@@ -98,7 +98,7 @@ public sealed class AttackHost : IAsyncLifetime
         return answer;
     }
 
-    /// <summary>Everything the store holds, as text to be compared: what an attack changed shows as a difference.</summary>
+    /// <summary>Returns the store's contents as text, so that a comparison reveals any change.</summary>
     internal async Task<string> PictureAsync()
     {
         var text = new StringBuilder();
@@ -153,7 +153,7 @@ public sealed class AttackHost : IAsyncLifetime
             => ValueTask.FromResult(All.FirstOrDefault(credential => credential.AccessKey == accessKey));
     }
 
-    /// <summary>Keeps what is logged as an error.</summary>
+    /// <summary>Records logged errors.</summary>
     private sealed class ErrorCounter : ILoggerProvider, ILogger
     {
         private readonly System.Collections.Concurrent.ConcurrentQueue<string> _messages = new();

@@ -3,7 +3,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>What a bucket may be called, where it may lie, and how a host can name it.</summary>
+/// <summary>Bucket names, locations and virtual-hosted addressing.</summary>
 public sealed class BucketNameTests
 {
     [Theory]
@@ -43,7 +43,7 @@ public sealed class BucketNameTests
     [InlineData("health", true)]
     [InlineData("metrics", true)]
     [InlineData("docs", true)]
-    public async Task A_bucket_can_be_made_under_valid_names_only(string name, bool isValid)
+    public async Task Only_valid_bucket_names_are_accepted(string name, bool isValid)
     {
         BucketName.IsValid(name).ShouldBe(isValid);
         await using var attack = await StartAsync();
@@ -72,7 +72,7 @@ public sealed class BucketNameTests
     [InlineData("/a%2Fb/key", "400 InvalidBucketName")]
     [InlineData("/%00%00%00", "400")]
     [InlineData("/%0d%0a%0d%0a", "400 InvalidBucketName")]
-    public async Task A_name_that_no_bucket_has_is_answered_for_what_it_is(string target, string expected)
+    public async Task An_unknown_or_invalid_bucket_name_gets_the_matching_error(string target, string expected)
     {
         await using var attack = await StartAsync();
         foreach (var method in (string[])["GET", "DELETE"])
@@ -92,7 +92,7 @@ public sealed class BucketNameTests
     }
 
     [Fact]
-    public async Task Making_a_bucket_again_tells_owner_and_others_apart()
+    public async Task Recreating_a_bucket_responds_differently_to_its_owner_and_to_others()
     {
         await using var attack = await StartAsync();
         await attack.MustAsync(S3TestHost.Alice, "PUT", "/bucket");
@@ -124,7 +124,7 @@ public sealed class BucketNameTests
     [InlineData("<Tags><Tag><Key>aws:x</Key><Value/></Tag></Tags>", "400 InvalidTag")]
     [InlineData("<Tags><Tag><Key>a</Key><Value/></Tag><Tag><Key>a</Key><Value/></Tag></Tags>", "400 InvalidTag")]
     [InlineData("<Unknown/>", "400 MalformedXML")]
-    public async Task A_bucket_lies_where_the_store_is(string configuration, string expected)
+    public async Task A_bucket_is_located_in_the_region_of_the_store(string configuration, string expected)
     {
         await using var attack = await StartAsync();
         var document = $"<CreateBucketConfiguration xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">{configuration}</CreateBucketConfiguration>";
@@ -132,7 +132,7 @@ public sealed class BucketNameTests
     }
 
     [Fact]
-    public async Task A_bucket_is_made_with_its_tags()
+    public async Task A_bucket_is_created_with_its_tags()
     {
         const string document = "<CreateBucketConfiguration><Tags><Tag><Key>team</Key><Value>red</Value></Tag></Tags></CreateBucketConfiguration>";
         await using var attack = await StartAsync();
@@ -217,7 +217,7 @@ public sealed class BucketNameTests
         (await AbsoluteAsync("s3.test", "s3.test", "/bucket/key")).Text.ShouldBe("content");
         (await AbsoluteAsync("bucket.s3.test", "bucket.s3.test", "/key")).Text.ShouldBe("content");
 
-        // Two hosts are one too many.
+        // Conflicting hosts are rejected.
         (await AbsoluteAsync("bucket.s3.test", "s3.test", "/key")).Status.ShouldBe(400);
     }
 
@@ -235,7 +235,7 @@ public sealed class BucketNameTests
     [InlineData("GET / HTTP/1.1\r\nHost: s3.test/bucket\r\n", "400")]
     [InlineData("GET / HTTP/1.1\r\nHost: user@s3.test\r\n", "400")]
     [InlineData("GET / HTTP/9.9\r\nHost: s3.test\r\n", "505 400")]
-    public async Task An_odd_request_line_is_no_way_in(string head, string statuses)
+    public async Task An_unusual_request_line_grants_no_access(string head, string statuses)
     {
         await using var attack = await StartAsync("s3.test");
         var answer = await attack.SendAsync(System.Text.Encoding.ASCII.GetBytes($"{head}Connection: close\r\n\r\n"));

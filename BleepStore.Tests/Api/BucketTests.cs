@@ -4,11 +4,11 @@ using Amazon.S3.Model;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>The life of a bucket through the SDK: made, found, described, listed, removed.</summary>
+/// <summary>Creates, finds, describes, lists and deletes a bucket through the SDK.</summary>
 public sealed class BucketTests
 {
     [Fact]
-    public async Task A_bucket_is_made_found_and_removed()
+    public async Task A_bucket_is_created_found_and_deleted()
     {
         var token = TestContext.Current.CancellationToken;
         await using var host = await S3TestHost.StartAsync();
@@ -20,7 +20,7 @@ public sealed class BucketTests
         (await alice.ListBucketsAsync(token)).Buckets.ShouldHaveSingleItem().BucketName.ShouldBe("photos");
         ((await bob.ListBucketsAsync(token)).Buckets ?? []).ShouldBeEmpty();
 
-        // Its owner may ask again, in the classic region; another may not have it.
+        // In us-east-1, the owner can repeat the request. Another account cannot take the name.
         (await alice.PutBucketAsync("photos", token)).HttpStatusCode.ShouldBe(HttpStatusCode.OK);
         (await Should.ThrowAsync<AmazonS3Exception>(() => bob.PutBucketAsync("photos", token))).ErrorCode.ShouldBe("BucketAlreadyExists");
 

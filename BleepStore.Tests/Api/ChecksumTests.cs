@@ -3,7 +3,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>Every checksum that S3 knows, wherever one can stand.</summary>
+/// <summary>Every S3 checksum algorithm, in every place that accepts one.</summary>
 public sealed class ChecksumTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>
 {
     private static readonly byte[] s_hello = "Hello"u8.ToArray();
@@ -13,7 +13,7 @@ public sealed class ChecksumTests(MemoryApiHost fixture) : IClassFixture<MemoryA
 
     [Theory]
     [MemberData(nameof(Names))]
-    public async Task What_is_sent_with_a_checksum_is_checked_and_shows_it(string name)
+    public async Task A_supplied_checksum_is_verified_and_returned(string name)
     {
         var info = ChecksumAlgorithms.ParseName(name).Info();
         var bucket = await TestBucket.CreateAsync(fixture.Host);
@@ -33,7 +33,7 @@ public sealed class ChecksumTests(MemoryApiHost fixture) : IClassFixture<MemoryA
 
     [Theory]
     [MemberData(nameof(Names))]
-    public async Task A_checksum_may_come_behind_the_body(string name)
+    public async Task A_checksum_can_be_sent_in_a_trailer(string name)
     {
         var info = ChecksumAlgorithms.ParseName(name).Info();
         var bucket = await TestBucket.CreateAsync(fixture.Host);
@@ -47,7 +47,7 @@ public sealed class ChecksumTests(MemoryApiHost fixture) : IClassFixture<MemoryA
 
     [Theory]
     [MemberData(nameof(Names))]
-    public async Task An_upload_ends_with_the_checksum_that_it_was_begun_with(string name)
+    public async Task A_multipart_upload_completes_with_its_initial_checksum_algorithm(string name)
     {
         var info = ChecksumAlgorithms.ParseName(name).Info();
         var bucket = await TestBucket.CreateAsync(fixture.Host);

@@ -122,7 +122,7 @@ public sealed class ChunkedUploadAttackTests(ChunkedUploadAttackTests.Fixture fi
     [InlineData(TestSigner.Streaming)]
     [InlineData(TestSigner.StreamingTrailer)]
     [InlineData(TestSigner.StreamingUnsignedTrailer)]
-    public async Task The_same_upload_unspoiled_is_stored(string form)
+    public async Task The_same_upload_without_corruption_is_stored(string form)
     {
         await using var attack = new AttackHost();
         await attack.InitializeAsync();

@@ -2,7 +2,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>Writes and removals that hold only under a condition, alone, racing and repeated.</summary>
+/// <summary>Conditional writes and deletes: single, concurrent and retried.</summary>
 public abstract class ConditionalWriteTests(ApiHost fixture)
 {
     [Fact]
@@ -18,7 +18,7 @@ public abstract class ConditionalWriteTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_write_over_a_known_object_fails_when_it_is_another_or_none()
+    public async Task A_write_with_If_Match_fails_if_the_object_differs_or_is_missing()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (await bucket.PutAsync("key", "x", ("If-Match", "\"a\""))).ErrorCode.ShouldBe("NoSuchKey");
@@ -35,7 +35,7 @@ public abstract class ConditionalWriteTests(ApiHost fixture)
     [InlineData("If-Match", "\"a\", \"b\"")]
     [InlineData("If-Modified-Since", "Sat, 01 Jan 2000 00:00:00 GMT")]
     [InlineData("If-Unmodified-Since", "Sat, 01 Jan 2000 00:00:00 GMT")]
-    public async Task Conditions_that_S3_does_not_have_for_writes_are_501(string header, string value)
+    public async Task Write_conditions_that_S3_does_not_support_return_501(string header, string value)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (await bucket.PutAsync("key", "x", (header, value))).Status.ShouldBe(501);
@@ -44,7 +44,7 @@ public abstract class ConditionalWriteTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task No_write_may_replace_just_any_object()
+    public async Task A_write_with_a_wildcard_If_Match_returns_501()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("key", "first");
@@ -64,7 +64,7 @@ public abstract class ConditionalWriteTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_removal_holds_only_for_the_object_it_names()
+    public async Task A_conditional_delete_succeeds_only_for_the_matching_object()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (await bucket.DeleteAsync("key", ("If-Match", "\"a\""))).Status.ShouldBe(404);
@@ -78,7 +78,7 @@ public abstract class ConditionalWriteTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_removal_can_ask_for_size_and_time()
+    public async Task A_delete_can_be_conditional_on_size_and_time()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         const string size = "x-amz-if-match-size", time = "x-amz-if-match-last-modified-time";
@@ -98,7 +98,7 @@ public abstract class ConditionalWriteTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Of_32_racing_removals_of_one_object_exactly_one_finds_it()
+    public async Task Exactly_one_of_32_concurrent_deletes_finds_the_object()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var eTag = (await bucket.PutAsync("key", "first")).Header("ETag")!;
@@ -128,7 +128,7 @@ public abstract class ConditionalWriteTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_repeated_write_of_the_same_invocation_gets_the_first_answer()
+    public async Task A_retried_write_of_the_same_invocation_gets_the_original_response()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (string, string)[] headers = [("If-None-Match", "*"), ("amz-sdk-invocation-id", "one")];
@@ -146,7 +146,7 @@ public abstract class ConditionalWriteTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_repeated_conditional_copy_and_removal_get_the_first_answer()
+    public async Task A_retried_conditional_copy_or_delete_gets_the_original_response()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var eTag = (await bucket.PutAsync("source", "bytes")).Header("ETag")!;
@@ -178,7 +178,7 @@ public abstract class ConditionalWriteTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_client_that_waits_for_100_Continue_sends_no_body_that_is_not_wanted()
+    public async Task A_client_that_waits_for_100_Continue_sends_no_body_for_a_rejected_request()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await WithoutBodyAsync(bucket, bucket.Request("PUT", "key").With("Expect", "100-continue"), S3TestHost.Bob, 403);
@@ -187,7 +187,7 @@ public abstract class ConditionalWriteTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_client_that_waits_for_100_Continue_is_told_to_go_on()
+    public async Task A_client_that_waits_for_100_Continue_receives_it()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var token = TestContext.Current.CancellationToken;
@@ -213,7 +213,7 @@ public abstract class ConditionalWriteTests(ApiHost fixture)
         response.Status.ShouldBe(status);
         response.WasContinued.ShouldBeFalse();
 
-        // Whatever came next on this connection would be taken for the body.
+        // The next bytes on this connection would be read as the body.
         response.Header("Connection").ShouldBe("close");
     }
 }

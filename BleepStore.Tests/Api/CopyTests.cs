@@ -4,11 +4,11 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>CopyObject: what is taken over, what is replaced, what is refused.</summary>
+/// <summary>What CopyObject preserves, replaces and rejects.</summary>
 public abstract class CopyTests(ApiHost fixture)
 {
     [Fact]
-    public async Task A_copy_takes_over_everything_but_class_and_ACL()
+    public async Task A_copy_preserves_everything_but_the_storage_class_and_ACL()
     {
         var bucket = await SourceAsync();
         var copied = await bucket.CopyAsync("source", "copy");
@@ -31,7 +31,7 @@ public abstract class CopyTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Directives_replace_metadata_and_tags_apart()
+    public async Task Directives_replace_metadata_and_tags_independently()
     {
         var bucket = await SourceAsync();
         await bucket.CopyAsync("source", "metadata", ("x-amz-metadata-directive", "REPLACE"), ("x-amz-meta-b", "2"), ("x-amz-tagging", "x=y&z=w"));
@@ -111,7 +111,7 @@ public abstract class CopyTests(ApiHost fixture)
     [InlineData("../a//b/", "../a//b/")]
     [InlineData("ü€😀", "%C3%BC%E2%82%AC%F0%9F%98%80")]
     [InlineData("ü€😀", "ü€😀")]
-    public async Task Awkward_names_are_found(string key, string encoded)
+    public async Task Source_keys_with_special_characters_are_found(string key, string encoded)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync(key, "Hello");
@@ -134,7 +134,7 @@ public abstract class CopyTests(ApiHost fixture)
     [InlineData("{bucket}/source?versionId=f723f5a366ff3fff0123456789abcdef", 404, "NoSuchVersion")]
     [InlineData("{bucket}/source?versionId=x", 400, "InvalidArgument")]
     [InlineData("{bucket}/source?versionId=%zz", 400, null)]
-    public async Task A_source_that_is_not_there_is_refused(string source, int status, string? code)
+    public async Task A_missing_source_is_rejected(string source, int status, string? code)
     {
         var bucket = await SourceAsync();
         var name = source.Replace("{bucket}", bucket.Name, StringComparison.Ordinal);
@@ -145,7 +145,7 @@ public abstract class CopyTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_copy_needs_the_right_to_read_its_source()
+    public async Task A_copy_requires_permission_to_read_its_source()
     {
         var bucket = await SourceAsync();
         await bucket.SendAsync("PUT", "source", "acl", null, ("x-amz-acl", "private"));
@@ -163,7 +163,7 @@ public abstract class CopyTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_checksum_is_kept_or_made_anew()
+    public async Task A_checksum_is_kept_or_recomputed()
     {
         var bucket = await SourceAsync();
         var copied = await bucket.CopyAsync("source", "copy", ("x-amz-checksum-algorithm", "SHA256"));
@@ -175,7 +175,7 @@ public abstract class CopyTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task An_empty_object_and_one_of_parts_are_copied_into_one_blob()
+    public async Task Empty_and_multipart_objects_are_copied_into_one_blob()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("empty", "");

@@ -2,7 +2,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>Bytes that rotted on disk: an error or a cut connection, never wrong bytes.</summary>
+/// <summary>Corrupt object data causes an error or an aborted connection, and is never returned.</summary>
 public sealed class DamagedBlobTests(DurableApiHost fixture) : IClassFixture<DurableApiHost>
 {
     private const int Frame = 64 * 1024;
@@ -10,7 +10,7 @@ public sealed class DamagedBlobTests(DurableApiHost fixture) : IClassFixture<Dur
     [Theory]
     [InlineData(0)]
     [InlineData(Frame - 1)]
-    public async Task Damage_in_the_first_frame_is_500(int position)
+    public async Task Corruption_in_the_first_frame_returns_500(int position)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var bytes = TestBucket.Bytes(5 * Frame);
@@ -26,7 +26,7 @@ public sealed class DamagedBlobTests(DurableApiHost fixture) : IClassFixture<Dur
     [Theory]
     [InlineData(Frame)]
     [InlineData((4 * Frame) + 5)]
-    public async Task Damage_further_on_cuts_the_connection_after_right_bytes(int position)
+    public async Task Corruption_in_a_later_frame_aborts_the_connection_after_the_intact_bytes(int position)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var bytes = TestBucket.Bytes(5 * Frame);
@@ -36,13 +36,13 @@ public sealed class DamagedBlobTests(DurableApiHost fixture) : IClassFixture<Dur
         got.Body.Length.ShouldBeLessThanOrEqualTo(position);
         got.Body.AsSpan().SequenceEqual(bytes.AsSpan(0, got.Body.Length)).ShouldBeTrue();
 
-        // Ranges beside the damage are whole; one that begins with it is an error.
+        // Ranges outside the corruption are intact. A range that starts in it fails.
         (await bucket.GetAsync("key", ("Range", $"bytes=0-{Frame - 1}"))).Body.AsSpan().SequenceEqual(bytes.AsSpan(0, Frame)).ShouldBeTrue();
         (await bucket.GetAsync("key", ("Range", $"bytes={position}-"))).Status.ShouldBe(500);
     }
 
     [Fact]
-    public async Task A_copy_never_blesses_rot()
+    public async Task A_copy_of_a_corrupt_object_fails()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await PutDamagedAsync(bucket, "key", TestBucket.Bytes(5 * Frame), 2 * Frame);

@@ -5,7 +5,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>DeleteObjects: each key on its own, errors inside the 200, and documents that are refused as a whole.</summary>
+/// <summary>DeleteObjects: per-key results, errors in a 200 response, and rejected documents.</summary>
 public sealed class DeleteObjectsTests : IAsyncLifetime
 {
     private readonly AttackHost _attack = new();
@@ -19,7 +19,7 @@ public sealed class DeleteObjectsTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _attack.DisposeAsync();
 
     [Fact]
-    public async Task A_thousand_keys_go_at_once_and_one_more_is_refused()
+    public async Task A_batch_deletes_a_thousand_keys_and_rejects_more()
     {
         for (var i = 0; i < 20; i++)
         {
@@ -36,7 +36,7 @@ public sealed class DeleteObjectsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Quiet_mode_tells_errors_only()
+    public async Task Quiet_mode_reports_only_errors()
     {
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/batch/a", "content");
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/batch/b", "content");
@@ -88,7 +88,7 @@ public sealed class DeleteObjectsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_digest_is_demanded_and_checked()
+    public async Task A_digest_is_required_and_verified()
     {
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/batch/1", "content");
         var document = Document([1]);

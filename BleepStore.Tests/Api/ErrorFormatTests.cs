@@ -4,7 +4,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>What clients parse of a refusal: the XML, the headers, the request id.</summary>
+/// <summary>The parts of an error response that clients parse: the XML, the headers and the request ID.</summary>
 public sealed class ErrorFormatTests : IAsyncLifetime
 {
     private readonly AttackHost _attack = new();
@@ -18,7 +18,7 @@ public sealed class ErrorFormatTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _attack.DisposeAsync();
 
     [Fact]
-    public async Task An_error_is_xml_without_namespace_that_names_what_it_is_about()
+    public async Task An_error_is_XML_without_a_namespace_and_names_its_resource()
     {
         var answer = await _attack.CallAsync(S3TestHost.Alice, "GET", "/errors/absent");
         answer.Status.ShouldBe(404);
@@ -48,7 +48,7 @@ public sealed class ErrorFormatTests : IAsyncLifetime
     [InlineData("DELETE", "/errors/absent", 204)]
     [InlineData("GET", "/errors/%FF", 400)]
     [InlineData("PATCH", "/errors/key", 405)]
-    public async Task Every_answer_says_who_when_and_which(string method, string target, int status)
+    public async Task Every_response_has_server_date_and_request_ID_headers(string method, string target, int status)
     {
         var request = _attack.New(method, target);
         if (!target.Contains('%', StringComparison.Ordinal))
@@ -78,7 +78,7 @@ public sealed class ErrorFormatTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_denial_tells_the_region_of_the_bucket()
+    public async Task A_denial_includes_the_bucket_region()
     {
         (await _attack.CallAsync(S3TestHost.Bob, "HEAD", "/errors")).Header("x-amz-bucket-region").ShouldBe(S3TestHost.Region);
         (await _attack.CallAsync(null, "HEAD", "/errors")).Header("x-amz-bucket-region").ShouldBe(S3TestHost.Region);
@@ -102,7 +102,7 @@ public sealed class ErrorFormatTests : IAsyncLifetime
     [InlineData("%F0%9F%98%80", "\U0001F600")]
     [InlineData("%0D%0A", "\r\n")]
     [InlineData("]]%3E", "]]>")]
-    public async Task Any_key_can_stand_in_an_error_and_what_xml_forbids_is_replaced(string escaped, string key)
+    public async Task An_error_can_contain_any_key_and_invalid_XML_characters_are_replaced(string escaped, string key)
     {
         var answer = await _attack.CallAsync(S3TestHost.Alice, "GET", "/errors/" + escaped);
         answer.Status.ShouldBe(404);
@@ -129,7 +129,7 @@ public sealed class ErrorFormatTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_wrong_signature_is_answered_with_what_was_computed()
+    public async Task A_signature_mismatch_returns_the_values_that_the_server_computed()
     {
         var request = _attack.New("GET", "/errors/key");
         new TestSigner(S3TestHost.Alice.AccessKey, "wrong").SignHeader(request, AttackHost.Now);

@@ -2,7 +2,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>A storage whose copies and writes wait for the test, and fail when it says so: how a slow or broken disk looks to a request.</summary>
+/// <summary>Simulates a slow or broken disk: the test can block or fail copies and writes.</summary>
 internal sealed class GatedStorage(IObjectStorage inner) : IObjectStorage
 {
     /// <summary>What copies and writes wait for; none by default.</summary>

@@ -3,14 +3,14 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>GetObjectAttributes: what is told of objects put whole and in parts, page by page, and what is refused.</summary>
+/// <summary>GetObjectAttributes on single-part and multipart objects, including pagination and errors.</summary>
 public abstract class GetObjectAttributesTests(ApiHost fixture)
 {
     private const string All = "ETag,Checksum,ObjectParts,StorageClass,ObjectSize";
     private const int MinPart = 5 << 20;
 
     [Fact]
-    public async Task All_attributes_of_an_object_put_whole()
+    public async Task Returns_all_attributes_of_a_single_part_object()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var value = TestBucket.Checksum(ChecksumAlgorithm.Sha256, "Hello"u8.ToArray());
@@ -32,7 +32,7 @@ public abstract class GetObjectAttributesTests(ApiHost fixture)
     [InlineData("Checksum")]
     [InlineData("StorageClass")]
     [InlineData("ObjectSize")]
-    public async Task Only_what_is_asked_for_is_told(string attribute)
+    public async Task Returns_only_the_requested_attributes(string attribute)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("key", "Hello");
@@ -57,7 +57,7 @@ public abstract class GetObjectAttributesTests(ApiHost fixture)
             (await bucket.PutPartAsync("key", id, i + 1, parts[i], (algorithm.Info().HeaderName, TestBucket.Checksum(algorithm, parts[i])))).Status.ShouldBe(200);
         }
 
-        // What is not listed at completion is not one of the object's parts.
+        // A part that is not listed at completion is not part of the object.
         (await bucket.PutPartAsync("key", id, 9, parts[2], (algorithm.Info().HeaderName, TestBucket.Checksum(algorithm, parts[2])))).Status.ShouldBe(200);
         var completed = await bucket.CompleteAsync("key", id, TestBucket.PartList(algorithm, parts));
         completed.ErrorCode.ShouldBeNull(completed.Text);
@@ -90,7 +90,7 @@ public abstract class GetObjectAttributesTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task What_cannot_be_asked_is_refused()
+    public async Task Invalid_requests_are_rejected()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("key", "Hello");

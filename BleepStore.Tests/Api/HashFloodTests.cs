@@ -4,7 +4,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>Thousands of names at once, all different or all the same, wherever a request can carry names: answered soon, and refused where they are too many.</summary>
+/// <summary>Requests with thousands of distinct or identical names get a prompt response, and are rejected if they exceed a limit.</summary>
 [Collection(nameof(NonParallel))]
 public sealed class HashFloodTests : IAsyncLifetime
 {
@@ -28,7 +28,7 @@ public sealed class HashFloodTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_flood_of_query_parameters_is_answered_soon(bool isSame)
+    public async Task A_flood_of_query_parameters_is_handled_quickly(bool isSame)
     {
         var query = string.Join('&', Names(2000, isSame, "p").Select(name => name + "=1"));
         (await SoonAsync(_attack.New("GET", "/flood?" + query))).Status.ShouldBe(200);
@@ -39,7 +39,7 @@ public sealed class HashFloodTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_flood_of_headers_is_answered_soon(bool isSame)
+    public async Task A_flood_of_headers_is_handled_quickly(bool isSame)
     {
         var metadata = _attack.New("PUT", "/flood/metadata");
         foreach (var name in Names(150, isSame, "x-amz-meta-" + new string('a', 20)))
@@ -66,7 +66,7 @@ public sealed class HashFloodTests : IAsyncLifetime
     [InlineData("POST", "/flood?delete", "Delete", "", "<NAME/>", "", 100_000, "400 MalformedXML")]
     [InlineData("PUT", "/flood?cors", "CORSConfiguration", "", "<CORSRule><ID>NAME</ID><AllowedMethod>GET</AllowedMethod><AllowedOrigin>*</AllowedOrigin></CORSRule>", "", 500, "400 InvalidRequest")]
     [InlineData("PUT", "/flood?acl", "AccessControlPolicy", "<Owner><ID>alice</ID></Owner><AccessControlList>", "<NAME/>", "</AccessControlList>", 5000, "400 MalformedACLError")]
-    public async Task A_flood_of_elements_is_refused_soon(
+    public async Task A_flood_of_elements_is_rejected_quickly(
         string method, string target, string root, string before, string element, string after, int count, string expected)
     {
         foreach (var isSame in new[] { true, false })
@@ -81,7 +81,7 @@ public sealed class HashFloodTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_flood_of_attributes_is_refused_soon(bool isSame)
+    public async Task A_flood_of_attributes_is_rejected_quickly(bool isSame)
     {
         var attributes = string.Join(' ', Names(8000, isSame, "a").Select(name => name + "=\"\""));
         var request = _attack.New("PUT", "/flood/key?tagging").WithBody($"<Tagging {attributes[..Math.Min(attributes.Length, 60_000)].TrimEnd('"', '=')}=\"\"><TagSet/></Tagging>");
@@ -91,7 +91,7 @@ public sealed class HashFloodTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_flood_of_tags_in_a_header_is_refused_soon(bool isSame)
+    public async Task A_flood_of_tags_in_a_header_is_rejected_quickly(bool isSame)
     {
         var tags = string.Join('&', Names(3000, isSame, "t").Select(name => name + "=1"));
         (await SoonAsync(_attack.New("PUT", "/flood/tagged").With("x-amz-tagging", tags))).Outcome.ShouldBe(isSame ? "400 InvalidArgument" : "400 BadRequest");
@@ -100,7 +100,7 @@ public sealed class HashFloodTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_flood_of_form_fields_is_refused_soon(bool isSame)
+    public async Task A_flood_of_form_fields_is_rejected_quickly(bool isSame)
     {
         var form = new TestForm().With("key", "k");
         foreach (var name in Names(20_000, isSame, "x-ignore-"))
@@ -117,7 +117,7 @@ public sealed class HashFloodTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_flood_of_members_in_a_policy_is_refused_soon(bool isSame)
+    public async Task A_flood_of_members_in_a_policy_is_rejected_quickly(bool isSame)
     {
         var members = string.Join(',', Names(1200, isSame, "m").Select(name => $"\"{name}\":\"x\""));
         (await SoonAsync(_attack.New("PUT", "/flood?policy").WithBody($"{{\"Version\":\"2012-10-17\",{members},\"Statement\":[]}}"))).Outcome.ShouldBe("400 MalformedPolicy");

@@ -7,7 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>What can be done with HTTP itself: framing that lies, headers that break answers, clients that stop.</summary>
+/// <summary>HTTP-level attacks: invalid framing, response splitting and stalled clients.</summary>
 [Collection(nameof(NonParallel))]
 public sealed class HttpAttackTests : IAsyncLifetime
 {
@@ -63,7 +63,7 @@ public sealed class HttpAttackTests : IAsyncLifetime
     [Theory]
     [InlineData("a\0b", "a b")]
     [InlineData("a\u0001b", "=?UTF-8?Q?a=01b?=")]
-    public async Task Control_characters_in_metadata_cannot_break_the_answers_that_show_it(string sent, string shown)
+    public async Task Control_characters_in_metadata_cannot_break_responses(string sent, string shown)
     {
         await PublicAsync();
         var put = await RawClient.SendAsync(_attack.Host.Endpoint, Raw("PUT /http/new", $"Content-Length: 5\r\nx-amz-meta-a: {sent}\r\nx-amz-acl: public-read\r\n", "hello"), AttackHost.Cancellation);
@@ -72,7 +72,7 @@ public sealed class HttpAttackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_length_of_more_digits_than_any_number_has_is_answered()
+    public async Task A_length_that_overflows_every_integer_type_gets_a_response()
     {
         var answer = await RawClient.SendAsync(
             _attack.Host.Endpoint, Raw("PUT /http/new", "Content-Length: 99999999999999999999999999\r\n", ""), AttackHost.Cancellation);
@@ -80,7 +80,7 @@ public sealed class HttpAttackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Both_lengths_at_once_are_refused_or_the_second_request_is_not_smuggled()
+    public async Task Content_Length_with_Transfer_Encoding_cannot_smuggle_a_request()
     {
         await PublicAsync();
         var before = await _attack.PictureAsync();
@@ -113,7 +113,7 @@ public sealed class HttpAttackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Headers_and_request_lines_without_end_are_cut_off()
+    public async Task Endless_headers_and_request_lines_are_cut_off()
     {
         var long100K = new string('a', 100_000);
         foreach (var request in (byte[][])
@@ -130,7 +130,7 @@ public sealed class HttpAttackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_body_where_none_belongs_changes_nothing()
+    public async Task An_unexpected_body_changes_nothing()
     {
         (await _attack.MustAsync(S3TestHost.Alice, "GET", "/http/key", "a body on GET")).Text.ShouldBe("0123456789");
         (await _attack.MustAsync(S3TestHost.Alice, "HEAD", "/http/key", "a body on HEAD")).Body.ShouldBeEmpty();
@@ -159,7 +159,7 @@ public sealed class HttpAttackTests : IAsyncLifetime
     [InlineData("items=0-3", 200, "0123456789")]
     [InlineData("0-3", 200, "0123456789")]
     [InlineData("bytes=0-1,2-3", 200, "0123456789")]
-    public async Task A_range_is_taken_or_ignored_and_never_overflows(string range, int status, string? content)
+    public async Task A_range_is_applied_or_ignored_and_never_overflows(string range, int status, string? content)
     {
         var answer = await _attack.CallAsync(S3TestHost.Alice, "GET", "/http/key", "", ("Range", range));
         answer.Status.ShouldBe(status, answer.Text);
@@ -175,7 +175,7 @@ public sealed class HttpAttackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_bomb_of_ranges_sends_the_object_once()
+    public async Task A_flood_of_ranges_sends_the_object_once()
     {
         var bomb = "bytes=" + string.Join(',', Enumerable.Range(0, 3000).Select(i => $"{i % 10}-"));
         var answer = await _attack.CallAsync(S3TestHost.Alice, "GET", "/http/key", "", ("Range", bomb));
@@ -191,7 +191,7 @@ public sealed class HttpAttackTests : IAsyncLifetime
     [InlineData("response-content-encoding")]
     [InlineData("response-cache-control")]
     [InlineData("response-expires")]
-    public async Task An_answer_cannot_be_split_by_a_response_parameter(string parameter)
+    public async Task A_response_cannot_be_split_by_a_response_parameter(string parameter)
     {
         foreach (var value in (string[])["%0D%0ASet-Cookie:%20a=b", "%0A%0Abody", "a%0Db", "%00", "%01", "%7F", "a%0D%0A%20folded"])
         {
@@ -220,7 +220,7 @@ public sealed class HttpAttackTests : IAsyncLifetime
     [InlineData("x-amz-meta-%C3%BC", "a")]
     [InlineData("x-amz-meta-a:b", "a")]
     [InlineData("x-amz-meta-", "a%0Ab")]
-    public async Task An_answer_cannot_be_split_by_a_name_in_a_presigned_url(string name, string value)
+    public async Task A_response_cannot_be_split_by_a_name_in_a_presigned_url(string name, string value)
     {
         var before = await _attack.PictureAsync();
         foreach (var (method, target) in ((string, string)[])[("PUT", "/http/new"), ("POST", "/http/new?uploads")])
@@ -237,7 +237,7 @@ public sealed class HttpAttackTests : IAsyncLifetime
     [InlineData("%0D%0ASet-Cookie:%20a=b", "=?UTF-8?Q?=0D=0ASet-Cookie:_a=3Db?=")]
     [InlineData("a%0Ab", "=?UTF-8?Q?a=0Ab?=")]
     [InlineData("%00", "=?UTF-8?B?AA==?=")]
-    public async Task An_answer_cannot_be_split_by_metadata_of_a_presigned_url(string value, string encoded)
+    public async Task A_response_cannot_be_split_by_metadata_of_a_presigned_url(string value, string encoded)
     {
         var request = _attack.New("PUT", "/http/new").WithQuery($"x-amz-meta-a={value}").WithBody("content");
         AttackHost.Signer(S3TestHost.Alice).Presign(request, AttackHost.Now);
@@ -263,7 +263,7 @@ public sealed class HttpAttackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_encoded_word_cannot_split_an_answer()
+    public async Task An_encoded_word_cannot_split_a_response()
     {
         var word = $"=?UTF-8?B?{Convert.ToBase64String("a\r\nSet-Cookie: a=b"u8)}?=";
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/http/word", "content", ("x-amz-meta-a", word), ("x-amz-meta-b", "=?UTF-8?Q?=0D=0ASet-Cookie:_a=3Db?="));
@@ -273,7 +273,7 @@ public sealed class HttpAttackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Clients_that_go_away_in_the_middle_leave_nothing()
+    public async Task Clients_that_disconnect_during_a_request_leave_nothing_behind()
     {
         await PublicAsync();
         await _attack.MustAsync(null, "PUT", "/http/own", "0123456789", ("x-amz-acl", "public-read"));
@@ -298,7 +298,7 @@ public sealed class HttpAttackTests : IAsyncLifetime
 
     [Fact]
     [Slow]
-    public async Task A_sender_that_hardly_sends_is_given_up()
+    public async Task A_very_slow_sender_is_disconnected()
     {
         await using var slow = await S3TestHost.StartAsync(configure: services => services.Configure<KestrelServerOptions>(
             options => options.Limits.MinRequestBodyDataRate = new MinDataRate(bytesPerSecond: 1000, gracePeriod: TimeSpan.FromSeconds(1.5))));
@@ -313,7 +313,7 @@ public sealed class HttpAttackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_client_that_asks_first_is_refused_before_it_sends()
+    public async Task A_client_that_expects_100_Continue_is_rejected_before_it_sends_the_body()
     {
         var request = _attack.New("PUT", "/http/new").With("Expect", "100-continue").With("Content-Length", "100000000");
         (await _attack.SendAsync(request)).Outcome.ShouldBe("403 AccessDenied");

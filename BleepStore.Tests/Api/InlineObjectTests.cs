@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>Small bodies are kept by the metadata: no blob is written for them, and nothing else about them differs.</summary>
+/// <summary>Small bodies are stored inline in the metadata. They have no blob but otherwise behave like any object.</summary>
 public sealed class InlineObjectTests(DurableApiHost fixture) : IClassFixture<DurableApiHost>
 {
     private const int Threshold = 4096;
@@ -20,7 +20,7 @@ public sealed class InlineObjectTests(DurableApiHost fixture) : IClassFixture<Du
     [InlineData(1, 1, 0)]
     [InlineData(Threshold, 1, 0)]
     [InlineData(Threshold + 1, 0, 1)]
-    public async Task The_shape_goes_by_the_length_alike_for_objects_copies_forms_and_parts(int length, int inlineBodies, int blobs)
+    public async Task Length_determines_inline_storage_for_objects_copies_forms_and_parts(int length, int inlineBodies, int blobs)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var bytes = TestBucket.Bytes(length);
@@ -57,7 +57,7 @@ public sealed class InlineObjectTests(DurableApiHost fixture) : IClassFixture<Du
     [InlineData("bytes=100-199", 100, 100)]
     [InlineData("bytes=900-5000", 900, 100)]
     [InlineData("bytes=-1", 999, 1)]
-    public async Task Ranges_are_those_of_any_object(string range, int offset, int length)
+    public async Task Ranges_work_on_inline_objects(string range, int offset, int length)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var bytes = TestBucket.Bytes(1000);
@@ -117,7 +117,7 @@ public sealed class InlineObjectTests(DurableApiHost fixture) : IClassFixture<Du
         await fixture.Host.Metadata.ExecuteAsync(new OverwriteRow { Time = default, BlobId = segment.BlobId, Row = row }, Token);
     }
 
-    /// <summary>Puts other bytes where those of an inline segment are, as rot would.</summary>
+    /// <summary>Replaces the bytes of an inline segment to simulate corruption.</summary>
     private sealed record OverwriteRow : MetadataCommand<bool>
     {
         public required UInt128 BlobId { get; init; }

@@ -2,7 +2,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>Digests that are sent, verified, stored and shown; and that whatever does not keep its promise stores nothing.</summary>
+/// <summary>Digests are verified, stored and returned. A body that fails verification is not stored.</summary>
 public abstract class IntegrityTests(ApiHost fixture)
 {
     private static readonly byte[] s_digits = "123456789"u8.ToArray();
@@ -56,7 +56,7 @@ public abstract class IntegrityTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task An_object_without_a_checksum_gets_one_of_ours()
+    public async Task An_object_without_a_checksum_gets_the_default_checksum()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (await bucket.PutAsync("key", s_digits)).Header("x-amz-checksum-crc64nvme").ShouldBe("rosUhgp5mIg=");
@@ -93,7 +93,7 @@ public abstract class IntegrityTests(ApiHost fixture)
     [InlineData("too-large", 400, "EntityTooLarge")]
     [InlineData("bad-tags", 400, "InvalidTag")]
     [InlineData("bad-signature", 403, "SignatureDoesNotMatch")]
-    public async Task A_body_that_breaks_its_promise_stores_nothing(string how, int status, string code)
+    public async Task A_body_that_fails_verification_stores_nothing(string how, int status, string code)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.CollectAsync();
@@ -125,7 +125,7 @@ public abstract class IntegrityTests(ApiHost fixture)
         (await bucket.CountBlobsAsync()).ShouldBe(blobs);
     }
 
-    /// <summary>Signs the request so that one promise is broken; returns how many bytes of it must not be sent.</summary>
+    /// <summary>Signs the request so that one check fails. Returns the number of bytes to withhold.</summary>
     private static int Spoil(TestRequest request, string how)
     {
         var signer = TestBucket.Signer();

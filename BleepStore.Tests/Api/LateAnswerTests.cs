@@ -10,13 +10,13 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>Copies and completions that take long: white space keeps the connection alive, and an error stands in a 200 body.</summary>
+/// <summary>Slow copies and completions: white space keeps the connection alive, and an error is returned in the body of a 200 response.</summary>
 public sealed class LateAnswerTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_slow_copy_is_kept_alive_with_white_space_and_ends_well()
+    public async Task A_slow_copy_is_kept_alive_with_white_space_and_succeeds()
     {
         var (host, storage) = await StartAsync();
         await using var _ = host;
@@ -37,7 +37,7 @@ public sealed class LateAnswerTests
     }
 
     [Fact]
-    public async Task An_error_that_comes_late_stands_in_the_body()
+    public async Task A_late_error_is_returned_in_the_body()
     {
         var (host, storage) = await StartAsync();
         await using var _ = host;
@@ -57,7 +57,7 @@ public sealed class LateAnswerTests
     }
 
     [Fact]
-    public async Task An_error_that_comes_early_has_its_status()
+    public async Task An_early_error_has_its_own_status_code()
     {
         var (host, storage) = await StartAsync(TimeSpan.FromMinutes(1));
         await using var _ = host;
@@ -71,7 +71,7 @@ public sealed class LateAnswerTests
     }
 
     [Fact]
-    public async Task A_client_that_leaves_during_a_copy_leaves_nothing_behind()
+    public async Task A_client_that_disconnects_during_a_copy_leaves_nothing_behind()
     {
         var (host, storage) = await StartAsync();
         var bucket = await TestBucket.CreateAsync(host);
@@ -82,7 +82,7 @@ public sealed class LateAnswerTests
             await connection.ReadUntilAsync(" \r\n"u8.ToArray(), Token);
         }
 
-        // Stopping waits for requests in flight: it ends only because the copy that nobody waits for has been given up.
+        // Shutdown waits for requests in flight, so it completes only if the abandoned copy was canceled.
         await host.DisposeAsync();
         var blobs = 0;
         await foreach (var _ in storage.ListAsync(Token))
@@ -94,7 +94,7 @@ public sealed class LateAnswerTests
     }
 
     [Fact]
-    public async Task Work_that_never_waits_is_not_waited_for()
+    public async Task Synchronous_work_does_not_block_the_deferred_response()
     {
         using var answered = new ManualResetEventSlim();
         var damage = new CorruptionReporter(new CorruptionCounters(), NullLogger<CorruptionReporter>.Instance);

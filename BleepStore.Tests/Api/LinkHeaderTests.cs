@@ -2,7 +2,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>Headers that travel in the query of a presigned link, as SDKs put them there.</summary>
+/// <summary>Headers that SDKs move into the query string of a presigned URL.</summary>
 public sealed class LinkHeaderTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>
 {
     private static DateTimeOffset Now => TimeProvider.System.GetUtcNow();
@@ -11,7 +11,7 @@ public sealed class LinkHeaderTests(MemoryApiHost fixture) : IClassFixture<Memor
     [InlineData("x-amz-server-side-encryption", "AES256")]
     [InlineData("x-amz-meta-some", "text of two words")]
     [InlineData("Cache-Control", "no-store")]
-    public async Task A_header_that_is_signed_may_stand_in_the_query_alone(string name, string value)
+    public async Task A_signed_header_may_appear_only_in_the_query(string name, string value)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var link = bucket.Request("PUT", "key", $"{name}={Uri.EscapeDataString(value)}").With(name, value);
@@ -20,14 +20,14 @@ public sealed class LinkHeaderTests(MemoryApiHost fixture) : IClassFixture<Memor
         (await bucket.SendAsItIsAsync(link)).Status.ShouldBe(200);
         (await bucket.HeadAsync("key")).Header(name).ShouldBe(value);
 
-        // Sent beside the link it must be what was signed.
+        // If it is also sent as a header, it must match the signed value.
         (await bucket.SendAsItIsAsync(link.With(name, value))).Status.ShouldBe(200);
         link.Remove(name);
         (await bucket.SendAsItIsAsync(link.With(name, "other"))).ErrorCode.ShouldBe("SignatureDoesNotMatch");
     }
 
     [Fact]
-    public async Task A_checksum_counts_where_it_is_signed_as_a_header()
+    public async Task A_checksum_applies_if_it_is_signed_as_a_header()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         foreach (var (isSigned, status) in (List<(bool, int)>)[(true, 400), (false, 200)])
@@ -40,7 +40,7 @@ public sealed class LinkHeaderTests(MemoryApiHost fixture) : IClassFixture<Memor
     }
 
     [Fact]
-    public async Task What_is_sent_unsigned_does_not_change_what_the_link_says()
+    public async Task Unsigned_headers_do_not_override_the_presigned_URL()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (await bucket.PutAsync("key", "first")).Status.ShouldBe(200);
@@ -59,7 +59,7 @@ public sealed class LinkHeaderTests(MemoryApiHost fixture) : IClassFixture<Memor
     [InlineData(TestSigner.Streaming)]
     [InlineData(TestSigner.StreamingTrailer)]
     [InlineData(TestSigner.StreamingUnsignedTrailer)]
-    public async Task Chunks_that_the_link_does_not_announce_are_forbidden(string payload)
+    public async Task Chunked_encoding_that_the_URL_does_not_declare_is_forbidden(string payload)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var link = bucket.Request("PUT", "key");
@@ -70,7 +70,7 @@ public sealed class LinkHeaderTests(MemoryApiHost fixture) : IClassFixture<Memor
     }
 
     [Fact]
-    public async Task Parameters_of_a_request_that_is_not_presigned_are_no_headers()
+    public async Task Query_parameters_are_not_treated_as_headers_unless_the_request_is_presigned()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (await bucket.SendAsync("PUT", "key", "If-Match=other&Content-Type=image%2Fpng&x-amz-meta-a=1", "Hello"u8.ToArray())).Status.ShouldBe(200);

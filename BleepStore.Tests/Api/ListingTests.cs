@@ -31,7 +31,7 @@ public sealed class ListingTests(ListingTests.Fixture fixture) : IClassFixture<L
     [Theory]
     [MemberData(nameof(Pages))]
     [Slow]
-    public async Task Pages_together_hold_what_one_computation_finds(string prefix, string delimiter, int size)
+    public async Task Concatenated_pages_match_the_reference_listing(string prefix, string delimiter, int size)
     {
         var expected = Compute(prefix, delimiter).ToList();
         foreach (var version in (int[])[1, 2])
@@ -93,7 +93,7 @@ public sealed class ListingTests(ListingTests.Fixture fixture) : IClassFixture<L
     [InlineData("max-keys=%D9%A1")]
     [InlineData("encoding-type=xml")]
     [InlineData("encoding-type=ur")]
-    public async Task A_parameter_that_is_none_is_refused(string query, string? argument = null)
+    public async Task An_invalid_parameter_is_rejected(string query, string? argument = null)
     {
         foreach (var (version, name) in ((string, string)[])[("", ""), ("list-type=2&", "")])
         {
@@ -120,7 +120,7 @@ public sealed class ListingTests(ListingTests.Fixture fixture) : IClassFixture<L
     [InlineData("1ZGly%00")]
     [InlineData("%F0%9F%98%80")]
     [InlineData("1ZGly=")]
-    public async Task A_token_that_was_never_given_is_refused_or_harmless(string token)
+    public async Task A_forged_token_is_rejected_or_harmless(string token)
     {
         var answer = await Attack.CallAsync(S3TestHost.Alice, "GET", $"/list?list-type=2&continuation-token={token}");
         answer.Status.ShouldBeOneOf(200, 400);

@@ -1,13 +1,13 @@
 namespace BleepStore.Tests.Api;
 
-/// <summary>Parameters, headers and values that belong to another request are refused in the words of S3, and nothing is done.</summary>
+/// <summary>Parameters, headers and values that belong to another operation are rejected with S3's messages and have no effect.</summary>
 public sealed class MisplacedParameterTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>
 {
     [Theory]
     [InlineData("PUT", "partNumber=1", "InvalidArgument", "This operation does not accept partNumber without uploadId")]
     [InlineData("GET", "uploads", "InvalidRequest", "Key is not expected for the GET method ?uploads subresource")]
     [InlineData("GET", "versions", "InvalidRequest", "There is no such thing as the ?versions sub-resource for a key")]
-    public async Task A_subresource_of_something_else_is_refused(string method, string query, string code, string message)
+    public async Task A_subresource_of_another_resource_type_is_rejected(string method, string query, string code, string message)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var refused = await bucket.SendAsync(method, "key", query, null);
@@ -16,7 +16,7 @@ public sealed class MisplacedParameterTests(MemoryApiHost fixture) : IClassFixtu
     }
 
     [Fact]
-    public async Task An_upload_as_a_whole_cannot_be_put()
+    public async Task A_put_with_an_upload_ID_but_no_part_number_is_rejected()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var id = await bucket.CreateUploadAsync("key");
@@ -37,7 +37,7 @@ public sealed class MisplacedParameterTests(MemoryApiHost fixture) : IClassFixtu
     [InlineData("bucket/", "Invalid copy source object key")]
     [InlineData("bucket/%ZZ", "Invalid copy source encoding")]
     [InlineData("100%/key", "Invalid copy source encoding")]
-    public async Task A_source_that_is_none_is_told_what_is_wrong_with_it(string source, string message)
+    public async Task An_invalid_copy_source_gets_a_specific_error(string source, string message)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var id = await bucket.CreateUploadAsync("key");
@@ -65,7 +65,7 @@ public sealed class MisplacedParameterTests(MemoryApiHost fixture) : IClassFixtu
     [InlineData("<ChecksumCRC32>invalid_checksum</ChecksumCRC32>", "InvalidArgument", "Invalid Base64 or multiple checksums present in request")]
     [InlineData("<ChecksumCRC32>AAAAAA==</ChecksumCRC32><ChecksumCRC32C>AAAAAA==</ChecksumCRC32C>", "InvalidArgument", "Invalid Base64 or multiple checksums present in request")]
     [InlineData("<ChecksumCRC32C>AAAAAA==</ChecksumCRC32C>", "BadDigest", "The crc32c you specified for part 1 did not match what we received.")]
-    public async Task The_checksum_of_a_listed_part_is_one_and_of_the_algorithm_of_the_upload(string checksum, string code, string message)
+    public async Task A_listed_part_checksum_must_be_valid_and_use_the_algorithm_of_the_upload(string checksum, string code, string message)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var id = await bucket.CreateUploadAsync("key", ("x-amz-checksum-algorithm", "CRC32"), ("x-amz-checksum-type", "FULL_OBJECT"));
@@ -77,7 +77,7 @@ public sealed class MisplacedParameterTests(MemoryApiHost fixture) : IClassFixtu
 
 
     [Fact]
-    public async Task A_checksum_of_no_algorithm_is_refused()
+    public async Task A_checksum_with_an_unknown_algorithm_is_rejected()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var refused = await bucket.PutAsync("key", "Hello", ("x-amz-checksum-sha256a", "dummy"));
@@ -85,7 +85,7 @@ public sealed class MisplacedParameterTests(MemoryApiHost fixture) : IClassFixtu
     }
 
     [Fact]
-    public async Task A_document_that_is_too_long_is_told_how_long_it_may_be()
+    public async Task The_error_for_an_oversized_document_states_the_limit()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var refused = await bucket.SendAsync("PUT", "", "website", new byte[200_000]);
@@ -93,7 +93,7 @@ public sealed class MisplacedParameterTests(MemoryApiHost fixture) : IClassFixtu
     }
 
     [Fact]
-    public async Task A_part_number_that_is_none_is_refused_before_the_key_is_looked_for()
+    public async Task An_invalid_part_number_is_rejected_before_the_key_lookup()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var refused = await bucket.SendAsync("GET", "absent", "partNumber=-3", null);
@@ -101,7 +101,7 @@ public sealed class MisplacedParameterTests(MemoryApiHost fixture) : IClassFixtu
     }
 
     [Fact]
-    public async Task A_new_bucket_is_told_its_name_as_policies_write_it()
+    public async Task CreateBucket_returns_the_bucket_ARN()
     {
         var bucket = TestBucket.Unmade(fixture.Host);
         var made = await bucket.SendAsync(bucket.Request("PUT"));
@@ -121,7 +121,7 @@ public sealed class MisplacedParameterTests(MemoryApiHost fixture) : IClassFixtu
     [InlineData("gzip, aws-chunked, br", "gzip, br")]
     [InlineData("AWS-Chunked", null)]
     [InlineData("aws-chunked-custom", "aws-chunked-custom")]
-    public async Task What_is_left_of_the_content_encoding_stays_as_it_was_sent(string sent, string? kept)
+    public async Task The_remaining_content_encoding_is_stored_as_sent(string sent, string? kept)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("key", "Hello", ("Content-Encoding", sent));

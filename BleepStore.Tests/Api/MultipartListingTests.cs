@@ -66,7 +66,7 @@ public abstract class MultipartListingTests(ApiHost fixture)
     [InlineData("-1", "Argument part-number-marker must be an integer between 0 and 2147483647")]
     [InlineData("x", "Provided part-number-marker not an integer or within integer range")]
     [InlineData("2147483648", "Provided part-number-marker not an integer or within integer range")]
-    public async Task A_marker_that_is_no_number_of_a_part_is_told_apart(string marker, string message)
+    public async Task An_invalid_part_number_marker_gets_its_own_error(string marker, string message)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var id = await bucket.CreateUploadAsync("key");

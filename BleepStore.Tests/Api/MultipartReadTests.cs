@@ -7,7 +7,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>Reads of objects that were uploaded in parts: by part, over the borders of parts, with checksums, of ten thousand parts.</summary>
+/// <summary>Reads of multipart objects: by part, across part boundaries, with checksums, and with ten thousand parts.</summary>
 public abstract class MultipartReadTests(ApiHost fixture)
 {
     private const int MinPart = 5 << 20;
@@ -45,7 +45,7 @@ public abstract class MultipartReadTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Ranges_reach_over_the_borders_of_parts()
+    public async Task Ranges_span_part_boundaries()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutInPartsAsync("key", s_parts);
@@ -65,7 +65,7 @@ public abstract class MultipartReadTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task An_object_put_whole_is_its_own_first_part()
+    public async Task A_single_part_object_can_be_read_as_part_1()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("key", "Hello");
@@ -84,7 +84,7 @@ public abstract class MultipartReadTests(ApiHost fixture)
     [InlineData("SHA1", null, "COMPOSITE")]
     [InlineData("SHA256", "COMPOSITE", "COMPOSITE")]
     [InlineData(null, null, "FULL_OBJECT")]
-    public async Task The_checksum_of_the_whole_follows_from_those_of_the_parts(string? name, string? asked, string type)
+    public async Task The_object_checksum_is_derived_from_the_part_checksums(string? name, string? asked, string type)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var algorithm = name is null ? ChecksumAlgorithm.Crc64Nvme : ChecksumAlgorithms.ParseName(name);
@@ -146,7 +146,7 @@ public abstract class MultipartReadTests(ApiHost fixture)
         head.Header(header).ShouldBe(expected);
         head.Header("x-amz-checksum-type").ShouldBe(type);
 
-        // A part of a composite checksum has the one that it was uploaded with; without being asked for it stays away.
+        // With a composite checksum, each part returns the checksum that it was uploaded with, but only on request.
         for (var number = 1; number <= 3; number++)
         {
             var part = await bucket.SendAsync("HEAD", "key", $"partNumber={number}", null, ("x-amz-checksum-mode", "ENABLED"));
@@ -159,7 +159,7 @@ public abstract class MultipartReadTests(ApiHost fixture)
     [Theory]
     [InlineData("CRC32", "FULL_OBJECT")]
     [InlineData("CRC32", "COMPOSITE")]
-    public async Task The_only_part_of_an_object_has_its_checksum_and_never_that_of_checksums(string name, string type)
+    public async Task The_only_part_of_an_object_returns_its_own_checksum_instead_of_the_composite_one(string name, string type)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var value = TestBucket.Checksum(ChecksumAlgorithm.Crc32, "Hello"u8.ToArray());
@@ -177,7 +177,7 @@ public abstract class MultipartReadTests(ApiHost fixture)
     [InlineData("CRC32", "HALF")]
     [InlineData("CRC16", null)]
     [InlineData(null, "COMPOSITE")]
-    public async Task Checksums_that_S3_does_not_have_open_no_upload(string? algorithm, string? type)
+    public async Task An_upload_with_an_unsupported_checksum_is_rejected(string? algorithm, string? type)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         List<(string, string)> headers = [];

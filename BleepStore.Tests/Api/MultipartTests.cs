@@ -1,6 +1,6 @@
 namespace BleepStore.Tests.Api;
 
-/// <summary>Uploads in parts: what makes an object of them, what does not, and what becomes of the rest.</summary>
+/// <summary>Completing and aborting multipart uploads, and cleaning up unused parts.</summary>
 public abstract class MultipartTests(ApiHost fixture)
 {
     private const int MinPart = 5 << 20;
@@ -9,7 +9,7 @@ public abstract class MultipartTests(ApiHost fixture)
     private static readonly byte[] s_last = TestBucket.Bytes(1000, seed: 3);
 
     [Fact]
-    public async Task Parts_in_any_order_again_and_unlisted_make_the_object_of_the_list()
+    public async Task The_part_list_defines_the_object_despite_unordered_replaced_and_unlisted_parts()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.CollectAsync();
@@ -81,7 +81,7 @@ public abstract class MultipartTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task The_same_Complete_again_gets_the_same_answer_and_recreates_nothing()
+    public async Task A_repeated_Complete_gets_the_same_response_and_recreates_nothing()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var id = await bucket.CreateUploadAsync("key");
@@ -136,7 +136,7 @@ public abstract class MultipartTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_deleted_bucket_takes_its_open_uploads_with_it()
+    public async Task Deleting_a_bucket_deletes_its_open_uploads()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.CollectAsync();
@@ -152,7 +152,7 @@ public abstract class MultipartTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Complete_holds_under_its_condition_only()
+    public async Task A_conditional_Complete_succeeds_only_if_its_condition_holds()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var eTag = (await bucket.PutAsync("key", "first")).Header("ETag")!;
@@ -177,7 +177,7 @@ public abstract class MultipartTests(ApiHost fixture)
     [InlineData("partNumber=1&uploadId=x", 404)]
     [InlineData("partNumber=1&uploadId=%C3%BC%00", 404)]
     [InlineData("partNumber=10000&uploadId={id}", 200)]
-    public async Task Only_parts_of_open_uploads_are_taken(string query, int status)
+    public async Task Parts_are_accepted_only_for_open_uploads(string query, int status)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var id = await bucket.CreateUploadAsync("key");
@@ -185,13 +185,13 @@ public abstract class MultipartTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_part_that_breaks_its_promise_leaves_the_earlier_one()
+    public async Task A_part_that_fails_verification_does_not_replace_the_earlier_one()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var id = await bucket.CreateUploadAsync("key");
         await bucket.PutPartAsync("key", id, 1, s_last);
 
-        // What other tests left is collected now, not between the two counts.
+        // Collect other tests' garbage now, so that it is not collected between the two counts.
         await bucket.CollectAsync();
         var blobs = await bucket.CountBlobsAsync();
         (await bucket.PutPartAsync("key", id, 1, s_first, ("Content-MD5", "JfnnlDI7RTiF9RgfG2JNCw=="))).ErrorCode.ShouldBe("BadDigest");

@@ -2,7 +2,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>Whatever a client can send of headers, parameters and bodies, the answer is never that the server failed.</summary>
+/// <summary>No combination of headers, parameters and body causes a server error.</summary>
 public abstract class NoServerErrorTests(ApiHost fixture)
 {
     private const int Rounds = 1500;
@@ -95,7 +95,7 @@ public abstract class NoServerErrorTests(ApiHost fixture)
             answers[answer] = answers.GetValueOrDefault(answer) + 1;
         }
 
-        // A test that was only ever refused at the door would prove nothing.
+        // The test would prove nothing if every request were rejected.
         TestContext.Current.TestOutputHelper?.WriteLine(string.Join('\n', answers));
         answers.Keys.Count(answer => answer.Split(' ')[1][0] == '2').ShouldBeGreaterThanOrEqualTo(5);
 

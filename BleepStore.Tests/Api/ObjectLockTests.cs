@@ -7,7 +7,7 @@ namespace BleepStore.Tests.Api;
 
 /// <summary>
 /// Object lock: PutObjectLockConfiguration and GetObjectLockConfiguration, PutObjectRetention, GetObjectRetention, PutObjectLegalHold and
-/// GetObjectLegalHold, the headers of writes and reads, and what nobody gets around.
+/// GetObjectLegalHold, the lock headers of writes and reads, and lock enforcement.
 /// </summary>
 public abstract class ObjectLockTests(ApiHost fixture)
 {
@@ -18,7 +18,7 @@ public abstract class ObjectLockTests(ApiHost fixture)
     private const string Far = "2099-01-01T00:00:00Z";
 
     [Fact]
-    public async Task A_bucket_is_made_with_object_lock_or_gets_it_where_it_has_versions()
+    public async Task Object_lock_is_enabled_at_creation_or_on_a_versioned_bucket()
     {
         var bucket = await LockedAsync();
         var shown = await bucket.SendAsync("GET", null, "object-lock", null);
@@ -42,7 +42,7 @@ public abstract class ObjectLockTests(ApiHost fixture)
     [InlineData("true")]
     [InlineData("false")]
     [InlineData("yes")]
-    public async Task A_bucket_without_locks_takes_no_notice_of_a_bypass(string bypass)
+    public async Task A_bucket_without_object_lock_ignores_the_bypass_header(string bypass)
     {
         const string Batch = "<Delete><Object><Key>key</Key></Object><Object><Key>versioned</Key><VersionId>{0}</VersionId></Object></Delete>";
         var plain = await TestBucket.CreateAsync(fixture.Host);
@@ -65,7 +65,7 @@ public abstract class ObjectLockTests(ApiHost fixture)
     [Theory]
     [InlineData("<Rule><DefaultRetention><Mode>GOVERNANCE</Mode><Days>1</Days></DefaultRetention></Rule>", "GOVERNANCE", "Days", "1")]
     [InlineData("<Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Years>100</Years></DefaultRetention></Rule>", "COMPLIANCE", "Years", "100")]
-    public async Task The_default_of_a_bucket_is_kept_and_given_to_new_versions(string rule, string mode, string unit, string count)
+    public async Task The_default_retention_is_stored_and_applied_to_new_versions(string rule, string mode, string unit, string count)
     {
         var bucket = await LockedAsync();
         (await PutXmlAsync(bucket, null, "object-lock", Configuration(rule))).Status.ShouldBe(200);
@@ -100,7 +100,7 @@ public abstract class ObjectLockTests(ApiHost fixture)
     [InlineData("{<Rule><DefaultRetention><Mode>GOVERNANCE</Mode><Days>36501</Days></DefaultRetention></Rule>}", "InvalidArgument")]
     [InlineData("{<Rule><DefaultRetention><Mode>GOVERNANCE</Mode><Years>101</Years></DefaultRetention></Rule>}", "InvalidArgument")]
     [InlineData("{<Rule><DefaultRetention><Mode>GOVERNANCE</Mode><Days>99999999999999999999</Days></DefaultRetention></Rule>}", "MalformedXML")]
-    public async Task Configurations_that_S3_does_not_have_are_refused(string document, string code)
+    public async Task Invalid_configurations_are_rejected(string document, string code)
     {
         var bucket = await LockedAsync();
         document = document.StartsWith('{') ? Configuration(document[1..^1]) : document;
@@ -143,7 +143,7 @@ public abstract class ObjectLockTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Headers_that_lock_nothing_are_refused()
+    public async Task Invalid_lock_headers_are_rejected()
     {
         var bucket = await LockedAsync();
         async Task<string?> CodeAsync(params (string, string)[] headers) => (await PutLockedAsync(bucket, "key", headers)).ErrorCode;
@@ -201,7 +201,7 @@ public abstract class ObjectLockTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Compliance_holds_against_the_root_whatever_it_sends()
+    public async Task Root_cannot_bypass_compliance_mode()
     {
         var bucket = await LockedAsync();
         await bucket.PutAsync("key", "Hello");
@@ -217,7 +217,7 @@ public abstract class ObjectLockTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Governance_is_passed_over_by_those_alone_who_ask_and_may()
+    public async Task Bypassing_governance_mode_requires_the_header_and_the_permission()
     {
         var bucket = await LockedAsync();
         await bucket.PutAsync("key", "Hello");
@@ -231,7 +231,7 @@ public abstract class ObjectLockTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_locked_version_is_deleted_by_nobody_and_hidden_by_anybody()
+    public async Task A_locked_version_cannot_be_deleted_but_can_be_hidden_by_a_delete_marker()
     {
         var bucket = await LockedAsync();
         var held = (await PutLockedAsync(bucket, "held", (Hold, "ON"))).Header("x-amz-version-id")!;
@@ -268,7 +268,7 @@ public abstract class ObjectLockTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Object_lock_comes_later_to_a_bucket_with_versions()
+    public async Task Object_lock_can_be_enabled_later_on_a_versioned_bucket()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("key", "Hello");
@@ -308,7 +308,7 @@ public abstract class ObjectLockTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_reader_is_told_of_a_lock_only_with_the_right_to_ask_for_it()
+    public async Task Lock_headers_are_returned_only_with_permission_to_read_the_lock()
     {
         var bucket = await LockedAsync();
         (await PutLockedAsync(bucket, "key", (Mode, "GOVERNANCE"), (Until, Far), (Hold, "ON"), ("x-amz-acl", "public-read"))).Status.ShouldBe(200);
@@ -324,7 +324,7 @@ public abstract class ObjectLockTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_right_to_write_is_none_to_lock_or_to_bypass()
+    public async Task Write_permission_does_not_allow_locking_or_bypassing()
     {
         var bucket = await LockedAsync();
         (await bucket.SendAsync("PUT", null, "acl", null, ("x-amz-grant-full-control", "id=bob"))).Status.ShouldBe(200);
@@ -348,7 +348,7 @@ public abstract class ObjectLockTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Where_nothing_is_locked_no_right_to_bypass_is_asked_for()
+    public async Task The_bypass_permission_is_not_required_if_nothing_is_locked()
     {
         foreach (var (bucket, isLocked) in new[] { (await TestBucket.CreateAsync(fixture.Host), false), (await LockedAsync(), true) })
         {

@@ -5,7 +5,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>Keys that attackers and careless clients send: each names exactly its own object, in every place where a key can stand.</summary>
+/// <summary>Unusual and malicious keys identify exactly one object, wherever a request can contain a key.</summary>
 public sealed class ObjectNameTests : IAsyncLifetime
 {
     private readonly AttackHost _attack = new(TestEngines.Durable);
@@ -29,7 +29,7 @@ public sealed class ObjectNameTests : IAsyncLifetime
     [Theory]
     [MemberData(nameof(Keys))]
     [Slow]
-    public async Task A_key_is_kept_byte_for_byte_wherever_it_stands(string key)
+    public async Task A_key_is_preserved_byte_for_byte_everywhere(string key)
     {
         var target = "/names/" + Escape(key);
         await _attack.MustAsync(S3TestHost.Alice, "PUT", target, "content");
@@ -117,12 +117,12 @@ public sealed class ObjectNameTests : IAsyncLifetime
     [InlineData("%2", "one digit")]
     [InlineData("%zz", "no hex")]
     [InlineData("%u20AC", "script escape")]
-    public async Task A_path_that_is_no_utf8_is_refused(string path, string what)
+    public async Task A_path_with_invalid_UTF8_is_rejected(string path, string what)
     {
         var before = await _attack.PictureAsync();
         foreach (var target in (string[])[$"/names/{path}", $"/{path}/key", $"/names?prefix={path}", $"/names/key?{path}=1"])
         {
-            // Signed over the target as it stands: only the parser can refuse it.
+            // The raw target is signed, so only the parser can reject it.
             foreach (var method in (string[])["PUT", "GET", "DELETE"])
             {
                 var request = _attack.New(method, target).With("x-amz-content-sha256", TestSigner.UnsignedPayload);
@@ -157,7 +157,7 @@ public sealed class ObjectNameTests : IAsyncLifetime
     [InlineData("/192.168.1.1/key", "400 InvalidArgument")]
     [InlineData("/names/../names/key", "404 NoSuchKey")]
     [InlineData("arn:aws:s3:us-east-1:1:accesspoint/x/object/key", "400 InvalidArgument")]
-    public async Task A_copy_source_that_names_nothing_is_refused(string source, string expected)
+    public async Task An_invalid_copy_source_is_rejected(string source, string expected)
     {
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/names/key", "content");
         var before = await _attack.PictureAsync();
@@ -173,7 +173,7 @@ public sealed class ObjectNameTests : IAsyncLifetime
     [InlineData("%2Fnames%2Fkey")]
     [InlineData("/names/%6Bey")]
     [InlineData("/names/key?versionId=null")]
-    public async Task A_copy_source_may_be_written_in_these_ways(string source)
+    public async Task All_copy_source_formats_are_accepted(string source)
     {
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/names/key", "content");
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/names/copy", "", ("x-amz-copy-source", source));
@@ -181,7 +181,7 @@ public sealed class ObjectNameTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_raw_copy_source_is_its_own_bytes_and_a_plus_in_it_a_space()
+    public async Task A_raw_copy_source_is_read_literally_except_that_a_plus_is_a_space()
     {
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/names/" + Escape("gr\u00FC\u00DFe \u20AC"), "content");
         await _attack.MustAsync(S3TestHost.Alice, "PUT", "/names/copy", "", ("x-amz-copy-source", "/names/gr\u00FC\u00DFe \u20AC"));

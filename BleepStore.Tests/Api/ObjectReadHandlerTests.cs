@@ -18,7 +18,7 @@ public abstract class ObjectReadHandlerTests(ApiHost fixture)
     [InlineData("bytes=-10", Content, "bytes 0-9/10")]
     [InlineData("bytes=-99", Content, "bytes 0-9/10")]
     [InlineData("bytes=0-", Content, "bytes 0-9/10")]
-    public async Task One_range_is_answered_with_206(string range, string expected, string contentRange)
+    public async Task A_single_range_returns_206(string range, string expected, string contentRange)
     {
         var bucket = await BucketAsync();
         var got = await bucket.GetAsync("key", ("Range", range));
@@ -35,7 +35,7 @@ public abstract class ObjectReadHandlerTests(ApiHost fixture)
     [InlineData("bytes=10-20")]
     [InlineData("bytes=-0")]
     [InlineData("bytes=99999999999999999999-")]
-    public async Task A_range_behind_the_end_is_416_with_the_size(string range)
+    public async Task A_range_past_the_end_returns_416_with_the_size(string range)
     {
         var bucket = await BucketAsync();
         var got = await bucket.GetAsync("key", ("Range", range));
@@ -79,7 +79,7 @@ public abstract class ObjectReadHandlerTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task The_rest_of_another_object_is_not_sent_as_the_rest_of_this_one()
+    public async Task A_resumed_download_does_not_continue_with_a_different_object()
     {
         var bucket = await BucketAsync();
         var head = await bucket.HeadAsync("key");
@@ -144,7 +144,7 @@ public abstract class ObjectReadHandlerTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Encryption_keys_of_a_client_fit_no_object_here()
+    public async Task SSE_C_headers_are_rejected_for_an_object_without_SSE_C()
     {
         var got = await (await BucketAsync()).GetAsync("key", TestEncryption.Customer(1));
         got.Status.ShouldBe(400);
@@ -213,7 +213,7 @@ public abstract class ObjectReadHandlerTests(ApiHost fixture)
         => (await (await BucketAsync()).GetAsync("key", ("If-Unmodified-Since", date))).Status.ShouldBe(status);
 
     [Fact]
-    public async Task Nothing_is_unmodified_since_a_time_that_is_still_to_come()
+    public async Task If_Modified_Since_with_a_future_date_is_ignored()
     {
         var bucket = await BucketAsync();
         var modified = (await bucket.HeadAsync("key")).Header("Last-Modified")!;
@@ -227,7 +227,7 @@ public abstract class ObjectReadHandlerTests(ApiHost fixture)
     [InlineData("bytes=-10", true)]
     [InlineData("bytes=0-8", false)]
     [InlineData("bytes=1-", false)]
-    public async Task A_range_of_all_bytes_tells_the_checksum_of_the_whole(string range, bool tells)
+    public async Task A_range_that_covers_the_object_returns_its_checksum(string range, bool tells)
     {
         var answer = await (await BucketAsync()).GetAsync("key", ("Range", range), ("x-amz-checksum-mode", "ENABLED"));
         answer.Status.ShouldBe(206);
@@ -239,7 +239,7 @@ public abstract class ObjectReadHandlerTests(ApiHost fixture)
     [InlineData("781e5e245d69b566979b86e28d23f2c7", 200)]
     [InlineData("\"x\", \"781e5e245d69b566979b86e28d23f2c7\"", 200)]
     [InlineData("\"x\", \"y\"", 412)]
-    public async Task Tags_match_with_and_without_quotes_in_lists_and_by_star(string tags, int status)
+    public async Task ETags_match_with_and_without_quotes_in_lists_and_by_wildcard(string tags, int status)
         => (await (await BucketAsync()).GetAsync("key", ("If-Match", tags))).Status.ShouldBe(status);
 
     private async Task<TestBucket> BucketAsync()

@@ -4,7 +4,7 @@ using Amazon.S3.Model;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>What an SDK user relies on first: bytes, headers and metadata come back as they went.</summary>
+/// <summary>Content, headers and metadata survive a round trip through the SDK.</summary>
 public sealed class ObjectRoundTripTests
 {
     [Theory]

@@ -32,7 +32,7 @@ public abstract class ObjectWriteTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task What_was_not_sent_is_not_made_up_but_for_the_type()
+    public async Task Only_the_content_type_has_a_default_value()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("key", "Hello");
@@ -77,7 +77,7 @@ public abstract class ObjectWriteTests(ApiHost fixture)
     [InlineData("aws-chunked,gzip", "gzip")]
     [InlineData("gzip, AWS-Chunked", "gzip")]
     [InlineData("gzip,br", "gzip,br")]
-    public async Task The_encoding_of_the_way_is_not_that_of_the_object(string sent, string? stored)
+    public async Task The_aws_chunked_encoding_is_not_stored_with_the_object(string sent, string? stored)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("key", "Hello", ("Content-Encoding", sent));
@@ -89,7 +89,7 @@ public abstract class ObjectWriteTests(ApiHost fixture)
     [InlineData(1)]
     [InlineData(65_536)]
     [InlineData((5 << 20) + 17)]
-    public async Task Bytes_of_any_number_come_back(int count)
+    public async Task Bodies_of_any_length_round_trip(int count)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var bytes = TestBucket.Bytes(count);
@@ -148,7 +148,7 @@ public abstract class ObjectWriteTests(ApiHost fixture)
     [Theory]
     [InlineData("x-amz-server-side-encryption", "aws:kms:dsse")]
     [InlineData("x-amz-write-offset-bytes", "5")]
-    public async Task What_cannot_be_honoured_is_refused(string header, string value)
+    public async Task Unsupported_options_are_rejected(string header, string value)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("source", "Hello");
@@ -194,7 +194,7 @@ public abstract class ObjectWriteTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Another_owner_than_expected_is_refused_in_header_and_presigned_query()
+    public async Task A_mismatched_expected_owner_is_rejected_in_a_header_or_presigned_query()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (await bucket.PutAsync("key", "Hello", ("x-amz-expected-bucket-owner", S3TestHost.Root.AccountId))).Status.ShouldBe(200);

@@ -24,7 +24,7 @@ public abstract class PartCopyTests(ApiHost fixture)
         (await bucket.CompleteAsync("key", id, TestBucket.PartList((1, TestBucket.Md5(s_source)), (2, TestBucket.Md5(s_source[1000..2000]))))).Status.ShouldBe(200);
         (await bucket.GetAsync("key")).Body.AsSpan().SequenceEqual((byte[])[.. s_source, .. s_source[1000..2000]]).ShouldBeTrue();
 
-        // A part of a part: the range lies over the border of two.
+        // The range spans the boundary between two parts.
         var second = await bucket.CreateUploadAsync("second", ("x-amz-checksum-algorithm", "SHA256"));
         var over = await PutPartCopyAsync(bucket, second, 1, "key", ("x-amz-copy-source-range", $"bytes={s_source.Length - 5}-{s_source.Length + 4}"), "second");
         over.Status.ShouldBe(200, over.Text);
@@ -55,7 +55,7 @@ public abstract class PartCopyTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_source_or_upload_that_is_not_there_is_refused()
+    public async Task A_missing_source_or_upload_is_rejected()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("source", "0123456789");

@@ -4,7 +4,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>What a form must not get past its policy, and bodies that are no form: refused, without effect.</summary>
+/// <summary>Forms that violate their policy and malformed bodies are rejected and have no effect.</summary>
 public sealed class PostObjectAttackTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>
 {
     private static DateTimeOffset Now => TimeProvider.System.GetUtcNow();
@@ -38,7 +38,7 @@ public sealed class PostObjectAttackTests(MemoryApiHost fixture) : IClassFixture
     }
 
     [Fact]
-    public async Task What_the_URL_says_is_no_field_of_the_form()
+    public async Task Query_parameters_are_not_form_fields()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var form = PostObjectTests.Signed(bucket, new TestForm().With("key", "k").WithFile("Hello"), """["starts-with", "$key", ""]""");
@@ -48,7 +48,7 @@ public sealed class PostObjectAttackTests(MemoryApiHost fixture) : IClassFixture
     }
 
     [Fact]
-    public async Task Names_of_fields_and_operations_have_no_case()
+    public async Task Field_and_operator_names_are_case_insensitive()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var form = new TestForm().With("kEy", "k").With("ACL", "private").With("CONTENT-TYPE", "text/plain").WithFile("Hello");
@@ -59,7 +59,7 @@ public sealed class PostObjectAttackTests(MemoryApiHost fixture) : IClassFixture
     }
 
     [Fact]
-    public async Task Every_field_that_signs_needs_its_condition_and_so_does_the_bucket()
+    public async Task Every_signature_field_and_the_bucket_require_a_condition()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         foreach (var missing in (string[])["x-amz-credential", "x-amz-algorithm", "x-amz-date", "bucket", "key"])
@@ -78,7 +78,7 @@ public sealed class PostObjectAttackTests(MemoryApiHost fixture) : IClassFixture
     [InlineData("[\"eq\", \"key\", \"k\"]")]
     [InlineData("[\"starts-with\", \"$\", \"\"]")]
     [InlineData("[\"content-length-range\", \"few\", \"10\"]")]
-    public async Task A_condition_that_speaks_of_nothing_is_met_by_no_form(string condition)
+    public async Task A_malformed_condition_matches_no_form(string condition)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var soon = Now.AddMinutes(1).ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture);
@@ -90,7 +90,7 @@ public sealed class PostObjectAttackTests(MemoryApiHost fixture) : IClassFixture
     }
 
     [Fact]
-    public async Task A_form_without_a_key_is_none_whatever_its_policy_wants()
+    public async Task A_form_without_a_key_is_invalid_regardless_of_its_policy()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var soon = Now.AddMinutes(1).ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture);
@@ -131,7 +131,7 @@ public sealed class PostObjectAttackTests(MemoryApiHost fixture) : IClassFixture
     [InlineData("", "Invalid JSON.")]
     [InlineData("{", "Invalid JSON.")]
     [InlineData("null", "Invalid JSON.")]
-    public async Task A_policy_that_is_none_is_refused(string policy, string reason)
+    public async Task An_invalid_policy_is_rejected(string policy, string reason)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         policy = policy.Replace("{soon}", Now.AddMinutes(1).ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture), StringComparison.Ordinal);
@@ -158,7 +158,7 @@ public sealed class PostObjectAttackTests(MemoryApiHost fixture) : IClassFixture
     }
 
     [Fact]
-    public async Task A_field_that_comes_twice_is_refused_so_that_the_policy_cannot_mean_the_other()
+    public async Task A_duplicate_field_is_rejected()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         foreach (var name in (string[])["key", "KEY", "acl", "policy", "x-amz-credential", "Content-Type"])
@@ -175,7 +175,7 @@ public sealed class PostObjectAttackTests(MemoryApiHost fixture) : IClassFixture
     }
 
     [Fact]
-    public async Task Half_a_signature_is_refused()
+    public async Task An_incomplete_signature_is_rejected()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (await bucket.SendAsync("PUT", null, "acl", null, ("x-amz-acl", "public-read-write"))).Status.ShouldBe(200);
@@ -198,7 +198,7 @@ public sealed class PostObjectAttackTests(MemoryApiHost fixture) : IClassFixture
         var unknown = new TestForm().With("key", "k").WithFile("x").Sign(new TestSigner("nobody", "x"), PostObjectTests.Policy(bucket), Now);
         (await PostObjectTests.PostAsync(bucket, unknown)).ErrorCode.ShouldBe("InvalidAccessKeyId");
 
-        // A form and a request that both are signed, or a request alone, leave open who asks.
+        // The caller is ambiguous if the request is signed instead of the form, or in addition to it.
         var both = PostObjectTests.Signed(bucket, new TestForm().With("key", "k").WithFile("x"), """{"key": "k"}""").WriteTo(bucket.Request("POST"));
         (await bucket.SendAsync(both)).ErrorCode.ShouldBe("InvalidArgument");
         (await bucket.SendAsync(new TestForm().With("key", "k").WithFile("x").WriteTo(bucket.Request("POST")))).ErrorCode.ShouldBe("InvalidArgument");
@@ -206,7 +206,7 @@ public sealed class PostObjectAttackTests(MemoryApiHost fixture) : IClassFixture
     }
 
     [Fact]
-    public async Task A_policy_of_the_bucket_knows_how_a_form_was_signed_and_what_it_says()
+    public async Task A_bucket_policy_can_match_the_signature_type_and_fields_of_a_form()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var policy = $$"""
@@ -230,7 +230,7 @@ public sealed class PostObjectAttackTests(MemoryApiHost fixture) : IClassFixture
         (await CodeAsync(new TestForm().With("key", "k").With("acl", "public-read"), """["starts-with", "$acl", ""]""")).ShouldBe("AccessDenied");
         await NothingIsStoredAsync(bucket);
 
-        // What the form says of the browser counts for nothing: the browser itself does.
+        // Browser details come from the request, not from form fields.
         var forged = PostObjectTests.Signed(
             bucket, new TestForm().With("key", "k").With("Referer", "http://good/").WithFile("x"), """["starts-with", "$key", ""], ["starts-with", "$Referer", ""]""");
         (await bucket.SendAsItIsAsync(forged.WriteTo(bucket.Request("POST")).With("Referer", "http://evil/page"))).ErrorCode.ShouldBe("AccessDenied");
@@ -238,7 +238,7 @@ public sealed class PostObjectAttackTests(MemoryApiHost fixture) : IClassFixture
     }
 
     [Fact]
-    public async Task The_key_and_the_file_must_be_there_once_and_in_order()
+    public async Task The_key_and_the_file_must_appear_once_and_in_order()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (await bucket.SendAsync("PUT", null, "acl", null, ("x-amz-acl", "public-read-write"))).Status.ShouldBe(200);
@@ -265,7 +265,7 @@ public sealed class PostObjectAttackTests(MemoryApiHost fixture) : IClassFixture
     }
 
     [Fact]
-    public async Task What_comes_before_the_file_is_bounded()
+    public async Task The_data_before_the_file_is_limited_in_size()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var one = new TestForm().With("key", "k").With("x-ignore-a", new string('a', 30_000)).WithFile("x");
@@ -330,7 +330,7 @@ public sealed class PostObjectAttackTests(MemoryApiHost fixture) : IClassFixture
     [InlineData("--b\r\nContent-Disposition: form-data; name=\"key\"\r\nContent-Disposition: form-data; name=\"acl\"\r\n\r\nk\r\n{file}--b--\r\n")]
     [InlineData("--b\r\nContent-Type: text/plain\r\n\r\nk\r\n{file}--b--\r\n")]
     [InlineData("--b\r\n\r\nk\r\n{file}--b--\r\n")]
-    public async Task A_body_that_is_no_form_stores_nothing(string body)
+    public async Task A_malformed_form_body_stores_nothing(string body)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (await bucket.SendAsync("PUT", null, "acl", null, ("x-amz-acl", "public-read-write"))).Status.ShouldBe(200);

@@ -5,11 +5,11 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>PostObject: what a browser's form can upload, and what it is answered with.</summary>
+/// <summary>PostObject: browser form uploads and their responses.</summary>
 public abstract class PostObjectTests(ApiHost fixture)
 {
     [Fact]
-    public async Task A_form_that_its_policy_allows_is_stored_with_all_it_says()
+    public async Task A_form_that_satisfies_its_policy_is_stored_with_all_its_fields()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var answer = await PostAsync(bucket, Signed(
@@ -52,7 +52,7 @@ public abstract class PostObjectTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Anybody_may_upload_to_a_bucket_that_anybody_may_write_to_and_to_no_other()
+    public async Task An_anonymous_form_can_upload_only_to_a_publicly_writable_bucket()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var form = new TestForm().With("key", "anonymous").With("Content-Type", "text/plain").With("acl", "public-read").WithFile("Hello");
@@ -64,7 +64,7 @@ public abstract class PostObjectTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task The_signer_needs_the_right_to_write_as_well()
+    public async Task The_signer_also_needs_write_permission()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var form = new TestForm().With("key", "bobs").WithFile("Hello")
@@ -85,7 +85,7 @@ public abstract class PostObjectTests(ApiHost fixture)
     [InlineData("..\\..", "..")]
     [InlineData("ü €.txt", "ü €.txt")]
     [InlineData("${filename}", "${filename}")]
-    public async Task The_variable_filename_is_the_name_behind_the_last_slash(string fileName, string expected)
+    public async Task The_filename_variable_is_the_name_after_the_last_slash(string fileName, string expected)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var form = new TestForm().With("key", "user/${filename}/x").With("x-amz-meta-name", "${filename}").WithFile("Hello", fileName);
@@ -101,7 +101,7 @@ public abstract class PostObjectTests(ApiHost fixture)
     [InlineData("404", 204)]
     [InlineData("", 204)]
     [InlineData("2 01", 204)]
-    public async Task The_form_chooses_the_status_of_its_success(string wanted, int status)
+    public async Task The_form_selects_the_success_status(string wanted, int status)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var form = new TestForm().With("key", "a b/ü").With("success_action_status", wanted).WithFile("Hello");
@@ -129,7 +129,7 @@ public abstract class PostObjectTests(ApiHost fixture)
     [InlineData("success_action_redirect", "no address", null)]
     [InlineData("success_action_redirect", "javascript:alert(1)", null)]
     [InlineData("success_action_redirect", "/relative", null)]
-    public async Task The_form_chooses_where_its_success_leads(string field, string address, string? expected)
+    public async Task The_form_selects_the_success_redirect(string field, string address, string? expected)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var form = new TestForm().With("key", "k/1").With(field, address).WithFile("Hello");
@@ -143,7 +143,7 @@ public abstract class PostObjectTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_redirect_cannot_split_the_answer()
+    public async Task A_redirect_cannot_split_the_response()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var form = new TestForm().With("key", "k").With("success_action_redirect", "http://localhost/\r\nSet-Cookie: a=b").WithFile("Hello");
@@ -158,7 +158,7 @@ public abstract class PostObjectTests(ApiHost fixture)
     [InlineData(10, null, null, null)]
     [InlineData(11, "EntityTooLarge", "10", "MaxSizeAllowed")]
     [InlineData(200_000, "EntityTooLarge", "10", "MaxSizeAllowed")]
-    public async Task The_length_of_the_file_lies_within_the_policys_range(int length, string? error, string? limit, string? element)
+    public async Task The_file_length_must_be_within_the_policy_range(int length, string? error, string? limit, string? element)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.CollectAsync();
@@ -187,7 +187,7 @@ public abstract class PostObjectTests(ApiHost fixture)
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var bytes = TestBucket.Bytes(length, seed: length);
 
-        // Within the file, all that looks like a boundary and is none.
+        // The file contains sequences that resemble a boundary.
         Encoding.ASCII.GetBytes($"\r\n--{TestForm.Boundary[..^1]}\r\n\r\n--").AsSpan(0, Math.Min(length, 30)).CopyTo(bytes);
         var form = new TestForm { File = bytes }.With("key", "k");
         form.Behind.Add(new("submit", "Upload"));
@@ -217,7 +217,7 @@ public abstract class PostObjectTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task What_is_wrong_with_the_fields_is_said_as_for_a_put()
+    public async Task Invalid_fields_get_the_same_errors_as_PutObject()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         async Task<string?> CodeAsync(string name, string value)

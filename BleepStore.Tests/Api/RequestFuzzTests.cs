@@ -7,8 +7,8 @@ using BleepStore.Tests.Http;
 namespace BleepStore.Tests.Api;
 
 /// <summary>
-/// Random requests, valid and broken in every way, made from the definitions: whatever comes, the server answers soon and never with an error of
-/// its own. <c>BLEEPSTORE_FUZZ_REQUESTS</c> sets how many, <c>BLEEPSTORE_FUZZ_SEED</c> repeats a run.
+/// Generates valid and malformed requests from the operation definitions. The server must respond promptly and never with an internal
+/// error. <c>BLEEPSTORE_FUZZ_REQUESTS</c> sets the number of requests, and <c>BLEEPSTORE_FUZZ_SEED</c> repeats a run.
 /// </summary>
 [Slow]
 public sealed class RequestFuzzTests(ITestOutputHelper output)
@@ -60,7 +60,7 @@ public sealed class RequestFuzzTests(ITestOutputHelper output)
 
             var (wire, isHttp) = Make(attack, samples, random);
 
-            // The server takes a closed half for a client that went away: only what may never end gets one.
+            // The server treats a half-close as a disconnect, so use it only for requests that might never end.
             var answer = await RawClient.SendAsync(attack.Host.Endpoint, wire, AttackHost.Cancellation, halfClose: !isHttp);
             var what = $"seed {seed}, request {count}:\n{Encoding.UTF8.GetString(wire)}\n=> {answer.Status} {answer.Text}";
             if (isHttp)
@@ -68,11 +68,11 @@ public sealed class RequestFuzzTests(ITestOutputHelper output)
                 answer.Status.ShouldNotBe(0, what);
             }
 
-            // 501: not implemented; 505: the spoiled byte was in the version of HTTP.
+            // 501: not implemented. 505: the corrupted byte was in the HTTP version.
             (answer.Status is < 500 or 501 or 505).ShouldBeTrue(what);
             attack.LoggedErrors.ShouldBeEmpty(what);
 
-            // A spoiled request may end early and its rest be a second one: what comes then is not one document.
+            // A corrupted request can be parsed as two requests, so the response may not be a single document.
             var outcome = isHttp ? answer.Outcome : $"{answer.Status} spoiled";
             outcomes[outcome] = outcomes.GetValueOrDefault(outcome) + 1;
         }
@@ -83,7 +83,7 @@ public sealed class RequestFuzzTests(ITestOutputHelper output)
 
     private static async Task<SampleRequests> RestoreAsync(AttackHost attack, int count)
     {
-        // Whatever the fuzzer has deleted or opened: it goes on with a bucket of its own.
+        // The fuzzer continues with its own bucket, regardless of what it has deleted or made public.
         return await SampleRequests.PrepareAsync(attack, S3TestHost.Alice, string.Create(CultureInfo.InvariantCulture, $"fuzz-{count}"));
     }
 
@@ -140,7 +140,7 @@ public sealed class RequestFuzzTests(ITestOutputHelper output)
         }
         catch (FormatException)
         {
-            // A date that nothing can be signed with: it goes unsigned.
+            // The date cannot be used for signing, so the request is sent unsigned.
         }
     }
 

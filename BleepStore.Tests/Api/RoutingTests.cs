@@ -9,12 +9,12 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>Which operation every method, resource and subresource leads to: what does not exist is refused, never taken for something else.</summary>
+/// <summary>Maps every method, resource and subresource to its operation. Unknown combinations are rejected, never misrouted.</summary>
 public sealed class RoutingTests
 {
     private static readonly string[] Methods = ["GET", "HEAD", "PUT", "POST", "DELETE", "OPTIONS", "PATCH", "TRACE", "get", "LIST"];
 
-    /// <summary>Every subresource of AWS's API reference, of the present and the past.</summary>
+    /// <summary>Every current and former subresource in the AWS API reference.</summary>
     private static readonly string[] Subresources =
     [
         "abac", "accelerate", "acl", "analytics", "annotation", "append", "attributes", "cors", "delete", "encryption", "intelligent-tiering",
@@ -36,7 +36,7 @@ public sealed class RoutingTests
     private static readonly S3Router Router = new([.. S3Operations.All.Select(route => route with { CreateHandler = _ => null! })], null!);
 
     [Fact]
-    public void The_table_of_routes_is_as_recorded()
+    public void The_route_table_matches_the_golden_file()
     {
         var text = new StringBuilder("# What each request line leads to; a status where it leads to nothing.\n");
         foreach (var path in (string[])["/", "/b", "/b/", "/b/k", "/b/k/"])
@@ -56,7 +56,7 @@ public sealed class RoutingTests
         GoldenFile.ShouldMatch("routes.txt", text.ToString());
     }
 
-    /// <summary>Says in words what the recorded table must never come to contain.</summary>
+    /// <summary>States an invariant that updates to the golden file must not break.</summary>
     [Fact]
     public void No_subresource_falls_through_to_an_operation_that_does_not_claim_it()
     {
@@ -76,13 +76,13 @@ public sealed class RoutingTests
     }
 
     [Fact]
-    public void The_table_of_errors_is_as_recorded()
+    public void The_error_table_matches_the_golden_file()
     {
         var text = new StringBuilder("# Every error the server can answer.\n");
         foreach (var error in typeof(S3Errors).GetFields().Where(field => field.FieldType == typeof(S3Error))
             .Select(field => (field.Name, Error: (S3Error)field.GetValue(null)!)).OrderBy(pair => pair.Name, StringComparer.Ordinal))
         {
-            // Codes of KMS have a dot in front of the rest.
+            // KMS error codes have a prefix that ends with a dot.
             error.Error.Code.Replace(".", "", StringComparison.Ordinal).ShouldBe(error.Name);
             text.Append($"{error.Error.Status} {error.Error.Code}: {error.Error.Message}\n");
         }
@@ -120,9 +120,9 @@ public sealed class RoutingTests
         attack.LoggedErrors.ShouldBeEmpty();
     }
 
-    /// <summary>What cannot be meant is refused whoever sends it; a method that is not there is refused once the signature holds.</summary>
+    /// <summary>An ambiguous request is rejected for any caller. An unsupported method is rejected after the signature is verified.</summary>
     [Fact]
-    public async Task Two_subresources_are_a_conflict_whoever_sends_them()
+    public async Task Two_subresources_conflict_for_any_caller()
     {
         await using var attack = new AttackHost();
         await attack.InitializeAsync();

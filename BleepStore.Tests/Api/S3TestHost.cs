@@ -72,9 +72,9 @@ internal sealed class S3TestHost : IAsyncDisposable
         TestEngines engines = TestEngines.Memory, Action<IServiceCollection>? configure = null, params ImmutableArray<string> domains)
         => await StartAsync(engines, metadata: null, configure, domains);
 
-    /// <summary>Starts a server over metadata that the test has made.</summary>
-    /// <param name="engines">What the others are.</param>
-    /// <param name="metadata">The metadata in place of that of the engines; the host's from then on.</param>
+    /// <summary>Starts a server on a metadata store that the test provides.</summary>
+    /// <param name="engines">Selects the remaining engines.</param>
+    /// <param name="metadata">Replaces the default metadata store. The host takes ownership of it.</param>
     /// <param name="configure">Further services.</param>
     /// <param name="domains">Domains of buckets.</param>
     public static async Task<S3TestHost> StartAsync(TestEngines engines, IMetadataStore? metadata, Action<IServiceCollection>? configure, ImmutableArray<string> domains)

@@ -6,29 +6,29 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>One valid request for every operation, made from its definition, so that a new operation is attacked without being asked.</summary>
+/// <summary>One valid request per operation, generated from its definition, so that attack tests cover new operations automatically.</summary>
 /// <param name="Bucket">A bucket that exists.</param>
 /// <param name="Key">A key that exists in it.</param>
 /// <param name="UploadId">An open upload of that key.</param>
 /// <param name="PartETag">ETag of its part 1.</param>
-/// <param name="OwnerId">Who owns all of them.</param>
+/// <param name="OwnerId">The owner of the bucket, object and upload.</param>
 internal sealed record SampleRequests(string Bucket, string Key, string UploadId, string PartETag, string OwnerId)
 {
     public const string Content = "The content of a sample object.";
 
-    /// <summary>Documents without which the bucket answers 404 to who asks for them.</summary>
+    /// <summary>Configuration documents that must exist for their GET operations not to return 404.</summary>
     private static readonly string[] AbsentUntilPut =
     [
         "PutBucketTagging", "PutBucketCors", "PutBucketEncryption", "PutBucketLifecycleConfiguration", "PutBucketWebsite",
         "PutBucketPolicy", "PutPublicAccessBlock", "PutBucketOwnershipControls",
     ];
 
-    /// <summary>All operations whose request itself is signed, by name: a form is signed within, and has attacks of its own.</summary>
+    /// <summary>The names of all operations with signed requests. Forms carry their signature in the body and have separate attack tests.</summary>
     public static TheoryData<string> Names => [.. S3Operations.All.Where(route => !route.Definition.TakesForm).Select(route => route.Definition.Name)];
 
     public static S3OperationDefinition Definition(string name) => S3Operations.All.Single(route => route.Definition.Name == name).Definition;
 
-    /// <summary>Makes the bucket, the object and the upload that the samples speak of.</summary>
+    /// <summary>Creates the bucket, object and upload that the samples refer to.</summary>
     public static async Task<SampleRequests> PrepareAsync(AttackHost attack, BleepStore.Api.Authentication.Signatures.Credential owner, string bucket)
     {
         await attack.MustAsync(owner, "PUT", $"/{bucket}");

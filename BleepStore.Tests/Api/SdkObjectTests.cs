@@ -5,13 +5,13 @@ using Amazon.S3.Transfer;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>The same operations as a program sees them through the SDK, unconfigured but for the endpoint.</summary>
+/// <summary>Object operations through an SDK client that has only its endpoint configured.</summary>
 public abstract class SdkObjectTests(ApiHost fixture)
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_large_file_goes_up_in_parts_and_comes_down_again()
+    public async Task A_large_file_round_trips_as_a_multipart_upload()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         using var client = fixture.Host.Client();
@@ -31,7 +31,7 @@ public abstract class SdkObjectTests(ApiHost fixture)
     [InlineData("CRC32")]
     [InlineData("SHA1")]
     [InlineData("SHA256")]
-    public async Task Each_checksum_that_the_SDK_sends_is_taken_and_given_back(string name)
+    public async Task Each_checksum_that_the_SDK_sends_is_accepted_and_returned(string name)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         using var client = fixture.Host.Client();

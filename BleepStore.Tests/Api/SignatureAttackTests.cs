@@ -82,7 +82,7 @@ public sealed class SignatureAttackTests(SignatureAttackTests.Fixture fixture) :
 
     [Theory]
     [MemberData(nameof(Operations))]
-    public async Task An_old_or_unfinished_signature_is_refused(string operation)
+    public async Task An_expired_or_incomplete_signature_is_rejected(string operation)
     {
         var definition = SampleRequests.Definition(operation);
         var before = await Attack.PictureAsync();
@@ -172,7 +172,7 @@ public sealed class SignatureAttackTests(SignatureAttackTests.Fixture fixture) :
 
     [Theory]
     [MemberData(nameof(Operations))]
-    public async Task Nobody_may_do_anything_with_a_private_bucket(string operation)
+    public async Task Anonymous_callers_have_no_access_to_a_private_bucket(string operation)
     {
         var definition = SampleRequests.Definition(operation);
         var before = await Attack.PictureAsync();
@@ -200,12 +200,12 @@ public sealed class SignatureAttackTests(SignatureAttackTests.Fixture fixture) :
     /// <summary>Without this, all the refusals above could be for the wrong reason.</summary>
     [Theory]
     [MemberData(nameof(Operations))]
-    public async Task The_same_request_rightly_signed_succeeds(string operation)
+    public async Task The_same_request_with_a_valid_signature_succeeds(string operation)
     {
         var definition = SampleRequests.Definition(operation);
         foreach (var presigned in (bool[])[false, true])
         {
-            // A host of its own: what succeeds changes the store.
+            // Use a separate host, because successful requests change the store.
             await using var attack = new AttackHost();
             await attack.InitializeAsync();
             var samples = await SampleRequests.PrepareAsync(attack, S3TestHost.Alice, "good");
@@ -294,12 +294,12 @@ public sealed class SignatureAttackTests(SignatureAttackTests.Fixture fixture) :
 
     private static void Expect(RawClientResponse answer, S3OperationDefinition definition, string expected, string what)
     {
-        // Each key of a batch has an answer of its own.
+        // Each key of a batch has its own result.
         var outcome = answer.Text.Contains("<Error><Key>object</Key><Code>AccessDenied</Code>", StringComparison.Ordinal) ? "403 AccessDenied" : answer.Outcome;
         outcome.ShouldBe(definition.Method == "HEAD" ? expected.Split(' ')[0] : expected, $"{definition.Name}: {what}");
     }
 
-    /// <summary>One host and one bucket for all of them: nothing they do may change it.</summary>
+    /// <summary>One host and bucket shared by all tests, which must not change them.</summary>
     public sealed class Fixture : IAsyncLifetime
     {
         public AttackHost Attack { get; } = new();

@@ -3,7 +3,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>A body that is held back until another object stands under the key: what was authorised is not done to what came meanwhile.</summary>
+/// <summary>A request body is delayed until the object has been replaced. The authorized change must not apply to the new object.</summary>
 public sealed class StalledChangeTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>
 {
     private const string Tagging = "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>";
@@ -16,7 +16,7 @@ public sealed class StalledChangeTests(MemoryApiHost fixture) : IClassFixture<Me
     [InlineData("tagging", Tagging, true)]
     [InlineData("acl", Acl, false)]
     [InlineData("acl", Acl, true)]
-    public async Task A_stalled_document_does_not_reach_the_object_that_came_meanwhile(string what, string document, bool isReplaced)
+    public async Task A_stalled_document_is_not_applied_to_a_replacement_object(string what, string document, bool isReplaced)
     {
         var token = TestContext.Current.CancellationToken;
         var bucket = await TestBucket.CreateAsync(fixture.Host);
@@ -30,7 +30,7 @@ public sealed class StalledChangeTests(MemoryApiHost fixture) : IClassFixture<Me
         using var connection = await RawConnection.OpenAsync(fixture.Host.Endpoint, token);
         await connection.WriteAsync(bytes.AsMemory(0, head), token);
 
-        // The server asks for the body only when it has authorised the request.
+        // The server requests the body only after it has authorized the request.
         Encoding.ASCII.GetString(await connection.ReadUntilAsync("\r\n\r\n"u8.ToArray(), token)).ShouldStartWith("HTTP/1.1 100");
         if (isReplaced)
         {

@@ -39,7 +39,7 @@ public abstract class TaggingTests(ApiHost fixture)
     [InlineData("GET")]
     [InlineData("PUT")]
     [InlineData("DELETE")]
-    public async Task Tags_of_what_is_not_there_are_404(string method)
+    public async Task Tagging_a_missing_resource_returns_404(string method)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var body = method == "PUT" ? Document(("a", "b")) : null;
@@ -49,7 +49,7 @@ public abstract class TaggingTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Tags_of_what_is_not_there_are_refused_before_the_document_is_read()
+    public async Task Tagging_a_missing_resource_fails_before_the_document_is_read()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (await bucket.SendAsync("PUT", "absent", "tagging", "no document"u8.ToArray())).ErrorCode.ShouldBe("NoSuchKey");
@@ -63,7 +63,7 @@ public abstract class TaggingTests(ApiHost fixture)
     [InlineData("aws-key", "InvalidTag")]
     [InlineData("characters", "InvalidTag")]
     [InlineData("twice", "InvalidTag")]
-    public async Task Tags_beyond_the_rules_are_refused(string how, string code)
+    public async Task Invalid_tags_are_rejected(string how, string code)
     {
         (string Key, string Value)[] tags = how switch
         {
@@ -103,7 +103,7 @@ public abstract class TaggingTests(ApiHost fixture)
     [InlineData("key1=val1,key2=val2")]
     [InlineData("a=b=c")]
     [InlineData("a=1&b=2=3")]
-    public async Task A_header_of_tags_is_a_query(string header)
+    public async Task The_tagging_header_is_parsed_as_a_query_string(string header)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var refused = await bucket.PutAsync("key", "Hello", ("x-amz-tagging", header));
@@ -127,7 +127,7 @@ public abstract class TaggingTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task The_longest_tags_are_taken()
+    public async Task Tags_of_maximum_length_are_accepted()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("key", "Hello");

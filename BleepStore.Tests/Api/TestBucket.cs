@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>A fresh bucket on a test host, and the requests that tests make of it: signed, sent and read byte for byte.</summary>
+/// <summary>A new bucket on a test host, with helpers that sign and send raw requests.</summary>
 internal sealed class TestBucket
 {
     private static int s_count;
@@ -31,11 +31,11 @@ internal sealed class TestBucket
         return bucket;
     }
 
-    /// <summary>A bucket of a fresh name that the test makes itself.</summary>
+    /// <summary>Picks a unique name for a bucket that the test creates itself.</summary>
     public static TestBucket Unmade(S3TestHost host)
         => new(host, string.Create(CultureInfo.InvariantCulture, $"bucket-{Interlocked.Increment(ref s_count)}"));
 
-    /// <summary>Bytes that repeat with the seed and nowhere else.</summary>
+    /// <summary>Returns pseudorandom bytes determined by the seed.</summary>
     public static byte[] Bytes(int count, int seed = 1) => SeededBytes.Create(count, seed);
 
     public static string Md5(byte[] bytes) => Convert.ToHexStringLower(MD5.HashData(bytes));
@@ -150,7 +150,7 @@ internal sealed class TestBucket
                 $"<Part><PartNumber>{i + 1}</PartNumber><ETag>{Md5(part)}</ETag><Checksum{algorithm.Info().Name}>{Checksum(algorithm, part)}</Checksum{algorithm.Info().Name}></Part>")))
             + "</CompleteMultipartUpload>";
 
-    /// <summary>How many bodies the metadata keeps by itself.</summary>
+    /// <summary>Counts the inline bodies in the metadata.</summary>
     public async Task<int> CountInlineBodiesAsync()
         => (await Host.Metadata.ListInlineBodiesAsync(after: null, int.MaxValue, TestContext.Current.CancellationToken)).Length;
 
@@ -166,10 +166,10 @@ internal sealed class TestBucket
         return count;
     }
 
-    /// <summary>Collects until nothing is left that may go.</summary>
+    /// <summary>Collects until no garbage is eligible.</summary>
     public async Task CollectAsync()
     {
-        // The collection in the background may have one batch in its hands: after two empty passes of ours in a row it has not.
+        // The background collector may be holding a batch. Two consecutive empty passes show that it is not.
         for (var empty = 0; empty < 2;)
         {
             await Host.Services.GetRequiredService<Heartbeat>().RefreshPeersAsync(TestContext.Current.CancellationToken);

@@ -3,14 +3,14 @@ using BleepStore.Api.Wire.Checksums;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>Uploads that name no checksum algorithm: what their parts may come with, and what the object has in the end.</summary>
+/// <summary>Part and object checksums of multipart uploads that specify no checksum algorithm.</summary>
 public sealed class UnnamedAlgorithmTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>
 {
     private static readonly byte[] s_first = TestBucket.Bytes(5 << 20, seed: 1);
     private static readonly byte[] s_last = TestBucket.Bytes(1000, seed: 2);
 
     [Fact]
-    public async Task Parts_may_come_with_any_algorithm_or_none_and_the_whole_has_a_CRC64NVME()
+    public async Task Parts_may_use_any_algorithm_or_none_and_the_object_gets_a_CRC64NVME()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var id = await bucket.CreateUploadAsync("key");
@@ -20,7 +20,7 @@ public sealed class UnnamedAlgorithmTests(MemoryApiHost fixture) : IClassFixture
         var last = await bucket.PutPartAsync("key", id, 2, s_last);
         last.Header("x-amz-checksum-crc64nvme").ShouldBe(TestBucket.Checksum(ChecksumAlgorithm.Crc64Nvme, s_last));
 
-        // No checksum is one that the upload asked for.
+        // The upload requested no checksum, so none is listed.
         var listed = await bucket.SendAsync("GET", "key", $"uploadId={id}", null);
         (listed.Element("ChecksumCRC32"), listed.Element("ChecksumCRC64NVME"), listed.Element("ChecksumType")).ShouldBe((null, null, null));
         var completed = await bucket.CompleteAsync("key", id, TestBucket.PartList((1, TestBucket.Md5(s_first)), (2, TestBucket.Md5(s_last))));
@@ -31,7 +31,7 @@ public sealed class UnnamedAlgorithmTests(MemoryApiHost fixture) : IClassFixture
     }
 
     [Fact]
-    public async Task A_copied_part_is_told_no_checksum_and_counts_for_the_whole()
+    public async Task A_copied_part_returns_no_checksum_but_contributes_to_the_object_checksum()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("source", s_last, ("x-amz-checksum-sha256", TestBucket.Checksum(ChecksumAlgorithm.Sha256, s_last)));
@@ -65,7 +65,7 @@ public sealed class UnnamedAlgorithmTests(MemoryApiHost fixture) : IClassFixture
     [InlineData("CRC32", "BadDigest")]
     [InlineData("CRC32C", null)]
     [InlineData("SHA256", null)]
-    public async Task A_checksum_of_the_whole_is_compared_where_the_parts_can_tell_it(string name, string? error)
+    public async Task An_object_checksum_is_verified_if_it_can_be_derived_from_the_parts(string name, string? error)
     {
         var (algorithm, header) = (ChecksumAlgorithms.ParseName(name), ChecksumAlgorithms.ParseName(name).Info().HeaderName);
         var bucket = await TestBucket.CreateAsync(fixture.Host);

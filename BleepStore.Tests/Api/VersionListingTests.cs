@@ -6,7 +6,7 @@ namespace BleepStore.Tests.Api;
 public abstract class VersionListingTests(ApiHost fixture)
 {
     [Fact]
-    public async Task A_listing_names_every_version_and_marker_in_S3s_words()
+    public async Task A_listing_returns_every_version_and_delete_marker_in_the_S3_format()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("key", "Hello", ("x-amz-storage-class", "STANDARD_IA"));
@@ -31,7 +31,7 @@ public abstract class VersionListingTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Pages_of_any_size_add_up_to_the_whole_and_say_where_they_go_on()
+    public async Task Pages_of_any_size_cover_the_listing_and_return_the_next_markers()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.SetVersioningAsync("Enabled");
@@ -89,7 +89,7 @@ public abstract class VersionListingTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Keys_that_XML_cannot_hold_come_encoded_where_that_is_asked_for()
+    public async Task Keys_that_XML_cannot_represent_are_encoded_on_request()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("sp ace/\u00fc+&\u0001", "1");
@@ -111,7 +111,7 @@ public abstract class VersionListingTests(ApiHost fixture)
     [InlineData("max-keys=-1", "max-keys", "max-keys cannot be negative")]
     [InlineData("max-keys=x", "max-keys", "Provided max-keys not an integer or within integer range")]
     [InlineData("encoding-type=base64", "encoding-type", "Invalid Encoding Method specified in Request")]
-    public async Task A_parameter_that_makes_no_sense_is_refused_by_name(string query, string argument, string message)
+    public async Task An_invalid_parameter_is_rejected_by_name(string query, string argument, string message)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var answer = await bucket.SendAsync("GET", null, "versions&" + query, null);
@@ -152,7 +152,7 @@ public abstract class VersionListingTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task An_empty_page_of_no_keys_is_whole()
+    public async Task A_page_with_max_keys_0_is_empty_and_not_truncated()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("key", "1");

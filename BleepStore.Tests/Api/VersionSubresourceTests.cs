@@ -4,13 +4,13 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>Tags, access lists, copies and batch deletes of one version among others.</summary>
+/// <summary>Tags, ACLs, copies and batch deletes of a specific version.</summary>
 public abstract class VersionSubresourceTests(ApiHost fixture)
 {
     private const string Unknown = "f723f5a366ff3fff0123456789abcdef";
 
     [Fact]
-    public async Task Tags_are_those_of_the_version_that_is_named()
+    public async Task Tags_apply_to_the_specified_version()
     {
         var (bucket, old, current) = await TwoVersionsAsync();
         var put = await bucket.SendAsync("PUT", "key", $"tagging&versionId={old}", Tags("old"));
@@ -28,7 +28,7 @@ public abstract class VersionSubresourceTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Grants_are_those_of_the_version_that_is_named()
+    public async Task Grants_apply_to_the_specified_version()
     {
         var (bucket, old, current) = await TwoVersionsAsync();
         var put = await bucket.SendAsync("PUT", "key", $"acl&versionId={old}", null, ("x-amz-acl", "public-read"));
@@ -38,7 +38,7 @@ public abstract class VersionSubresourceTests(ApiHost fixture)
         (got.Elements("Grant").Count, got.Header("x-amz-version-id")).ShouldBe((2, old));
         (await bucket.SendAsync("GET", "key", "acl", null)).Elements("Grant").Count.ShouldBe(1);
 
-        // The old one is anybody's to read now, the new one is not.
+        // The old version is now public, but the new one is not.
         (await bucket.SendAsItIsAsync(bucket.Request("GET", "key", $"versionId={old}"))).Text.ShouldBe("old");
         (await bucket.SendAsItIsAsync(bucket.Request("GET", "key", $"versionId={current}"))).ErrorCode.ShouldBe("AccessDenied");
         (await bucket.SendAsync(bucket.Request("GET", "key"), S3TestHost.Alice)).ErrorCode.ShouldBe("AccessDenied");
@@ -47,7 +47,7 @@ public abstract class VersionSubresourceTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Whether_a_version_exists_is_told_only_to_those_who_may_list()
+    public async Task Version_existence_is_revealed_only_to_callers_that_may_list()
     {
         var (bucket, _, _) = await TwoVersionsAsync();
         var marker = (await bucket.DeleteAsync("key")).Header("x-amz-version-id");
@@ -101,7 +101,7 @@ public abstract class VersionSubresourceTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_source_that_is_no_version_is_told_as_what_it_is()
+    public async Task An_invalid_source_version_gets_a_specific_error()
     {
         var (bucket, old, _) = await TwoVersionsAsync();
         var marker = (await bucket.DeleteAsync("key")).Header("x-amz-version-id")!;
@@ -121,7 +121,7 @@ public abstract class VersionSubresourceTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_batch_deletes_keys_and_versions_and_tells_what_became_of_each()
+    public async Task A_batch_deletes_keys_and_versions_and_reports_each_result()
     {
         var (bucket, old, current) = await TwoVersionsAsync();
         var answer = await DeleteAsync(
@@ -159,7 +159,7 @@ public abstract class VersionSubresourceTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Who_may_only_write_cannot_remove_versions_in_a_batch()
+    public async Task Write_permission_does_not_allow_a_batch_to_delete_versions()
     {
         var (bucket, old, current) = await TwoVersionsAsync();
         await bucket.SendAsync("PUT", null, "acl", null, ("x-amz-acl", "public-read-write"));

@@ -2,13 +2,13 @@ using System.Text;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>GetBucketVersioning, PutBucketVersioning, and versions of objects as clients see them: what PUT, GET, HEAD and DELETE tell and do in each state of a bucket.</summary>
+/// <summary>GetBucketVersioning, PutBucketVersioning, and the behavior of PUT, GET, HEAD and DELETE in each versioning state.</summary>
 public abstract class VersioningTests(ApiHost fixture)
 {
     private const string Unknown = "f723f5a366ff3fff0123456789abcdef";
 
     [Fact]
-    public async Task The_state_of_a_bucket_is_told_as_it_was_set()
+    public async Task The_versioning_state_is_returned_as_it_was_set()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var never = await bucket.SendAsync("GET", null, "versioning", null);
@@ -33,7 +33,7 @@ public abstract class VersioningTests(ApiHost fixture)
     [InlineData("<VersioningConfiguration><MfaDelete>Disabled</MfaDelete></VersioningConfiguration>", 400, "IllegalVersioningConfigurationException")]
     [InlineData("<VersioningConfiguration><Status>Enabled</Status><MfaDelete>maybe</MfaDelete></VersioningConfiguration>", 400, "MalformedXML")]
     [InlineData("<VersioningConfiguration><Status>Enabled</Status><MfaDelete>Enabled</MfaDelete></VersioningConfiguration>", 501, "NotImplemented")]
-    public async Task A_state_that_makes_no_sense_is_refused_and_changes_nothing(string document, int status, string code)
+    public async Task An_invalid_state_is_rejected_and_changes_nothing(string document, int status, string code)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var answer = await bucket.SendAsync("PUT", null, "versioning", Encoding.UTF8.GetBytes(document));
@@ -42,7 +42,7 @@ public abstract class VersioningTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task The_state_is_the_owners_alone()
+    public async Task Only_the_owner_can_access_the_versioning_state()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         foreach (var method in new[] { "GET", "PUT" })
@@ -89,7 +89,7 @@ public abstract class VersioningTests(ApiHost fixture)
     [InlineData("MhhyTHhmZ4cxSi4Y9SMe5P7UJAz7HLJ9", 400, "InvalidArgument")]
     [InlineData(Unknown, 404, "NoSuchVersion")]
     [InlineData("null", 404, "NoSuchVersion")]
-    public async Task A_version_that_is_not_there_is_told_from_one_that_could_not_be(string versionId, int status, string code)
+    public async Task Missing_and_invalid_version_IDs_get_different_errors(string versionId, int status, string code)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.SetVersioningAsync("Enabled");
@@ -175,7 +175,7 @@ public abstract class VersioningTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_bucket_without_versions_tells_of_none()
+    public async Task An_unversioned_bucket_returns_no_version_IDs()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("key", "Hello");
@@ -219,7 +219,7 @@ public abstract class VersioningTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Conditions_of_writes_look_at_the_newest_version_and_take_a_marker_for_absent()
+    public async Task Write_conditions_use_the_latest_version_and_treat_a_delete_marker_as_absent()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.SetVersioningAsync("Enabled");
@@ -234,7 +234,7 @@ public abstract class VersioningTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Of_what_was_removed_for_ever_no_byte_is_left()
+    public async Task Permanently_deleted_versions_leave_no_object_data()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.CollectAsync();
@@ -261,7 +261,7 @@ public abstract class VersioningTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Writers_and_deleters_at_once_leave_versions_that_all_can_be_read()
+    public async Task Concurrent_writes_and_deletes_leave_only_readable_versions()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.SetVersioningAsync("Enabled");

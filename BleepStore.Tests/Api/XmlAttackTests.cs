@@ -4,14 +4,14 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Api;
 
-/// <summary>Hostile XML to every operation that takes a document: refused soon, with bounded memory, without effect.</summary>
+/// <summary>Malicious XML is rejected by every operation quickly, with bounded memory and without effect.</summary>
 [Collection(nameof(NonParallel))]
 public sealed class XmlAttackTests : IAsyncLifetime
 {
     private readonly AttackHost _attack = new();
     private SampleRequests _samples = null!;
 
-    /// <summary>What each operation calls a document that it cannot take.</summary>
+    /// <summary>The error code that each operation returns for an invalid document.</summary>
     private static readonly (string Operation, string Target, string Method, string Root, string Malformed, string TooLarge, int MaxBytes)[] Documents =
     [
         ("CreateBucket", "/made", "PUT", "CreateBucketConfiguration", "MalformedXML", "MaxMessageLengthExceeded", 64 << 10),
@@ -67,7 +67,7 @@ public sealed class XmlAttackTests : IAsyncLifetime
             var document = Encoding.UTF8.GetBytes($"<{root}><!--{new string('x', max)}--></{root}>");
             (await SendAsync(method, target, document)).Outcome.ShouldBe($"400 {tooLarge}", operation);
 
-            // Without a length only the bytes that come can tell.
+            // Without a length, the limit is detected only while reading.
             (await SendAsync(method, target, document, isHttpChunked: true)).Outcome.ShouldBe($"400 {tooLarge}", operation);
         }
 
@@ -129,7 +129,7 @@ public sealed class XmlAttackTests : IAsyncLifetime
     [InlineData("<Delete><Object><Key><![CDATA[obj]]>ect</Key></Object></Delete>")]
     [InlineData("\uFEFF<Delete><Object><Key>o&#98;je&#x63;t</Key></Object></Delete>")]
     [InlineData("<Delete><?pi data?><Object><Key>object</Key></Object><Quiet>false</Quiet></Delete>")]
-    public async Task Any_way_to_write_a_right_document_is_taken(string document)
+    public async Task Any_serialization_of_a_valid_document_is_accepted(string document)
     {
         var answer = await SendAsync("POST", "/xml?delete", Encoding.UTF8.GetBytes(document));
         answer.Outcome.ShouldBe("200");
@@ -154,7 +154,7 @@ public sealed class XmlAttackTests : IAsyncLifetime
 
     private static byte[] Attack(string attack, string root, int max)
     {
-        // Fills what is allowed, but not more.
+        // Fills the size limit without exceeding it.
         string Repeat(string text) => new StringBuilder().Insert(0, text, (max - 1000) / text.Length).ToString();
         return attack switch
         {

@@ -4,7 +4,7 @@ using BleepStore.Tests.Processes;
 namespace BleepStore.Tests.AppHost;
 
 /// <summary>
-/// The built AppHost as a process. Everything below it inherits one variable, by which the test finds what is left.
+/// Runs the built AppHost as a process. All descendants inherit an environment variable, which the test uses to find leftover processes.
 /// </summary>
 internal sealed class AppHostRun : IDisposable
 {
@@ -44,14 +44,14 @@ internal sealed class AppHostRun : IDisposable
 
     public void Signal(int signal) => ProcessSignal.Send(_process.Id, signal);
 
-    /// <summary>Waits for the end of the AppHost itself and of the reading of its streams.</summary>
+    /// <summary>Waits until the AppHost exits and its output has been read.</summary>
     public async Task ExitedAsync()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
         await _process.WaitForExitAsync(cancellationToken).WaitAsync(TestTimeout.Limit, cancellationToken);
     }
 
-    /// <summary>Waits for the end of everything that was started below.</summary>
+    /// <summary>Waits until all descendant processes have exited.</summary>
     public async Task NothingIsLeftAsync()
     {
         foreach (var processId in Below())
@@ -63,7 +63,7 @@ internal sealed class AppHostRun : IDisposable
             }
             catch (ArgumentException)
             {
-                // It has ended meanwhile.
+                // The process has already exited.
             }
         }
 

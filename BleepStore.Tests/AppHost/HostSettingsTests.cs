@@ -5,7 +5,7 @@ using BleepStore.AppHost;
 
 namespace BleepStore.Tests.AppHost;
 
-/// <summary>What the AppHost's arguments mean, and what it refuses before anything starts.</summary>
+/// <summary>Parsing and validation of the AppHost's arguments.</summary>
 public sealed class HostSettingsTests
 {
     private static readonly string[] Free = ["--s3:port=0", "--admin:port=0", "--dashboard:port=0"];
@@ -26,7 +26,7 @@ public sealed class HostSettingsTests
     [InlineData("--S3:prot=1", "Unknown setting --S3:prot. Use --s3:port.")]
     [InlineData("--Parameter:secret-key=hidden", "Unknown setting --Parameter:secret-key. Use --parameters:secret-key.")]
     [InlineData("--containers", "--containers requires a value.")]
-    public void A_wrong_value_is_refused_with_what_is_allowed(string argument, string message)
+    public void An_invalid_value_is_rejected_with_the_allowed_values(string argument, string message)
     {
         var refusal = Should.Throw<SettingException>(() => HostSettings.Read([.. Free, argument]));
         refusal.Message.ShouldBe(message);
@@ -37,7 +37,7 @@ public sealed class HostSettingsTests
     [InlineData("s3:port")]
     [InlineData("admin:port")]
     [InlineData("dashboard:port")]
-    public void A_taken_port_is_refused_with_its_number_and_setting(string setting)
+    public void A_port_in_use_is_rejected_with_its_number_and_setting(string setting)
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
@@ -73,6 +73,6 @@ public sealed class HostSettingsTests
     }
 
     [Fact]
-    public void A_data_directory_is_that_of_the_caller()
+    public void A_relative_data_directory_is_resolved_against_the_working_directory()
         => HostSettings.Read([.. Free, "--data:directory", "mine"]).DataDirectory.ShouldBe(Path.GetFullPath("mine"));
 }

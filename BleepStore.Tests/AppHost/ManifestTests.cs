@@ -4,15 +4,15 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.AppHost;
 
-/// <summary>The committed manifest is what Aspire's publisher writes of the default profile.</summary>
+/// <summary>The committed manifest matches the output of Aspire's publisher for the default profile.</summary>
 /// <remarks>Runs alone because it creates a temporary file in the repository, which other tests scan.</remarks>
 [Collection(nameof(NonParallel))]
 public sealed class ManifestTests
 {
     [Fact]
-    public async Task The_committed_manifest_is_that_of_the_graph()
+    public async Task The_committed_manifest_matches_the_graph()
     {
-        // Beside the committed one, for its paths are relative.
+        // Write it next to the committed manifest, because its paths are relative.
         var written = Path.Combine(RepositoryPaths.Root, $"aspire-manifest.{Path.GetRandomFileName()}.json");
         try
         {

@@ -6,7 +6,7 @@ using Aspire.Hosting.Testing;
 
 namespace BleepStore.Tests.AppHost;
 
-/// <summary>The example of a graph with a store of ours: <c>examples/Photos.AppHost</c>.</summary>
+/// <summary>Tests <c>examples/Photos.AppHost</c>, an Aspire application that uses BleepStore.</summary>
 public sealed class PhotosExampleTests
 {
     [Fact]

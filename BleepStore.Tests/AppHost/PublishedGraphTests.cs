@@ -4,11 +4,11 @@ using Aspire.Hosting.ApplicationModel;
 
 namespace BleepStore.Tests.AppHost;
 
-/// <summary>What other tools read of a graph with a store of ours.</summary>
+/// <summary>The published manifest of an Aspire application that uses BleepStore.</summary>
 public sealed class PublishedGraphTests
 {
     [Fact]
-    public async Task A_store_is_published_as_the_image_of_its_version_with_a_volume_and_secrets_to_fill_in()
+    public async Task A_store_is_published_as_a_versioned_image_with_a_volume_and_secret_parameters()
     {
         using var manifest = await PublishAsync(graph =>
         {

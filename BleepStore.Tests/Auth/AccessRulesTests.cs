@@ -13,8 +13,8 @@ using BleepStore.Tests.Http;
 namespace BleepStore.Tests.Auth;
 
 /// <summary>
-/// The decision by itself, for the owner's account, its user, another account, that one's user, a session and nobody: what their own policies, the
-/// bucket's policy, the lists and the bucket's settings say, and what follows.
+/// Authorization decisions for the owner account, another account, their users, a session and anonymous callers, given the identity policies,
+/// the bucket policy, the ACLs and the bucket settings.
 /// </summary>
 public sealed class AccessRulesTests
 {
@@ -78,7 +78,7 @@ public sealed class AccessRulesTests
     [InlineData("", "", "", false)]
     [InlineData("", "", "Allow *", true)]
     [InlineData("", "", "Allow other", false)]
-    public async Task The_owners_side_needs_one_leave_and_others_need_both(string caller, string own, string bucketPolicy, bool isAllowed)
+    public async Task Same_account_access_needs_one_allow_and_cross_account_access_needs_both(string caller, string own, string bucketPolicy, bool isAllowed)
         => (await AskAsync(caller, s_list, Bucket(bucketPolicy), own: own)).ShouldBe(isAllowed);
 
     [Theory]
@@ -89,7 +89,7 @@ public sealed class AccessRulesTests
     [InlineData("owner-user", "s3:DeleteBucketPolicy", false)]
     [InlineData("other", "s3:DeleteBucketPolicy", false)]
     [InlineData("", "s3:DeleteBucketPolicy", false)]
-    public async Task Only_the_owner_itself_can_take_a_denying_policy_back(string caller, string action, bool isAllowed)
+    public async Task Only_the_owner_root_can_remove_a_policy_that_denies_everything(string caller, string action, bool isAllowed)
         => (await AskAsync(caller, new AccessRequirement(action, S3Resource.Bucket, Bucket: "b"), Bucket("Deny *"), own: caller == "owner-user" ? "Allow" : "")).ShouldBe(isAllowed);
 
     [Theory]
@@ -98,7 +98,7 @@ public sealed class AccessRulesTests
     [InlineData("owner-user", "Allow", true)]
     [InlineData("owner-user", "Deny", false)]
     [InlineData("", "", false)]
-    public async Task On_the_service_the_callers_own_rights_decide(string caller, string own, bool isAllowed)
+    public async Task Service_level_actions_depend_only_on_the_permissions_of_the_caller(string caller, string own, bool isAllowed)
         => (await AskAsync(caller, AccessRequirement.OnService("s3:ListAllMyBuckets"), bucket: null, own: own)).ShouldBe(isAllowed);
 
     [Theory]
@@ -106,7 +106,7 @@ public sealed class AccessRulesTests
     [InlineData("", "Allow *", false)]
     [InlineData("owner-user", "Allow *", true)]
     [InlineData("other", "Allow other", true)]
-    public async Task A_restricted_bucket_gives_nothing_to_others_by_a_public_policy(string caller, string bucketPolicy, bool isAllowed)
+    public async Task A_restricted_bucket_ignores_a_public_policy_for_other_accounts(string caller, string bucketPolicy, bool isAllowed)
     {
         (await AskAsync(caller, s_list, Bucket(bucketPolicy, ("publicAccessBlock", Restricted)))).ShouldBe(isAllowed);
         (await AskAsync(caller, s_list, Bucket(bucketPolicy))).ShouldBeTrue("without the restriction");
@@ -123,7 +123,7 @@ public sealed class AccessRulesTests
     [InlineData("", "other", "Allow *", "", false)]
     [InlineData("", "other", "Allow *", Enforced, true)]
     [InlineData("owner-user", "other", "Allow *", "", false)]
-    public async Task An_object_is_its_owners_unless_lists_are_off(string caller, string owner, string bucketPolicy, string ownership, bool isAllowed)
+    public async Task The_object_owner_has_access_unless_ACLs_are_disabled(string caller, string owner, string bucketPolicy, string ownership, bool isAllowed)
         => (await AskAsync(caller, s_get, Bucket(bucketPolicy, ("ownershipControls", ownership)), Object(owner))).ShouldBe(isAllowed);
 
     [Theory]
@@ -131,7 +131,7 @@ public sealed class AccessRulesTests
     [InlineData("other", true)]
     [InlineData("owner-user", false)]
     [InlineData("", false)]
-    public async Task What_no_list_can_grant_is_both_owners(string caller, bool isAllowed)
+    public async Task Actions_that_no_ACL_can_grant_are_limited_to_the_bucket_and_object_owners(string caller, bool isAllowed)
         => (await AskAsync(caller, s_tag, Bucket(), Object("other", AclRules.AllUsers))).ShouldBe(isAllowed);
 
     [Theory]
@@ -142,13 +142,13 @@ public sealed class AccessRulesTests
     [InlineData("other-user", "", "", false)]
     [InlineData("other-user", "Allow", "", true)]
     [InlineData("owner-user", "", "", false)]
-    public async Task A_list_grants_to_accounts_and_to_nobody_in_particular(string caller, string own, string setting, bool isAllowed)
+    public async Task An_ACL_grants_access_to_accounts_and_anonymous_callers(string caller, string own, string setting, bool isAllowed)
     {
         var name = setting == Ignored ? "publicAccessBlock" : "ownershipControls";
         (await AskAsync(caller, s_list, Bucket("", (name, setting)) with { Acl = Acl("owner", AclRules.AllUsers) }, own: own)).ShouldBe(isAllowed);
         (await AskAsync(caller, s_get, Bucket("", (name, setting)), Object("owner", AclRules.AllUsers), own)).ShouldBe(isAllowed);
 
-        // The bucket's list is not its objects', nor theirs its.
+        // Bucket ACLs and object ACLs are independent.
         (await AskAsync(caller, s_get, Bucket() with { Acl = Acl("owner", AclRules.AllUsers) }, Object("owner"), own: "")).ShouldBeFalse();
         (await AskAsync(caller, s_list, Bucket(), Object("owner", AclRules.AllUsers), own: "")).ShouldBeFalse();
     }
@@ -162,7 +162,7 @@ public sealed class AccessRulesTests
     [InlineData("", "", "Allow * s3:ListBucket", true)]
     [InlineData("owner", "", "Deny * s3:ListBucket", false)]
     [InlineData("owner", "", "Deny * s3:GetObject", false)]
-    public async Task Whether_a_key_exists_is_told_to_those_who_may_list(string caller, string granted, string bucketPolicy, bool isAllowed)
+    public async Task Key_existence_is_revealed_to_callers_that_may_list(string caller, string granted, string bucketPolicy, bool isAllowed)
         => (await AskAsync(caller, s_get, Bucket(bucketPolicy) with { Acl = Acl("owner", granted) })).ShouldBe(isAllowed);
 
     [Theory]
@@ -173,7 +173,7 @@ public sealed class AccessRulesTests
     [InlineData("", "", AclPermission.Write, "", true)]
     [InlineData("", "", AclPermission.Read, "", false)]
     [InlineData("", "", AclPermission.Read, "Allow *", true)]
-    public async Task Who_writes_an_object_may_say_the_rest_of_it(string caller, string own, AclPermission granted, string bucketPolicy, bool isAllowed)
+    public async Task The_writer_of_a_new_object_may_set_its_attributes(string caller, string own, AclPermission granted, string bucketPolicy, bool isAllowed)
         => (await AskAsync(caller, s_ofNew, Bucket(bucketPolicy) with { Acl = Acl("owner", AclRules.AllUsers, granted) }, own: own)).ShouldBe(isAllowed);
 
     [Theory]
@@ -186,11 +186,11 @@ public sealed class AccessRulesTests
     [InlineData("", "", "Allow *", false)]
     [InlineData("", "", "Allow session", true)]
     [InlineData("", "Deny", "Allow session", false)]
-    public async Task What_is_given_to_a_session_itself_comes_on_top_of_its_policies(string own, string session, string bucketPolicy, bool isAllowed)
+    public async Task A_grant_to_the_session_itself_adds_to_its_policies(string own, string session, string bucketPolicy, bool isAllowed)
         => (await AskAsync("session", s_list, Bucket(bucketPolicy), own: own, session: session)).ShouldBe(isAllowed);
 
     [Fact]
-    public async Task A_user_is_no_session_that_a_bucket_could_give_more_to()
+    public async Task A_bucket_policy_grant_to_a_user_does_not_bypass_the_session_policy()
         => (await AskAsync("owner-user", s_list, Bucket("Allow owner-user"), own: "", session: "")).ShouldBeFalse();
 
     private static AccessControlList Acl(string owner, string? granted = null, AclPermission permission = AclPermission.Read)
@@ -206,7 +206,7 @@ public sealed class AccessRulesTests
         OwnerId = "owner",
         Acl = Acl("owner"),
 
-        // Copied, as records read theirs: what is compiled of a text is kept as long as it, and a constant stays.
+        // Copy the strings, as deserialized records do. A compiled policy is cached for the lifetime of its string, and a constant is never collected.
         Configurations = documents.Append((Name: "policy", Document: policy.Length == 0 ? "" : BucketPolicy(policy.Split(' '))))
             .Where(pair => pair.Document.Length > 0).ToImmutableSortedDictionary(pair => pair.Name, pair => new string(pair.Document.AsSpan()), StringComparer.Ordinal),
     };

@@ -3,7 +3,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Auth;
 
-/// <summary>What an <c>Authorization</c> header and a credential in it may look like, and the words that others are refused with.</summary>
+/// <summary>The syntax of the <c>Authorization</c> header and its credential, and the errors for invalid ones.</summary>
 public sealed class AuthMechanismTests
 {
     private const string NoSpace = "Authorization header is invalid -- one and only one ' ' (space) required.";
@@ -17,14 +17,14 @@ public sealed class AuthMechanismTests
     [InlineData(" A", NoSpace)]
     [InlineData("A b", Unknown)]
     [InlineData("Basic YTpi", Unknown)]
-    public async Task A_header_that_is_no_signature_is_refused(string authorization, string message)
+    public async Task A_header_without_a_valid_signature_format_is_rejected(string authorization, string message)
     {
         var error = await _fixture.RefuseAsync(new TestRequest("GET", "/b/k").With("Authorization", authorization), S3Errors.InvalidArgument);
         error.Message.ShouldBe(message);
     }
 
     [Fact]
-    public async Task An_access_key_of_one_character_is_one()
+    public async Task Accepts_a_one_character_access_key()
     {
         var request = new TestRequest("GET", "/b/k");
         new TestSigner("A", VerifierFixture.Secret).SignHeader(request, VerifierFixture.Now);
@@ -32,7 +32,7 @@ public sealed class AuthMechanismTests
     }
 
     [Fact]
-    public async Task A_credential_of_another_day_than_the_request_is_told_both()
+    public async Task A_credential_date_mismatch_reports_both_dates()
     {
         var request = new TestRequest("GET", "/b/k");
         _fixture.Signer.SignHeader(request, VerifierFixture.Now);

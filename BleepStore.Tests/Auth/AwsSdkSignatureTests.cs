@@ -8,7 +8,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Auth;
 
-/// <summary>What the AWS SDK signs, the verifier accepts: the SDK's requests are caught before they reach a network.</summary>
+/// <summary>The verifier accepts requests signed by the AWS SDK. The requests are intercepted before they reach the network.</summary>
 public sealed class AwsSdkSignatureTests : IDisposable
 {
     private readonly Capture _capture = new();
@@ -141,7 +141,7 @@ public sealed class AwsSdkSignatureTests : IDisposable
         }
         catch (AmazonServiceException)
         {
-            // The answer is none that the SDK likes; only its request matters.
+            // The SDK rejects the response, but only its request matters.
         }
 
         return await _verifier.VerifyAsync(_capture.Last.ShouldNotBeNull().ToIncoming(), TestContext.Current.CancellationToken);

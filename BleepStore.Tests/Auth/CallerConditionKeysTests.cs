@@ -3,7 +3,7 @@ using BleepStore.Api.Authorization;
 
 namespace BleepStore.Tests.Auth;
 
-/// <summary>Every condition key that says who calls, for every kind of caller.</summary>
+/// <summary>The condition keys that identify the caller, for every kind of caller.</summary>
 public sealed class CallerConditionKeysTests
 {
     private const string Role = "arn:aws:iam::111122223333:role/reader";
@@ -27,11 +27,11 @@ public sealed class CallerConditionKeysTests
     };
 
     [Fact]
-    public void Nobody_in_particular_says_so()
+    public void An_anonymous_caller_has_anonymous_keys()
         => Values(Caller.Anonymous.Instance).ShouldBe(["aws:principaltype=Anonymous", "aws:userid=anonymous"]);
 
     [Fact]
-    public void A_root_is_its_account() => Values(s_root).ShouldBe(
+    public void A_root_caller_is_identified_by_its_account() => Values(s_root).ShouldBe(
         ["aws:principalaccount=111122223333", "aws:principalarn=arn:aws:iam::111122223333:root", "aws:principaltype=Account", "aws:userid=111122223333"]);
 
     [Fact]
@@ -39,7 +39,7 @@ public sealed class CallerConditionKeysTests
         ["aws:principalaccount=111122223333", "aws:principalarn=arn:aws:iam::111122223333:user/ann", "aws:principaltype=User", "aws:userid=AIDA", "aws:username=ann"]);
 
     [Fact]
-    public void The_session_of_a_role_stands_for_the_role() => Values(OfSession(SessionKind.Role, Role)).ShouldBe(
+    public void A_role_session_is_identified_by_the_role_ARN() => Values(OfSession(SessionKind.Role, Role)).ShouldBe(
     [
         "aws:principalaccount=111122223333", "aws:principalarn=" + Role, "aws:principaltype=AssumedRole", "aws:userid=AROA:now", "aws:sourceidentity=ann",
         "aws:rolesessionname=now", "aws:tokenissuetime=2026-01-02T03:04:05Z", "aws:multifactorauthpresent=false",
@@ -48,14 +48,14 @@ public sealed class CallerConditionKeysTests
     [Theory]
     [InlineData("Federated", "FederatedUser")]
     [InlineData("Own", "User")]
-    public void Another_session_stands_for_itself(string kind, string type) => Values(OfSession(Enum.Parse<SessionKind>(kind), roleArn: null)).ShouldBe(
+    public void Other_sessions_are_identified_by_their_own_ARN(string kind, string type) => Values(OfSession(Enum.Parse<SessionKind>(kind), roleArn: null)).ShouldBe(
     [
         "aws:principalaccount=111122223333", "aws:principalarn=arn:aws:sts::111122223333:session", "aws:principaltype=" + type, "aws:userid=AROA:now", "aws:sourceidentity=ann",
         "aws:tokenissuetime=2026-01-02T03:04:05Z", "aws:multifactorauthpresent=false",
     ]);
 
     [Fact]
-    public void Tags_are_found_whatever_the_case_of_their_names()
+    public void Tag_names_are_case_insensitive()
     {
         var tagged = s_user with { Tags = [KeyValuePair.Create("Team", "red"), KeyValuePair.Create("Cost", "")] };
         CallerConditionKeys.FindTag(tagged, "team").ShouldBe("red");

@@ -4,7 +4,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Auth;
 
-/// <summary>What is no signature of a form, and the words it is refused with.</summary>
+/// <summary>Invalid form signatures and their errors.</summary>
 public sealed class FormSignatureTests
 {
     private const string Policy = "cG9saWN5";
@@ -38,7 +38,7 @@ public sealed class FormSignatureTests
     [InlineData("X-Amz-Date", "")]
     [InlineData("X-Amz-Signature", null)]
     [InlineData("X-Amz-Signature", "")]
-    public async Task A_form_of_version_4_has_all_five_fields(string field, string? value)
+    public async Task A_version_4_form_requires_all_five_fields(string field, string? value)
     {
         var form = New;
         form = field switch
@@ -59,7 +59,7 @@ public sealed class FormSignatureTests
     [InlineData("AWSAccessKeyId", "")]
     [InlineData("Signature", null)]
     [InlineData("Signature", "")]
-    public async Task A_form_of_version_2_has_all_three_fields(string field, string? value)
+    public async Task A_version_2_form_requires_all_three_fields(string field, string? value)
         => await MissesAsync(
             field switch
             {
@@ -70,7 +70,7 @@ public sealed class FormSignatureTests
             field);
 
     [Fact]
-    public async Task Any_one_field_makes_a_form_a_signed_one()
+    public async Task Any_signature_field_marks_a_form_as_signed()
     {
         await MissesAsync(new FormSignature { Algorithm = "AWS4-HMAC-SHA256" }, "X-Amz-Credential");
         await MissesAsync(new FormSignature { Credential = New.Credential }, "X-Amz-Algorithm");
@@ -87,22 +87,22 @@ public sealed class FormSignatureTests
     [InlineData('0', 64)]
     [InlineData('0', 65)]
     [InlineData('é', 64)]
-    public async Task A_signature_of_another_form_is_a_wrong_one(char character, int length)
+    public async Task A_malformed_signature_does_not_match(char character, int length)
         => (await RefusalAsync(New with { Signature = new string(character, length) })).Code.ShouldBe("SignatureDoesNotMatch");
 
     [Fact]
-    public async Task A_token_without_a_signature_proves_nothing()
+    public async Task A_token_without_a_signature_is_invalid()
         => (await RefusalAsync(new FormSignature { SecurityToken = "token" })).Code.ShouldBe("InvalidToken");
 
     [Fact]
-    public async Task The_fields_of_two_versions_do_not_go_together()
+    public async Task Fields_of_different_signature_versions_cannot_be_mixed()
         => (await RefusalAsync(New with { AccessKey = VerifierFixture.AccessKey })).Message.ShouldBe("Only AWS4-HMAC-SHA256 is supported");
 
     [Theory]
     [InlineData("20130524T000000")]
     [InlineData("2013-05-24T00:00:00Z")]
     [InlineData("20130524T250000Z")]
-    public async Task The_date_is_in_the_long_form(string date)
+    public async Task The_date_must_use_the_long_format(string date)
         => (await RefusalAsync(New with { Date = date })).Message.ShouldBe("X-Amz-Date must be formated via ISO8601 Long format");
 
     [Theory]
@@ -110,7 +110,7 @@ public sealed class FormSignatureTests
     [InlineData("AKIAIOSFODNN7EXAMPLE/20130524/eu-west-1/s3/aws4_request")]
     [InlineData("AKIAIOSFODNN7EXAMPLE/20130524/us-east-1/iam/aws4_request")]
     [InlineData("AKIAIOSFODNN7EXAMPLE/20130525/us-east-1/s3/aws4_request")]
-    public async Task The_credential_is_of_this_region_service_and_day(string credential)
+    public async Task The_credential_must_match_the_region_service_and_date(string credential)
     {
         var error = await RefusalAsync(New with { Credential = credential });
         error.Code.ShouldBe("InvalidArgument");
@@ -120,7 +120,7 @@ public sealed class FormSignatureTests
     }
 
     [Fact]
-    public async Task Version_2_is_taken_unless_it_is_off()
+    public async Task Version_2_is_accepted_unless_it_is_disabled()
     {
         (await SignerAsync(Old)).ShouldBeOfType<Caller.Account>();
         var off = new VerifierFixture(SignatureV2Mode.Off);

@@ -5,7 +5,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Auth;
 
-/// <summary>Signed requests with one character changed somewhere: refused in S3's words, nobody's, or still saying what was signed.</summary>
+/// <summary>A signed request with one changed character is rejected with an S3 error, becomes anonymous, or keeps its signed meaning.</summary>
 public sealed class MutationTests
 {
     private const string Alphabet = "abcXYZ0189%&=+/;:,. \"-_~é?#";
@@ -16,7 +16,7 @@ public sealed class MutationTests
     [Theory]
     [MemberData(nameof(Kinds))]
     [Slow]
-    public async Task A_changed_request_has_no_rights_or_says_the_same(string kind)
+    public async Task A_mutated_request_has_no_permissions_or_keeps_its_meaning(string kind)
     {
         const int seed = 20130524;
         var random = new Random(seed);
@@ -33,7 +33,7 @@ public sealed class MutationTests
                 var verified = await _fixture.VerifyAsync(request);
                 if (!verified.IsSigned)
                 {
-                    // Without its question mark a presigned URL is a long key that nobody signed for.
+                    // Without its question mark, a presigned URL is an unsigned request for a long key.
                     refused++;
                     continue;
                 }
@@ -98,7 +98,7 @@ public sealed class MutationTests
         };
     }
 
-    // Blanks inside a value and the letter case of hex are no part of what is signed.
+    // The signature does not cover spaces inside a value or the case of hex digits.
     private static string Meaning(VerifiedRequest request) => string.Join('\n',
         request.Caller, request.Incoming.Method, request.Bucket, request.Key, request.Query["versionId"], request.Query["partNumber"],
         request.Header("x-amz-meta-a")?.Trim(), request.Header("Content-Type")?.Trim(), request.Payload);

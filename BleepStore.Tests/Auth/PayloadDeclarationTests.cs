@@ -22,7 +22,7 @@ public sealed class PayloadDeclarationTests
 
     [Theory]
     [MemberData(nameof(Forms))]
-    public async Task A_right_signature_verifies_with_every_form(string form)
+    public async Task A_valid_signature_verifies_with_every_form(string form)
     {
         var verified = await _fixture.VerifyAsync(Upload(form));
         Name(verified.Payload).ShouldBe(form);
@@ -61,7 +61,7 @@ public sealed class PayloadDeclarationTests
     }
 
     [Fact]
-    public async Task A_missing_declaration_is_refused_where_the_header_signs()
+    public async Task A_missing_declaration_is_rejected_with_header_authentication()
     {
         var request = new TestRequest("PUT", "/b/k").With("x-amz-date", "20130524T000000Z");
         _fixture.Signer.SignHeaderWith(request, VerifierFixture.Now, "host;x-amz-date");
@@ -70,7 +70,7 @@ public sealed class PayloadDeclarationTests
     }
 
     [Fact]
-    public async Task The_query_declares_nothing_where_the_header_signs()
+    public async Task A_declaration_in_the_query_is_ignored_with_header_authentication()
     {
         var request = new TestRequest("PUT", "/b/k?X-Amz-Content-Sha256=" + TestSigner.UnsignedPayload).With("x-amz-date", "20130524T000000Z");
         _fixture.Signer.SignHeaderWith(request, VerifierFixture.Now, "host;x-amz-date");
@@ -138,7 +138,7 @@ public sealed class PayloadDeclarationTests
     }
 
     [Fact]
-    public async Task A_presigned_url_that_says_two_different_things_about_its_body_is_refused()
+    public async Task A_presigned_url_with_conflicting_payload_declarations_is_rejected()
     {
         var request = new TestRequest("PUT", "/b/k?X-Amz-Content-Sha256=" + Hash).With("x-amz-content-sha256", TestSigner.UnsignedPayload);
         _fixture.Signer.Presign(request, VerifierFixture.Now, payloadHash: Hash, alsoSign: "x-amz-content-sha256");
@@ -146,7 +146,7 @@ public sealed class PayloadDeclarationTests
     }
 
     [Fact]
-    public async Task Credentials_in_the_query_with_an_unsigned_trailer_are_verified_all_the_same()
+    public async Task Query_credentials_with_an_unsigned_trailer_are_still_verified()
     {
         var forged = new TestRequest("PUT", "/b/k?X-Amz-Credential=AKIAIOSFODNN7EXAMPLE%2F20130524%2Fus-east-1%2Fs3%2Faws4_request")
             .With("x-amz-content-sha256", TestSigner.StreamingUnsignedTrailer).With("x-amz-date", "20130524T000000Z");
@@ -178,7 +178,7 @@ public sealed class PayloadDeclarationTests
     [InlineData(TestSigner.UnsignedPayload)]
     [InlineData(Hash)]
     [InlineData(TestSigner.StreamingUnsignedTrailer)]
-    public async Task An_anonymous_sender_may_declare_what_needs_no_key(string? form)
+    public async Task An_anonymous_sender_may_use_payload_modes_that_need_no_key(string? form)
     {
         var request = new TestRequest("PUT", "/b/k");
         if (form is not null)

@@ -13,7 +13,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Auth;
 
-/// <summary>Every condition key of a request: its value where the request has one, and none where it has not.</summary>
+/// <summary>The value of every request condition key, or its absence if it does not apply.</summary>
 public sealed class RequestConditionKeysTests
 {
     private static readonly AccessRequirement s_put = new("s3:PutObject", S3Resource.Object, Permission: null, "b", "k");
@@ -62,7 +62,7 @@ public sealed class RequestConditionKeysTests
     [InlineData("s3:locationconstraint", null)]
     [InlineData("x-amz-acl", null)]
     [InlineData("iam:x", null)]
-    public async Task A_write_has_these(string key, string? expected)
+    public async Task A_write_has_the_expected_keys(string key, string? expected)
         => Join(await AskAsync(Write(), PutObject.Definition, s_put with { VersionId = "v1" }, key)).ShouldBe(Number(expected));
 
     [Theory]
@@ -73,7 +73,7 @@ public sealed class RequestConditionKeysTests
     [InlineData("s3:objectcreationoperation", null)]
     [InlineData("s3:x-amz-copy-source", null)]
     [InlineData("s3:if-match", null)]
-    public async Task A_listing_has_these(string key, string? expected)
+    public async Task A_listing_has_the_expected_keys(string key, string? expected)
         => Join(await AskAsync(new TestRequest("GET", "/b?prefix=a&delimiter=/&max-keys=5"), ListObjects.Definition, s_list, key)).ShouldBe(expected);
 
     [Theory]
@@ -88,7 +88,7 @@ public sealed class RequestConditionKeysTests
     [InlineData("s3:requestobjecttag/a", null)]
     [InlineData("s3:requestobjecttagkeys", null)]
     [InlineData("s3:existingobjecttag/old", "yes")]
-    public async Task Of_the_source_of_a_copy_the_headers_say_nothing(string key, string? expected)
+    public async Task Write_headers_do_not_set_keys_for_the_copy_source(string key, string? expected)
         => Join(await AskAsync(Write(), PutObject.Definition, s_put with { IsCopySource = true, VersionId = "v1" }, key)).ShouldBe(Number(expected));
 
     [Theory]
@@ -106,7 +106,7 @@ public sealed class RequestConditionKeysTests
     }
 
     [Fact]
-    public async Task Without_a_bucket_nobody_owns_what_is_asked_for()
+    public async Task Resource_account_and_bucket_tag_keys_are_absent_without_a_bucket()
     {
         foreach (var key in (string[])["aws:resourceaccount", "s3:resourceaccount", "s3:buckettag/team"])
         {
@@ -115,7 +115,7 @@ public sealed class RequestConditionKeysTests
     }
 
     [Fact]
-    public async Task Only_what_stores_an_object_is_its_creation()
+    public async Task Only_operations_that_store_an_object_count_as_object_creation()
     {
         const string key = "s3:objectcreationoperation";
         Join(await AskAsync(Write(), UploadPart.Definition, s_put, key)).ShouldBe("false");
@@ -125,7 +125,7 @@ public sealed class RequestConditionKeysTests
     }
 
     [Fact]
-    public async Task A_tag_is_looked_for_by_its_exact_name_first()
+    public async Task A_tag_is_looked_up_by_its_exact_name_first()
     {
         var request = new TestRequest("PUT", "/b/k").With("x-amz-tagging", "A=upper&a=lower&B=other");
         Join(await AskAsync(request, PutObject.Definition, s_put, "s3:requestobjecttag/a")).ShouldBe("lower");
@@ -134,7 +134,7 @@ public sealed class RequestConditionKeysTests
     }
 
     [Fact]
-    public async Task A_document_tells_its_tags_and_the_place_of_a_bucket()
+    public async Task Tag_and_location_keys_come_from_the_request_document()
     {
         var tags = "<Tagging><TagSet><Tag><Key>a</Key><Value>1</Value></Tag></TagSet></Tagging>"u8.ToArray();
         var place = "<CreateBucketConfiguration><LocationConstraint>eu-west-1</LocationConstraint></CreateBucketConfiguration>"u8.ToArray();

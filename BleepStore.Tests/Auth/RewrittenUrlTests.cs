@@ -6,14 +6,14 @@ using BleepStore.Tests.Http;
 namespace BleepStore.Tests.Auth;
 
 /// <summary>
-/// RFC 3986 lets one address be written in many ways. Clients sign one of them, and proxies, browsers and mail programs send another: a link works in all.
+/// RFC 3986 allows many encodings of one URL. A presigned URL must still work after a proxy, browser or mail client has encoded it differently.
 /// </summary>
 public sealed class RewrittenUrlTests
 {
     private const string Expires = "1369354000";
     private const string Key = "a (1)!$&'*+,;=:@~ [é]%2F%?#\"<>|^.txt";
 
-    // What each writer leaves as it is, beside letters, digits and -._; "lower" is for the case of its hex digits.
+    // The characters that each encoder leaves unescaped besides letters, digits and -._; "lower" selects lowercase hex digits.
     private static readonly Dictionary<string, string> Writers = new()
     {
         ["RFC 3986"] = "~",
@@ -33,7 +33,7 @@ public sealed class RewrittenUrlTests
 
     [Theory]
     [MemberData(nameof(Pairs))]
-    public async Task A_link_verifies_in_whatever_way_its_path_is_written_anew(string signed, string sent)
+    public async Task A_presigned_URL_verifies_however_its_path_is_reencoded(string signed, string sent)
     {
         foreach (var isOld in new[] { true, false })
         {
@@ -60,7 +60,7 @@ public sealed class RewrittenUrlTests
     [InlineData(false, "a b (1).txt", "%20", "+")]
     [InlineData(true, "é.txt", "%C3%A9", "%c3%a9")]
     [InlineData(false, "é.txt", "%C3%A9", "%c3%a9")]
-    public async Task A_signed_value_of_the_query_means_what_was_signed_however_it_is_written(bool isOld, string name, string from, string to)
+    public async Task A_signed_query_value_keeps_its_meaning_however_it_is_encoded(bool isOld, string name, string from, string to)
     {
         const string parameter = "response-content-disposition";
         var request = new TestRequest("GET", $"/bucket/key?{parameter}={Write(name, "RFC 3986")}");
@@ -76,7 +76,7 @@ public sealed class RewrittenUrlTests
     }
 
     [Fact]
-    public async Task A_signature_whose_plus_came_unescaped_counts_also_beside_spaces()
+    public async Task A_signature_with_an_unescaped_plus_verifies_even_if_the_query_has_spaces()
     {
         var pluses = 0;
         for (var i = 0; i < 20; i++)
@@ -92,7 +92,7 @@ public sealed class RewrittenUrlTests
     }
 
     [Fact]
-    public async Task No_way_of_writing_turns_a_key_into_a_subresource()
+    public async Task No_encoding_turns_a_key_into_a_subresource()
     {
         var request = new TestRequest("GET", "/bucket/key%3Facl");
         Presign(request, isOld: true);

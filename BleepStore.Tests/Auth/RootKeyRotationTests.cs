@@ -10,7 +10,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Auth;
 
-/// <summary>A new root key for a store in use: nothing that was wrapped is lost, wherever the process dies.</summary>
+/// <summary>Rotating the root key of a running store loses no wrapped secret, even if the process crashes at any step.</summary>
 public sealed class RootKeyRotationTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
@@ -22,7 +22,7 @@ public sealed class RootKeyRotationTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public async Task Every_secret_is_wrapped_anew_while_requests_go_on_and_the_old_key_goes_at_the_next_start()
+    public async Task Rotation_rewraps_every_secret_online_and_the_next_startup_deletes_the_old_key()
     {
         string before;
         (string AccessKey, string Secret) key;
@@ -63,7 +63,7 @@ public sealed class RootKeyRotationTests : IDisposable
     [InlineData("root-key.page", 2)]
     [InlineData("root-key.rewrapped", 1)]
     [InlineData("root-key.promoted", 1)]
-    public async Task A_rotation_that_is_cut_off_anywhere_is_finished_by_the_next_start(string step, int hits)
+    public async Task An_interrupted_rotation_is_completed_at_the_next_startup(string step, int hits)
     {
         var crash = new CrashOnce(step, hits);
         string before;
@@ -100,7 +100,7 @@ public sealed class RootKeyRotationTests : IDisposable
     }
 
     [Fact]
-    public async Task A_key_of_the_environment_is_not_rotated()
+    public async Task A_key_from_the_environment_is_not_rotated()
     {
         await using var server = await StartAsync(options => options.Variables[RootKeyFile.EnvironmentVariable] = new string('a', 64));
 
@@ -108,7 +108,7 @@ public sealed class RootKeyRotationTests : IDisposable
     }
 
     [Fact]
-    public void A_successor_wraps_and_both_unwrap()
+    public void The_new_key_wraps_and_both_keys_unwrap()
     {
         var key = RootKey.Generate();
         var (old, oldId) = (key.Wrap("secret"u8, "context"), key.Id);
@@ -154,7 +154,7 @@ public sealed class RootKeyRotationTests : IDisposable
         }
     }
 
-    /// <summary>Breaks the rotation off at a step; what follows it does not happen.</summary>
+    /// <summary>Aborts the rotation at a given step.</summary>
     private sealed class CrashOnce(string step, int hits) : ICrashPoints
     {
         private int _left = hits;

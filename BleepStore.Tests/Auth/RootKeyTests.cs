@@ -4,7 +4,7 @@ using BleepStore.Api.Server.RootKeys;
 
 namespace BleepStore.Tests.Auth;
 
-/// <summary>The root key: made once, private, and nothing that it wrapped opens under another key, in another place, or changed.</summary>
+/// <summary>The root key is created once and kept private. Unwrapping fails with another key, in another context, or after modification.</summary>
 public sealed class RootKeyTests : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("bleepstore-root-key-");
@@ -62,7 +62,7 @@ public sealed class RootKeyTests : IDisposable
     [InlineData("zz00000000000000000000000000000000000000000000000000000000000000")]
     [InlineData("000000000000000000000000000000000000000000000000000000000000000000")]
     [InlineData("00000000000000000000000000000000 0000000000000000000000000000000")]
-    public void A_key_file_that_is_damaged_stops_the_start_and_is_left_alone(string content)
+    public void A_corrupt_key_file_fails_startup_and_is_not_modified(string content)
     {
         File.WriteAllText(KeyFile, content);
         var error = Should.Throw<RootKeyException>(() => RootKeyFile.Open(KeyFile, fromEnvironment: null, mayCreate: true));
@@ -76,7 +76,7 @@ public sealed class RootKeyTests : IDisposable
     }
 
     [Fact]
-    public void A_malformed_environment_variable_stops_the_start_and_is_not_repeated()
+    public void A_malformed_environment_variable_fails_startup_and_is_not_echoed()
     {
         var error = Should.Throw<RootKeyException>(() => RootKeyFile.Open(KeyFile, "hunter2", mayCreate: true));
         error.Message.ShouldContain("BLEEPSTORE_ROOT_KEY");
@@ -84,7 +84,7 @@ public sealed class RootKeyTests : IDisposable
     }
 
     [Fact]
-    public void What_a_crash_left_unfinished_is_replaced()
+    public void An_incomplete_file_left_by_a_crash_is_replaced()
     {
         File.WriteAllText(KeyFile + ".new", "0123");
         RootKeyFile.Open(KeyFile, fromEnvironment: null, mayCreate: true);
@@ -92,7 +92,7 @@ public sealed class RootKeyTests : IDisposable
     }
 
     [Fact]
-    public void A_symbolic_link_where_the_file_is_made_is_not_followed()
+    public void A_symbolic_link_at_the_key_file_path_is_not_followed()
     {
         var target = Path.Combine(_directory.FullName, "victim");
         File.WriteAllText(target, "precious");
@@ -102,7 +102,7 @@ public sealed class RootKeyTests : IDisposable
     }
 
     [Fact]
-    public void A_directory_that_is_missing_stops_the_start_with_a_sentence()
+    public void A_missing_directory_fails_startup_with_a_clear_message()
         => Should.Throw<RootKeyException>(
                 () => RootKeyFile.Open(Path.Combine(_directory.FullName, "none", "root.key"), fromEnvironment: null, mayCreate: true))
             .Message.ShouldContain("cannot be created");
@@ -112,7 +112,7 @@ public sealed class RootKeyTests : IDisposable
     [InlineData(1)]
     [InlineData(40)]
     [InlineData(100_000)]
-    public void Secrets_of_any_size_come_back(int size)
+    public void Secrets_of_any_size_round_trip(int size)
     {
         var key = RootKey.Generate();
         var secret = Enumerable.Range(0, size).Select(i => (byte)i).ToArray();
@@ -120,14 +120,14 @@ public sealed class RootKeyTests : IDisposable
     }
 
     [Fact]
-    public void The_same_secret_never_looks_the_same()
+    public void Wrapping_the_same_secret_twice_gives_different_results()
     {
         var key = RootKey.Generate();
         key.Wrap("secret"u8, "a").ShouldNotBe(key.Wrap("secret"u8, "a"));
     }
 
     [Fact]
-    public void Another_key_is_named_instead_of_failing_darkly()
+    public void Unwrapping_with_another_key_reports_the_key_mismatch()
     {
         var (first, second) = (RootKey.Generate(), RootKey.Generate());
         var error = Should.Throw<RootKeyException>(() => second.Unwrap(first.Wrap("secret"u8, "a"), "a"));
@@ -149,7 +149,7 @@ public sealed class RootKeyTests : IDisposable
     }
 
     [Fact]
-    public void Every_shortened_form_is_noticed()
+    public void Every_truncation_is_detected()
     {
         var key = RootKey.Generate();
         var wrapped = key.Wrap("secret"u8, "a");
@@ -160,7 +160,7 @@ public sealed class RootKeyTests : IDisposable
     }
 
     [Fact]
-    public void A_secret_moved_to_another_place_does_not_open()
+    public void A_secret_moved_to_another_context_does_not_unwrap()
     {
         var key = RootKey.Generate();
         var wrapped = key.Wrap("secret"u8, "credential/alice");
@@ -168,5 +168,5 @@ public sealed class RootKeyTests : IDisposable
     }
 
     [Fact]
-    public void The_text_form_of_a_key_tells_nothing() => $"{RootKey.Generate()}".ShouldMatch("^root key [0-9a-f]{8}$");
+    public void The_string_form_of_a_key_reveals_nothing() => $"{RootKey.Generate()}".ShouldMatch("^root key [0-9a-f]{8}$");
 }

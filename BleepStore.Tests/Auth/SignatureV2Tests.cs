@@ -57,7 +57,7 @@ public sealed class SignatureV2Tests
     }
 
     [Fact]
-    public async Task Headers_that_were_signed_may_stand_in_the_url()
+    public async Task Signed_headers_may_appear_in_the_url()
     {
         // boto signs the headers, then moves them into the query.
         var request = new TestRequest("PUT", "/b/k").With("Content-Type", "text/plain").With("x-amz-acl", "public-read");
@@ -115,11 +115,11 @@ public sealed class SignatureV2Tests
     [InlineData("AWSAccessKeyId=a&Signature=b&Signature=c&Expires=1999999999")]
     [InlineData("AWSAccessKeyId=a&Signature=b&Expires=tomorrow")]
     [InlineData("AWSAccessKeyId=a&Signature=b&Expires=-1")]
-    public async Task A_url_with_half_a_signature_is_denied(string query)
+    public async Task A_url_with_an_incomplete_signature_is_denied(string query)
         => await _fixture.RefuseAsync(new TestRequest("GET", "/b/k?" + query), S3Errors.AccessDenied);
 
     [Fact]
-    public async Task A_time_before_all_times_is_shown_as_the_first()
+    public async Task A_negative_expiry_is_reported_as_the_Unix_epoch()
         => (await _fixture.RefuseAsync(new TestRequest("GET", "/b/k?AWSAccessKeyId=a&Signature=b&Expires=-1"), S3Errors.AccessDenied))
             .Details.ToDictionary()["Expires"].ShouldBe("1970-01-01T00:00:00Z");
 
@@ -134,7 +134,7 @@ public sealed class SignatureV2Tests
     [InlineData("Tue, 07 Jul 1950 21:53:04 GMT", "AccessDenied")]
     [InlineData("Tue, 07 Jul 2010 21:53:04 GMT", "RequestTimeTooSkewed")]
     [InlineData("Tue, 07 Jul 9999 21:53:04 GMT", "RequestTimeTooSkewed")]
-    public async Task A_header_is_signed_at_a_time_near_the_servers(string date, string? refusal)
+    public async Task A_header_signature_requires_a_date_close_to_the_server_time(string date, string? refusal)
     {
         var fixture = new VerifierFixture(SignatureV2Mode.All);
         var request = new TestRequest("GET", "/b/k").With("Date", date);
@@ -190,7 +190,7 @@ public sealed class SignatureV2Tests
             S3Errors.InvalidArgument);
 
     [Fact]
-    public async Task A_key_of_one_letter_signs_like_any_other()
+    public async Task Accepts_a_one_character_access_key()
     {
         var fixture = new VerifierFixture(SignatureV2Mode.All);
         fixture.Keys["k"] = fixture.Keys[VerifierFixture.AccessKey] with { AccessKey = "k" };
@@ -213,7 +213,7 @@ public sealed class SignatureV2Tests
     [Theory]
     [InlineData(TestSigner.Streaming)]
     [InlineData(TestSigner.StreamingTrailer)]
-    public async Task Signed_chunks_do_not_go_with_this_version(string form)
+    public async Task Signed_chunks_are_rejected_with_version_2(string form)
     {
         var request = new TestRequest("PUT", "/b/k").With("x-amz-content-sha256", form);
         _signer.Presign(request, Expires);

@@ -42,7 +42,7 @@ public sealed class SignatureV4HeaderTests
     }
 
     [Fact]
-    public async Task A_long_query_that_needs_encoding_costs_by_its_length()
+    public async Task The_cost_of_encoding_a_long_query_is_linear()
     {
         const int count = 1500;
         var query = string.Join('&', Enumerable.Range(0, count).Select(i => $"%2F={(i * 7919) % count}%3D"));
@@ -58,7 +58,7 @@ public sealed class SignatureV4HeaderTests
     }
 
     [Fact]
-    public async Task The_date_header_serves_where_x_amz_date_is_missing()
+    public async Task The_Date_header_is_used_if_x_amz_date_is_missing()
     {
         foreach (var date in new[] { "Fri, 24 May 2013 00:00:00 GMT", "Fri, 24 May 2013 02:00:00 +0200", "20130524T000000Z" })
         {
@@ -154,7 +154,7 @@ public sealed class SignatureV4HeaderTests
     [InlineData("eu-west-1", "s3", "aws4_request", "Region")]
     [InlineData("us-east-1", "sts", "aws4_request", null)]
     [InlineData("us-east-1", "s3", "aws5_request", null)]
-    public async Task A_scope_of_elsewhere_is_malformed(string region, string service, string terminator, string? detail)
+    public async Task A_scope_for_another_region_or_service_is_malformed(string region, string service, string terminator, string? detail)
     {
         var request = new TestRequest("GET", "/b/k");
         new TestSigner(VerifierFixture.AccessKey, VerifierFixture.Secret, region) { Service = service, Terminator = terminator }
@@ -202,12 +202,12 @@ public sealed class SignatureV4HeaderTests
     [InlineData("Credential=a/b/us-east-1/s3/aws5_request, SignedHeaders=host, Signature=b", "incorrect terminal \"aws5_request\". This endpoint uses \"aws4_request\".")]
     [InlineData("Credential=a/b/us-east-1/sns/aws4_request, SignedHeaders=host, Signature=b", "incorrect service \"sns\". This endpoint belongs to \"s3\".")]
     [InlineData("Credential=a/b/us-east-1/s3/aws4_request, SignedHeaders=host, Signature=b", "incorrect date format \"b\". This date in the credential must be in the format \"yyyyMMdd\".")]
-    public async Task A_malformed_header_is_told_what_is_wrong_with_it(string components, string expected)
+    public async Task The_error_for_a_malformed_header_names_the_problem(string components, string expected)
         => (await _fixture.RefuseAsync(Signed().Set("Authorization", "AWS4-HMAC-SHA256 " + components), S3Errors.AuthorizationHeaderMalformed))
             .Message.ShouldBe("The authorization header is malformed; " + expected);
 
     [Fact]
-    public void A_scope_for_another_service_is_read_and_a_broken_one_is_the_headers_fault()
+    public void A_scope_for_another_service_is_parsed_and_an_invalid_scope_is_a_malformed_header()
     {
         var request = new TestRequest("POST", "/");
         new TestSigner(VerifierFixture.AccessKey, VerifierFixture.Secret, "eu-west-1") { Service = "sts" }.SignHeader(request, VerifierFixture.Now);
@@ -225,15 +225,15 @@ public sealed class SignatureV4HeaderTests
     [InlineData("Basic YTpi")]
     [InlineData("Bearer token")]
     [InlineData("aws4-hmac-sha256 Credential=a")]
-    public async Task Another_kind_of_authorization_is_never_taken_for_none(string authorization)
+    public async Task Another_authorization_scheme_is_never_treated_as_anonymous(string authorization)
         => await _fixture.RefuseAsync(new TestRequest("GET", "/b/k").With("Authorization", authorization), S3Errors.InvalidArgument);
 
     [Fact]
-    public async Task An_empty_authorization_is_nobodys_and_denied()
+    public async Task An_empty_authorization_header_is_denied()
         => await _fixture.RefuseAsync(new TestRequest("GET", "/b/k").With("Authorization", ""), S3Errors.AccessDenied);
 
     [Fact]
-    public async Task A_signature_of_an_elliptic_curve_is_not_supported()
+    public async Task An_elliptic_curve_signature_is_not_supported()
         => await _fixture.RefuseAsync(Signed().Set("Authorization", "AWS4-ECDSA-P256-SHA256 Credential=a"), S3Errors.InvalidRequest);
 
     [Fact]
@@ -302,7 +302,7 @@ public sealed class SignatureV4HeaderTests
     [InlineData(-15, -1, false)]
     [InlineData(15, 1, false)]
     [InlineData(-60 * 24 * 365, 0, false)]
-    public async Task Clocks_may_differ_by_fifteen_minutes_and_not_by_a_second_more(int minutes, int seconds, bool accepted)
+    public async Task Clock_skew_is_limited_to_exactly_fifteen_minutes(int minutes, int seconds, bool accepted)
     {
         var request = new TestRequest("GET", "/b/k");
         var at = VerifierFixture.Now.AddMinutes(minutes).AddSeconds(seconds);

@@ -58,7 +58,7 @@ public sealed class SignatureV4QueryTests
     [InlineData("0", "X-Amz-Expires must be at least one second")]
     [InlineData("-1", "X-Amz-Expires must be non-negative")]
     [InlineData("abc", "X-Amz-Expires should be a number")]
-    public async Task A_lifetime_out_of_range_is_told_why(string expires, string message)
+    public async Task The_error_for_a_lifetime_out_of_range_gives_the_reason(string expires, string message)
         => (await _fixture.RefuseAsync(Presigned("/b/k", expires), S3Errors.AuthorizationQueryParametersError)).Message.ShouldBe(message);
 
     [Fact]
@@ -91,7 +91,7 @@ public sealed class SignatureV4QueryTests
         => await MismatchAsync(request => Replace(request, "X-Amz-Date=20130524T000000Z", "X-Amz-Date=20130524T000100Z"));
 
     [Fact]
-    public async Task A_date_that_is_not_the_scopes_is_refused()
+    public async Task A_date_that_differs_from_the_scope_is_rejected()
     {
         var request = Presigned("/b/k");
         Replace(request, "X-Amz-Date=20130524", "X-Amz-Date=20130523");
@@ -102,7 +102,7 @@ public sealed class SignatureV4QueryTests
     [InlineData("eu-west-1", "s3", "aws4_request")]
     [InlineData("us-east-1", "sts", "aws4_request")]
     [InlineData("us-east-1", "s3", "aws5_request")]
-    public async Task A_scope_of_elsewhere_is_refused(string region, string service, string terminator)
+    public async Task A_scope_for_another_region_or_service_is_rejected(string region, string service, string terminator)
     {
         var request = new TestRequest("GET", "/b/k");
         new TestSigner(VerifierFixture.AccessKey, VerifierFixture.Secret, region) { Service = service, Terminator = terminator }
@@ -137,7 +137,7 @@ public sealed class SignatureV4QueryTests
     [InlineData("X-Amz-Signature=aeeed9bbccd4d02ee5c0109b86d86835f995330da4c265957d157751f604d404")]
     [InlineData("X-Amz-SignedHeaders=host")]
     [InlineData("X-Amz-Expires=60")]
-    public async Task Half_a_signature_in_the_query_is_never_taken_for_none(string parameter)
+    public async Task An_incomplete_query_signature_is_never_treated_as_anonymous(string parameter)
         => await _fixture.RefuseAsync(new TestRequest("GET", "/b/k?" + parameter), S3Errors.AuthorizationQueryParametersError);
 
     [Theory]
@@ -147,7 +147,7 @@ public sealed class SignatureV4QueryTests
     [InlineData("X-Amz-Expires")]
     [InlineData("X-Amz-SignedHeaders")]
     [InlineData("X-Amz-Signature")]
-    public async Task A_signature_without_one_of_its_parameters_is_told_all_six(string missing)
+    public async Task The_error_for_a_missing_signature_parameter_lists_all_six(string missing)
     {
         var request = Presigned("/b/k");
         Replace(request, missing + "=", "x=");
@@ -182,7 +182,7 @@ public sealed class SignatureV4QueryTests
     [InlineData("x-amz-acl")]
     [InlineData("x-amz-meta-a")]
     [InlineData("x-amz-copy-source")]
-    public async Task An_x_amz_header_beside_the_url_must_be_signed(string name)
+    public async Task An_x_amz_header_sent_with_the_url_must_be_signed(string name)
     {
         var error = await _fixture.RefuseAsync(Presigned("/b/k").With(name, "v"), S3Errors.AccessDenied);
         error.Details.ShouldBe([new("HeadersNotSigned", name)]);
@@ -202,7 +202,7 @@ public sealed class SignatureV4QueryTests
     }
 
     [Fact]
-    public async Task A_query_parameter_is_no_header_where_the_signature_is_in_the_header()
+    public async Task A_query_parameter_is_not_treated_as_a_header_with_header_authentication()
     {
         var request = new TestRequest("PUT", "/b/k?x-amz-acl=public-read&x-amz-meta-a=1");
         _fixture.Signer.SignHeader(request, VerifierFixture.Now);

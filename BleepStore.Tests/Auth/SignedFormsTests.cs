@@ -4,7 +4,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Auth;
 
-/// <summary>A signature counts over what the client saw: the host before a proxy changed it, and the bytes that its text was sent as.</summary>
+/// <summary>A signature is verified against the client's view: the host before a proxy changed it, and the original bytes of its text.</summary>
 public sealed class SignedFormsTests
 {
     private const string Inner = "store.internal:9000";
@@ -20,7 +20,7 @@ public sealed class SignedFormsTests
     [InlineData(Inner, "günstig", true)]
     [InlineData("s3.example.org", "plain", false)]
     [InlineData("s3.example.org", "günstig", false)]
-    public async Task The_host_is_the_one_that_was_asked_or_a_form_that_the_proxy_told(string signedHost, string text, bool isValid)
+    public async Task The_signed_host_is_the_request_host_or_a_form_forwarded_by_the_proxy(string signedHost, string text, bool isValid)
     {
         foreach (var encoding in (Encoding[])[Encoding.UTF8, Encoding.Latin1])
         {

@@ -6,7 +6,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Auth;
 
-/// <summary>That nobody but the verifier makes a verified request, and what it remembers of the key.</summary>
+/// <summary>Only the verifier can create a verified request. Also tests the signing key cache.</summary>
 public sealed class VerifiedRequestTests
 {
     [Fact]
@@ -50,7 +50,7 @@ public sealed class VerifiedRequestTests
     }
 
     [Fact]
-    public void A_signing_key_is_of_one_day_and_of_one_secret()
+    public void A_signing_key_is_specific_to_one_day_and_one_secret()
     {
         var cache = new SigningKeyCache();
         var credential = new Credential("AKID", "one", "1", "n", IsRoot: false, Active: true);
@@ -66,7 +66,7 @@ public sealed class VerifiedRequestTests
     }
 
     [Fact]
-    public async Task In_the_URL_of_nobody_no_parameter_stands_for_a_header()
+    public async Task Query_parameters_of_an_anonymous_request_are_not_treated_as_headers()
     {
         var request = await new VerifierFixture().VerifyAsync(new TestRequest("PUT", "/b/k?x-amz-acl=public-read&x-amz-content-sha256=" + TestSigner.EmptyHash));
         request.IsPresigned.ShouldBeFalse();
@@ -93,7 +93,7 @@ public sealed class VerifiedRequestTests
         (await fixture.OutcomeAsync(Presigned("?X-Amz-Security-Token=token&X-Amz-Security-Token=token"))).ShouldBe("InvalidToken");
         (await fixture.OutcomeAsync(Presigned("?X-Amz-Security-Token=token").With(name, "token"))).ShouldBe("InvalidToken");
 
-        // Version 2 signs such a parameter as the header that it stands for.
+        // Version 2 signs such a parameter as the corresponding header.
         var old = new TestRequest("GET", "/b/k").With(name, "token");
         new TestSignerV2("ASIA", VerifierFixture.Secret).Presign(old, "1369353660");
         (await fixture.OutcomeAsync(old.Remove(name).WithQuery("x-amz-security-token=token"))).ShouldBe("session");
@@ -119,7 +119,7 @@ public sealed class VerifiedRequestTests
     }
 
     [Fact]
-    public async Task A_form_with_a_wrong_or_half_signature_is_refused()
+    public async Task A_form_with_a_wrong_or_incomplete_signature_is_rejected()
     {
         var fixture = new VerifierFixture();
         var post = new TestRequest("POST", "/b");
@@ -175,7 +175,7 @@ public sealed class VerifiedRequestTests
                 ? new Credential(accessKey, VerifierFixture.Secret, "1", "session", IsRoot: false, Active: true)
                 : throw new S3Exception(S3Errors.InvalidToken));
 
-        /// <summary>The name of the caller, or the code of the refusal.</summary>
+        /// <summary>Returns the caller's name or the error code.</summary>
         public async Task<string> OutcomeAsync(TestRequest request)
         {
             try

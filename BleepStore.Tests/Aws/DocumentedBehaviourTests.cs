@@ -3,7 +3,7 @@ using BleepStore.Tests.Api;
 namespace BleepStore.Tests.Aws;
 
 /// <summary>
-/// The differential table: requests and the answers that AWS documents for them, each with the page it comes from (Golden/Aws). A case that fails is a
+/// Requests and the responses that AWS documents for them, each with its source page (Golden/Aws). A failing case is a
 /// difference from S3.
 /// </summary>
 public sealed class DocumentedBehaviourTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>
@@ -14,15 +14,15 @@ public sealed class DocumentedBehaviourTests(MemoryApiHost fixture) : IClassFixt
 
     [Theory]
     [MemberData(nameof(Names))]
-    public Task The_answer_is_the_documented_one(string area, string name)
+    public Task The_response_matches_the_AWS_documentation(string area, string name)
         => new DocumentedCaseRun(fixture.Host, s_cases.Value.Single(documented => documented.Area == area && documented.Name == name)).RunAsync();
 
     [Fact]
-    public void Every_case_names_a_page_of_AWS()
+    public void Every_case_cites_an_AWS_page()
         => s_cases.Value.Where(documented => !documented.Page.StartsWith("https://docs.aws.amazon.com/", StringComparison.Ordinal)).ShouldBeEmpty();
 
     [Fact]
-    public void The_table_holds_three_hundred_cases_and_more() => s_cases.Value.Count.ShouldBeGreaterThanOrEqualTo(300);
+    public void The_table_has_at_least_three_hundred_cases() => s_cases.Value.Count.ShouldBeGreaterThanOrEqualTo(300);
 
     [Fact]
     public void No_two_cases_have_the_same_name()

@@ -1,14 +1,14 @@
 namespace BleepStore.Tests.Aws;
 
-/// <summary>A behaviour that a page of AWS documents, as the requests that show it and the answers that the page promises.</summary>
+/// <summary>A behavior that AWS documents, as a sequence of requests and expected responses.</summary>
 /// <param name="Area">Name of its file below Golden/Aws.</param>
-/// <param name="Name">A sentence that says what holds.</param>
-/// <param name="Page">Address of the page it comes from.</param>
+/// <param name="Name">A sentence that states the behavior.</param>
+/// <param name="Page">The URL of the source page.</param>
 /// <param name="Exchanges">Requests in order.</param>
 internal sealed record DocumentedCase(string Area, string Name, string Page, IReadOnlyList<DocumentedExchange> Exchanges);
 
-/// <summary>One request of a case and what is expected of its answer.</summary>
-/// <param name="Caller">Who sends it: root, alice, bob, anonymous, presigned for a URL of the root's, or form for a browser's form.</param>
+/// <summary>One request of a case and its expected response.</summary>
+/// <param name="Caller">The sender: root, alice, bob, anonymous, presigned (a URL signed by root) or form (a browser form).</param>
 /// <param name="Method">HTTP method.</param>
 /// <param name="Target">Path and query, with placeholders.</param>
 /// <param name="Headers">Request headers, with placeholders.</param>
@@ -17,7 +17,7 @@ internal sealed record DocumentedCase(string Area, string Name, string Page, IRe
 internal sealed record DocumentedExchange(
     string Caller, string Method, string Target, IReadOnlyList<KeyValuePair<string, string>> Headers, string Body, DocumentedResponse? Expected);
 
-/// <summary>What a page promises of an answer; what it leaves open is not compared.</summary>
+/// <summary>The documented parts of a response. Other parts are not compared.</summary>
 /// <param name="Status">HTTP status.</param>
 /// <param name="Code">Error code of the body; null for a success or where there is no body.</param>
 /// <param name="Headers">Headers that must have these values.</param>

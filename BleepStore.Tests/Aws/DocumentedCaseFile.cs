@@ -4,7 +4,7 @@ using BleepStore.Tests.Repository;
 
 namespace BleepStore.Tests.Aws;
 
-/// <summary>Reads the files below Golden/Aws; their README tells the format.</summary>
+/// <summary>Reads the files in Golden/Aws. The README there describes the format.</summary>
 internal static partial class DocumentedCaseFile
 {
     private const string Folder = "BleepStore.Tests/Golden/Aws";
@@ -68,7 +68,7 @@ internal static partial class DocumentedCaseFile
     [GeneratedRegex("^(?<name>[A-Za-z0-9/]+) = ?(?<value>.*)$", RegexOptions.ExplicitCapture, 1000)]
     private static partial Regex ElementLine();
 
-    /// <summary>A case while its lines are read.</summary>
+    /// <summary>Builds a case from its lines.</summary>
     private sealed class Draft(string area, string name)
     {
         private readonly List<DocumentedExchange> _exchanges = [];
@@ -146,7 +146,7 @@ internal static partial class DocumentedCaseFile
                     throw new FormatException($"No status line: {text}");
                 }
 
-                // What was gathered so far was of the request.
+                // The lines collected so far belong to the request.
                 Add(expected: null);
                 (_status, _isBody) = (match, false);
             }

@@ -8,7 +8,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Aws;
 
-/// <summary>Sends the requests of a case and holds every answer against its page.</summary>
+/// <summary>Sends the requests of a case and compares each response with the documented one.</summary>
 internal sealed class DocumentedCaseRun(S3TestHost host, DocumentedCase documented)
 {
     private const string S3Namespace = "http://s3.amazonaws.com/doc/2006-03-01/";
@@ -62,7 +62,7 @@ internal sealed class DocumentedCaseRun(S3TestHost host, DocumentedCase document
         return await RawConnection.SendAsync(host.Endpoint, request, TestContext.Current.CancellationToken);
     }
 
-    /// <summary>Every SDK sends the digest of a document, and S3 demands it of many: a case leaves it out by saying none.</summary>
+    /// <summary>Adds a document digest, as every SDK does and S3 often requires. A case omits it by specifying none.</summary>
     private static void AddDigest(TestRequest request)
     {
         if (request.Body is [(byte)'<', ..] && !request.Headers.Any(header => header.Key.StartsWith("x-amz-checksum-", StringComparison.OrdinalIgnoreCase)))
@@ -76,7 +76,7 @@ internal sealed class DocumentedCaseRun(S3TestHost host, DocumentedCase document
         }
     }
 
-    /// <summary>Makes a form of lines <c>name=value</c>, signed by the root where one of them is the policy.</summary>
+    /// <summary>Builds a form from <c>name=value</c> lines. Root signs the form if it has a policy.</summary>
     private static void MakeForm(TestRequest request, DateTimeOffset now)
     {
         var form = new TestForm();
@@ -146,7 +146,7 @@ internal sealed class DocumentedCaseRun(S3TestHost host, DocumentedCase document
         }
     }
 
-    /// <summary>What holds for every answer of S3, whatever was asked.</summary>
+    /// <summary>Checks the invariants of every S3 response.</summary>
     private static void CheckCommon(RawResponse response, TestRequest request, string text)
     {
         response.IsWhole.ShouldBeTrue(text);

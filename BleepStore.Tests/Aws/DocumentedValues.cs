@@ -7,7 +7,7 @@ using BleepStore.Tests.Api;
 
 namespace BleepStore.Tests.Aws;
 
-/// <summary>The placeholders of a case: names made for it, values captured from answers, digests and times.</summary>
+/// <summary>The placeholders of a case: generated names, values captured from responses, digests and times.</summary>
 internal sealed partial class DocumentedValues
 {
     private static int s_count;
@@ -36,10 +36,10 @@ internal sealed partial class DocumentedValues
 
     /// <summary>The text with its placeholders filled in.</summary>
     /// <param name="text">Text of the case file.</param>
-    /// <param name="body">Body of the request at hand, for digests without an argument.</param>
+    /// <param name="body">The body of the current request, for digests without an argument.</param>
     public string Expand(string text, byte[] body) => Placeholder().Replace(text, match => Value(match.Groups["name"].Value, match.Groups["argument"], body) ?? match.Value);
 
-    /// <summary>True when the text is what the case expects; captures what it names.</summary>
+    /// <summary>Returns true if the text matches the expectation, and captures the named values.</summary>
     public bool Matches(string expected, string actual, byte[] body)
     {
         var pattern = new StringBuilder("^");

@@ -3,8 +3,8 @@ using System.Xml.Linq;
 namespace BleepStore.Tests.Aws;
 
 /// <summary>
-/// Holds a document against the one a page shows: the same elements with the same texts. The order counts among elements of one name, for it is that
-/// of a list; between names it does not, for no page promises it. An element <c>etc</c> leaves open what else stands beside its siblings.
+/// Compares a document with the documented one by elements and text. Order matters among elements with the same name, because they form
+/// a list. It does not matter between names, because AWS does not document it. An <c>etc</c> element allows additional siblings.
 /// </summary>
 internal static class DocumentedXml
 {

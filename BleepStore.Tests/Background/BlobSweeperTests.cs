@@ -8,13 +8,13 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Background;
 
-/// <summary>The sweep after a start: blobs of earlier boots without a row go, nothing else does.</summary>
+/// <summary>The startup sweep deletes only unreferenced blobs from earlier boots.</summary>
 public sealed class BlobSweeperTests(DurableApiHost fixture) : IClassFixture<DurableApiHost>
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Only_blobs_of_earlier_boots_that_no_row_names_are_swept()
+    public async Task Only_unreferenced_blobs_of_earlier_boots_are_swept()
     {
         var host = fixture.Host;
         var bucket = await TestBucket.CreateAsync(host);
@@ -38,14 +38,14 @@ public sealed class BlobSweeperTests(DurableApiHost fixture) : IClassFixture<Dur
         (await bucket.CompleteAsync("upload", upload, TestBucket.PartList((1, TestBucket.Md5([1, 2, 3]))))).Status.ShouldBe(200);
         (await bucket.GetAsync("upload")).Body.ShouldBe([1, 2, 3]);
 
-        // Swept once, a boot is not looked at again.
+        // A swept boot is not scanned again.
         var late = await WriteAsync(0, boot, 1_000_001);
         (await SweeperOf(boot + 1).SweepAsync(Token)).ShouldBe(0);
         (await IsThereAsync(late)).ShouldBeTrue();
     }
 
     [Fact]
-    public async Task A_blob_that_the_disk_refuses_to_delete_keeps_no_other_and_is_tried_again()
+    public async Task A_failed_blob_deletion_does_not_block_others_and_is_retried()
     {
         var host = fixture.Host;
         var boot = await RecordLatestBootAsync();

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Background;
 
-/// <summary>Collection goes in steps that requests share their commits with, instead of taking turns with them.</summary>
+/// <summary>Garbage collection uses small commands, which share commits with requests instead of blocking them.</summary>
 public sealed class CollectionPaceTests
 {
     private const int Garbage = 300;
@@ -18,7 +18,7 @@ public sealed class CollectionPaceTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_batch_of_collection_is_no_large_command_however_much_waits()
+    public async Task A_collection_batch_stays_small_regardless_of_the_backlog()
     {
         await using var metadata = new MemoryMetadataStore();
         await using var storage = new MemoryObjectStorage();

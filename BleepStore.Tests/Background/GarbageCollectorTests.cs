@@ -3,7 +3,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Background;
 
-/// <summary>Bytes that nothing names any more go, but never from under a reader.</summary>
+/// <summary>Unreferenced object data is deleted, but never while it is being read.</summary>
 public abstract class GarbageCollectorTests(ApiHost fixture)
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -29,7 +29,7 @@ public abstract class GarbageCollectorTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_slow_reader_keeps_nothing_but_what_it_reads()
+    public async Task A_slow_reader_holds_only_the_blobs_that_it_reads()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("read", TestBucket.Bytes(16 << 20));
@@ -57,7 +57,7 @@ public abstract class GarbageCollectorTests(ApiHost fixture)
     [InlineData("PUT", "")]
     [InlineData("PUT", "tagging")]
     [InlineData("POST", "delete")]
-    public async Task Whoever_sends_a_body_slowly_keeps_nothing(string method, string query)
+    public async Task A_slow_request_body_holds_no_blobs(string method, string query)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("key", TestBucket.Bytes(1 << 20));
@@ -81,7 +81,7 @@ public abstract class GarbageCollectorTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task More_garbage_than_a_batch_is_collected_to_the_end()
+    public async Task Garbage_that_exceeds_one_batch_is_fully_collected()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.CollectAsync();
@@ -113,12 +113,12 @@ public abstract class GarbageCollectorTests(ApiHost fixture)
         got.IsWhole.ShouldBeTrue();
         got.Body.AsSpan().SequenceEqual(expected).ShouldBeTrue();
 
-        // The reader has left: now the bytes go.
+        // The reader has finished, so the data is deleted.
         await bucket.CollectAsync();
         (await bucket.CountBlobsAsync()).ShouldBeLessThanOrEqualTo(blobs);
     }
 
-    /// <summary>Asks for an object, whose bytes the caller reads as slowly as it likes.</summary>
+    /// <summary>Requests an object, which the caller can read at any speed.</summary>
     private static async Task<RawConnection> BeginReadingAsync(TestBucket bucket, string key)
     {
         var request = bucket.Request("GET", key);

@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Background;
 
-/// <summary>A store in memory with one bucket, whose objects are written and dropped without a server, and its readers.</summary>
+/// <summary>An in-memory store with one bucket and its readers. Objects are written and deleted without a server.</summary>
 internal sealed class GarbageFixture : IAsyncDisposable
 {
     private const string Bucket = "bucket";
@@ -50,7 +50,7 @@ internal sealed class GarbageFixture : IAsyncDisposable
         await Storage.DisposeAsync();
     }
 
-    /// <summary>A collector that sees the metadata as it is given.</summary>
+    /// <summary>Creates a collector, optionally on another metadata store.</summary>
     public GarbageCollector Collector(IMetadataStore? metadata = null) => new(
         metadata ?? Metadata, Storage, StorageOwnership.Untracked(metadata ?? Metadata), DeletionSettings.Default, Readers, NoCrashPoints.Instance, Time, NullLogger<GarbageCollector>.Instance);
 
@@ -63,7 +63,7 @@ internal sealed class GarbageFixture : IAsyncDisposable
         return (await FindAsync(key))!;
     }
 
-    /// <summary>An object of parts, of which its list leaves out the last.</summary>
+    /// <summary>Writes a multipart object whose part list omits the last part.</summary>
     public async Task<ObjectRecord> PutPartsAsync(string key, int count)
     {
         var uploadId = $"upload{++_uploads}";
@@ -97,7 +97,7 @@ internal sealed class GarbageFixture : IAsyncDisposable
 
     public ValueTask<ObjectRecord?> FindAsync(string key) => Metadata.FindObjectAsync(_bucketId, key, Token);
 
-    /// <summary>Numbers of the blobs that are there.</summary>
+    /// <summary>The IDs of the existing blobs.</summary>
     public async Task<ImmutableArray<ulong>> BlobsAsync()
     {
         var blobs = new List<ulong>();
@@ -111,16 +111,16 @@ internal sealed class GarbageFixture : IAsyncDisposable
 
     public async Task<ImmutableArray<GarbageEntry>> GarbageAsync() => await Metadata.ReadGarbageAsync(after: null, long.MaxValue, int.MaxValue, Token);
 
-    /// <summary>Collects as the work in the background does, until nothing is left that may go now.</summary>
+    /// <summary>Collects like the background worker, until no garbage is eligible.</summary>
     public static async Task RunAsync(GarbageCollector collector)
     {
         while (await collector.CollectBatchAsync(Token))
         {
-            // It says when to rest.
+            // Repeat until the collector reports no more work.
         }
     }
 
-    /// <summary>What a blob of that number holds.</summary>
+    /// <summary>The content of the blob with the given ID.</summary>
     public static byte[] BytesOf(ulong blob) => TestBucket.Bytes(100, (int)blob);
 
     private async Task<(Segment Segment, string ETag)> WriteAsync()

@@ -5,13 +5,13 @@ using BleepStore.Tests.Integrity;
 
 namespace BleepStore.Tests.Background;
 
-/// <summary>Garbage that a reader holds is passed over, whatever else there is, and collected when it is let go.</summary>
+/// <summary>Garbage that a reader holds is skipped, and collected after the reader releases it.</summary>
 public sealed class HeldGarbageTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task What_a_reader_names_stays_until_it_leaves_and_all_else_goes()
+    public async Task Only_the_garbage_that_a_reader_holds_is_kept_until_it_finishes()
     {
         await using var bed = await GarbageFixture.CreateAsync();
         var collector = bed.Collector();
@@ -84,7 +84,7 @@ public sealed class HeldGarbageTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task Readers_and_writers_between_any_two_steps_of_the_collector_lose_nothing_and_leave_nothing(int run)
+    public async Task Interleaved_readers_writers_and_collector_steps_lose_no_data_and_leak_no_blobs(int run)
     {
         var seed = Seeds.Of("BLEEPSTORE_SEED", 20261219) + run;
         await using var bed = await GarbageFixture.CreateAsync();
@@ -119,7 +119,7 @@ public sealed class HeldGarbageTests
         /// <summary>Objects that were read to their end.</summary>
         public int Read { get; private set; }
 
-        /// <summary>How many of them had been dropped by then.</summary>
+        /// <summary>How many of those objects had been deleted by then.</summary>
         public int ReadAfterDrop { get; private set; }
 
         public async Task StepAsync()

@@ -2,7 +2,7 @@ using BleepStore.Api.Maintenance.Background;
 
 namespace BleepStore.Tests.Background;
 
-/// <summary>Memory is given back after a load, never during one and never without one.</summary>
+/// <summary>Memory is released only after a period of load has ended.</summary>
 public sealed class IdleMemoryTrimmerTests : IDisposable
 {
     private readonly IdleMemoryTrimmer _memory;
@@ -15,7 +15,7 @@ public sealed class IdleMemoryTrimmerTests : IDisposable
     public void Dispose() => _memory.Dispose();
 
     [Fact]
-    public void What_a_load_needed_is_given_back_once_when_it_has_ended()
+    public void Memory_is_released_once_after_the_load_ends()
     {
         Allocate(IdleMemoryTrimmer.LoadBytes);
         Allocate(IdleMemoryTrimmer.LoadBytes);
@@ -31,7 +31,7 @@ public sealed class IdleMemoryTrimmerTests : IDisposable
     }
 
     [Fact]
-    public void A_few_requests_are_no_load()
+    public void A_few_requests_do_not_count_as_load()
     {
         for (var look = 0; look < 5; look++)
         {

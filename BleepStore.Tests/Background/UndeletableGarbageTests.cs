@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Background;
 
-/// <summary>Bytes that cannot be deleted keep nothing else from being collected, and are not forgotten.</summary>
+/// <summary>Blobs that cannot be deleted do not block garbage collection, and are retried.</summary>
 public sealed class UndeletableGarbageTests : IAsyncDisposable
 {
     private const string Bucket = "bucket";
@@ -35,7 +35,7 @@ public sealed class UndeletableGarbageTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Garbage_behind_more_than_a_batch_of_damaged_blobs_is_collected_and_they_are_tried_again_later()
+    public async Task More_than_a_batch_of_corrupt_blobs_does_not_block_collection_and_is_retried_later()
     {
         await FillAsync();
         using var loggers = LoggerFactory.Create(logging => logging.AddProvider(_log));
@@ -66,7 +66,7 @@ public sealed class UndeletableGarbageTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_part_that_cannot_be_deleted_keeps_no_other_one()
+    public async Task An_undeletable_part_does_not_block_other_parts()
     {
         const int parts = 120;
         const ulong damaged = 3;
@@ -92,7 +92,7 @@ public sealed class UndeletableGarbageTests : IAsyncDisposable
     {
         while (await collector.CollectBatchAsync(Token))
         {
-            // As the work in the background does, until nothing is left that may go.
+            // Collect like the background worker, until no garbage is eligible.
         }
     }
 
@@ -116,7 +116,7 @@ public sealed class UndeletableGarbageTests : IAsyncDisposable
         }
     }
 
-    /// <summary>Some blobs cannot be deleted, as in a pack that is damaged.</summary>
+    /// <summary>Fails to delete some blobs, as with a corrupt pack.</summary>
     private sealed class DamagedStorage(IObjectStorage storage, ulong first, ulong last) : ForwardingObjectStorage(storage)
     {
         private int _refused;

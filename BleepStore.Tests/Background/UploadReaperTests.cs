@@ -5,7 +5,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Background;
 
-/// <summary>Uploads that got no part for the time of the lease are aborted, and no others.</summary>
+/// <summary>An upload is aborted only if it receives no part for the duration of its lease.</summary>
 public sealed class UploadReaperTests : IAsyncDisposable
 {
     private static readonly TimeSpan s_lease = TimeSpan.FromDays(7);

@@ -25,7 +25,7 @@ public sealed class BackupCommandTests : IDisposable
     public void Dispose() => _bed.Dispose();
 
     [Fact]
-    public async Task All_shapes_of_objects_with_versions_users_and_open_uploads_come_back_from_a_running_store()
+    public async Task A_backup_of_a_running_store_restores_all_object_types_versions_users_and_open_uploads()
     {
         List<string> expected;
         JsonNode key;
@@ -60,7 +60,7 @@ public sealed class BackupCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_store_without_a_server_is_backed_up_by_the_command_itself_and_nothing_of_it_is_changed()
+    public async Task An_offline_backup_does_not_modify_the_store()
     {
         await _bed.Source.ServeAsync(client => IntegrityFixture.PutAsync(client, "a"));
         var before = _bed.Source.Snapshot();
@@ -73,7 +73,7 @@ public sealed class BackupCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_snapshot_is_one_instant_of_a_store_that_is_written_to_all_the_time()
+    public async Task A_snapshot_is_consistent_under_continuous_writes()
     {
         const int kept = 20;
         await using (var server = await _bed.Source.StartAsync())
@@ -104,7 +104,7 @@ public sealed class BackupCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task Damaged_objects_are_named_and_all_others_are_saved()
+    public async Task Corrupt_objects_are_reported_and_all_others_are_saved()
     {
         await _bed.Source.ServeAsync(async client =>
         {
@@ -123,7 +123,7 @@ public sealed class BackupCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_restore_needs_an_empty_place_and_the_root_key_and_says_so()
+    public async Task A_restore_reports_that_it_needs_an_empty_destination_and_the_root_key()
     {
         await _bed.Source.ServeAsync(client => IntegrityFixture.PutAsync(client, "a"));
         await _bed.BackUpAsync(server: null);
@@ -146,20 +146,20 @@ public sealed class BackupCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_restore_that_was_interrupted_is_begun_anew()
+    public async Task An_interrupted_restore_starts_over()
     {
         await _bed.Source.ServeAsync(client => IntegrityFixture.PutAsync(client, "a"));
         await _bed.BackUpAsync(server: null);
         _bed.BringRootKey();
         await _bed.RestoreAsync();
-        // What a kill before the last step leaves.
+        // Simulate a kill before the last step.
         File.Move(_bed.Restored.Database, _bed.Restored.Database + LocalRestoreTarget.UnfinishedSuffix);
         (await Should.ThrowAsync<StartException>(() => _bed.Restored.StartAsync())).Message.ShouldContain("Run 'bleepstore restore'");
         await _bed.RestoreAsync();
     }
 
     [Fact]
-    public async Task A_store_is_restored_to_another_engine_and_backend_and_serves_there_once_that_is_done()
+    public async Task A_store_is_restored_to_another_engine_and_backend_and_serves_only_after_completion()
     {
         List<string> expected = [];
         await _bed.Source.ServeAsync(async client =>
@@ -187,7 +187,7 @@ public sealed class BackupCommandTests : IDisposable
             (await BackupFixture.DescribeAsync(server.Client)).ShouldBe(expected);
         }
 
-        // What a kill before the last step leaves.
+        // Simulate a kill before the last step.
         await using (var metadata = await MetadataStoreFactory.OpenAsync(
             ConfigurationLoader.Load(file: null, settings, new Dictionary<string, SourcedValue>(StringComparer.Ordinal)).Metadata, new HostEnvironmentValues { Variables = settings }, isReadOnly: false, Token))
         {
@@ -216,13 +216,13 @@ public sealed class BackupCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_second_backup_is_told_that_one_runs_and_whoever_stops_it_gets_an_end()
+    public async Task A_concurrent_backup_is_rejected_and_a_stopped_backup_exits_as_interrupted()
     {
         await using var server = await _bed.Source.StartAsync();
         await IntegrityFixture.PutAsync(server.Client, "a");
         await IntegrityFixture.PutAsync(server.Client, "b");
         var url = server.AdminEndpoint!.ToString();
-        // So slow that it is stopped before its end.
+        // The rate limit keeps it running until it is stopped.
         var first = _bed.Source.RunAsync("backup", _bed.Target, "--url", url, "--rate", "1000");
         var slot = server.Services.GetRequiredService<BackupJobs>().Slot;
         while (slot.Run is not { State: CheckState.Running })

@@ -8,7 +8,7 @@ using BleepStore.Tests.Integrity;
 
 namespace BleepStore.Tests.Backups;
 
-/// <summary>A store, a folder for its backups and an empty place, between which the commands work as a user runs them.</summary>
+/// <summary>A store, a backup directory and an empty restore destination, for running the commands as a user would.</summary>
 internal sealed class BackupFixture : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("bleepstore-backup-").FullName;
@@ -28,7 +28,7 @@ internal sealed class BackupFixture : IDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
-    /// <summary>Backs up by a running server, or without one.</summary>
+    /// <summary>Backs up through a running server, or offline.</summary>
     public async Task<JsonObject> BackUpAsync(TestServer? server, params string[] arguments)
     {
         var (exitCode, output, errors) = await Source.RunAsync(
@@ -38,7 +38,7 @@ internal sealed class BackupFixture : IDisposable
         return Summary(output);
     }
 
-    /// <summary>Restores into the empty place, whose store is then found clean.</summary>
+    /// <summary>Restores to the empty destination and checks the store's consistency.</summary>
     public async Task RestoreAsync(params string[] arguments)
     {
         var (exitCode, output, errors) = await Restored.RunAsync("restore", [Target, .. arguments]);
@@ -55,7 +55,7 @@ internal sealed class BackupFixture : IDisposable
     public static JsonObject Summary(string output)
         => output.TrimEnd().Split('\n').Select(line => JsonNode.Parse(line)!.AsObject()).Single(line => line["type"]!.GetValue<string>() == "summary");
 
-    /// <summary>All versions and delete markers of a bucket with what they hold, but for those that only their owner's key opens.</summary>
+    /// <summary>Returns all versions and delete markers of a bucket with their content, except those that need a customer-provided key.</summary>
     public static async Task<List<string>> DescribeAsync(AmazonS3Client client, string bucket = IntegrityFixture.Bucket)
     {
         var lines = new List<string>();

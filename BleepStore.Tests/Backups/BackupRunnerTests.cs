@@ -55,7 +55,7 @@ public sealed class BackupRunnerTests : BackupTest
             }
         }
 
-        // All that an interrupted run copied was taken over.
+        // Everything that the interrupted run copied was reused.
         Target.Files.Where(file => file.Key.StartsWith("packs/", StringComparison.Ordinal)).Sum(file => file.Value.Length).ShouldBeLessThan(50_000 + large + 60_000 + 4096);
     }
 
@@ -122,7 +122,7 @@ public sealed class BackupRunnerTests : BackupTest
     }
 
     [Fact]
-    public async Task A_target_that_has_another_store_is_refused()
+    public async Task A_target_that_belongs_to_another_store_is_rejected()
     {
         await BackUpAsync();
         await using var other = await TestServer.StartAsync(options => options.Set("server.buckets.0", Bucket));
@@ -130,7 +130,7 @@ public sealed class BackupRunnerTests : BackupTest
     }
 
     [Fact]
-    public async Task A_bucket_of_the_store_itself_is_refused_whatever_its_server_is_called()
+    public async Task A_bucket_of_the_same_store_is_rejected_under_any_host_name()
     {
         var access = new S3Access($"http://localhost:{Server.Endpoint.Port}", Server.Region, Server.AccessKey, Server.SecretKey);
         await using var itself = new S3Target($"s3://{Bucket}/backup", access);
@@ -138,7 +138,7 @@ public sealed class BackupRunnerTests : BackupTest
     }
 
     [Fact]
-    public async Task Another_server_takes_a_backup()
+    public async Task A_backup_can_target_another_server()
     {
         await using var other = await TestServer.StartAsync(options => options.Set("server.buckets.0", "backups"));
         await using var target = new S3Target("s3://backups", new S3Access(other.Endpoint.ToString(), other.Region, other.AccessKey, other.SecretKey));
@@ -152,7 +152,7 @@ public sealed class BackupRunnerTests : BackupTest
 
     private async Task CollectAsync()
     {
-        // What was found held has its turn again after a while.
+        // Held garbage is retried only after a delay.
         var collector = ActivatorUtilities.CreateInstance<GarbageCollector>(Server.Services);
         while (await collector.CollectBatchAsync(Token))
         {

@@ -5,7 +5,7 @@ using BleepStore.Tests.Storage.Gateways;
 
 namespace BleepStore.Tests.Backups;
 
-/// <summary>What every target of backups promises.</summary>
+/// <summary>The contract of every backup target.</summary>
 public abstract class BackupTargetContract : IAsyncLifetime
 {
     private protected IBackupTarget Target { get; set; } = null!;
@@ -35,7 +35,7 @@ public abstract class BackupTargetContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_was_written_last_is_there_and_what_was_removed_is_not()
+    public async Task The_last_write_wins_and_deleted_files_are_gone()
     {
         await Target.WriteAsync("snapshots/a.json", "first"u8.ToArray(), Token);
         await Target.WriteAsync("snapshots/a.json", "second"u8.ToArray(), Token);
@@ -89,7 +89,7 @@ public sealed class FolderTargetTests : BackupTargetContract
     }
 
     [Fact]
-    public async Task What_a_killed_backup_left_unfinished_is_not_listed_and_in_nobodys_way()
+    public async Task Incomplete_files_of_a_killed_backup_are_not_listed_and_do_not_block_writes()
     {
         await Target.WriteAsync("packs/a/1", new byte[5], Token);
         var file = Path.Combine(Target.Name, "packs", "a", "1");
@@ -109,7 +109,7 @@ public sealed class FolderTargetTests : BackupTargetContract
     }
 
     [Fact]
-    public async Task A_folder_that_cannot_be_written_is_named()
+    public async Task The_error_for_an_unwritable_folder_names_it()
     {
         await File.WriteAllTextAsync(Path.Combine(_directory.Path, "new"), "a file in its place", Token);
         var error = await Should.ThrowAsync<BackupTargetException>(async () => await Target.WriteAsync("backup.json", new byte[1], Token));
@@ -140,7 +140,7 @@ public sealed class S3TargetTests : BackupTargetContract
     }
 
     [Fact]
-    public async Task A_bucket_that_is_not_there_and_keys_that_are_missing_are_named()
+    public async Task Errors_name_a_missing_bucket_and_missing_keys()
     {
         await using var missing = Open("s3://nobodys");
         (await Should.ThrowAsync<BackupTargetException>(async () => await missing.WriteAsync("backup.json", new byte[1], Token))).Message.ShouldContain("NoSuchBucket");

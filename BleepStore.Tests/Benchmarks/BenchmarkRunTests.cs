@@ -4,7 +4,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Benchmarks;
 
-/// <summary>The benchmark program: that nothing errs in it, and that it fails when something does. What anything costs is no test's matter.</summary>
+/// <summary>The benchmark program runs without errors and fails if one occurs. Performance is not asserted.</summary>
 public sealed class BenchmarkRunTests
 {
     private static readonly string Program =
@@ -13,7 +13,7 @@ public sealed class BenchmarkRunTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task The_short_form_of_all_bars_runs_without_an_error()
+    public async Task The_short_run_of_all_performance_targets_has_no_errors()
     {
         using var directory = new TemporaryDirectory();
         var json = Path.Combine(directory.Path, "bars.json");

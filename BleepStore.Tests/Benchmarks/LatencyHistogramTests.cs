@@ -2,7 +2,7 @@ using BleepStore.Benchmarks.Load;
 
 namespace BleepStore.Tests.Benchmarks;
 
-/// <summary>That percentiles are those of the durations that were added, at every length.</summary>
+/// <summary>Percentiles match the recorded durations at every magnitude.</summary>
 public sealed class LatencyHistogramTests
 {
     private const double Precision = 1.0 / 64;
@@ -11,7 +11,7 @@ public sealed class LatencyHistogramTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Percentiles_are_those_of_the_sorted_durations(int seed)
+    public void Percentiles_match_the_sorted_durations(int seed)
     {
         var random = new Random(seed);
         var durations = Enumerable.Range(0, 20_000).Select(_ => new TimeSpan((long)Math.Exp(random.NextDouble() * 25))).ToArray();
@@ -29,7 +29,7 @@ public sealed class LatencyHistogramTests
     }
 
     [Fact]
-    public void Histograms_of_several_threads_join_to_one_of_all()
+    public void Histograms_of_several_threads_merge_into_one()
     {
         TimeSpan[] quick = [TimeSpan.FromMicroseconds(1), TimeSpan.FromMicroseconds(2)];
         TimeSpan[] slow = [TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(9)];
@@ -41,7 +41,7 @@ public sealed class LatencyHistogramTests
     }
 
     [Fact]
-    public void A_histogram_of_nothing_shows_nothing()
+    public void An_empty_histogram_reports_nothing()
     {
         var empty = new LatencyHistogram();
         empty.Count.ShouldBe(0);

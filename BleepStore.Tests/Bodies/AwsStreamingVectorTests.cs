@@ -47,7 +47,7 @@ public sealed class AwsStreamingVectorTests
     }
 
     [Fact]
-    public async Task A_trailer_that_ends_with_a_line_feed_of_its_own_is_accepted()
+    public async Task A_trailer_that_ends_with_an_extra_line_feed_is_accepted()
         => (await Sent(TrailerWire("x-amz-checksum-crc32c:sOO8/Q==\n\r\n"), TrailerSeed, hasTrailer: true)
             .With(("x-amz-trailer", "x-amz-checksum-crc32c")).ReadAsync()).ShouldBe(Data);
 

@@ -122,7 +122,7 @@ public sealed class BodyRejectionTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public async Task A_refusal_says_what_S3_says(string name)
+    public async Task A_rejection_matches_the_S3_error(string name)
     {
         var (code, message, sent) = Cases[name];
         foreach (var bufferBytes in (int[])[1, 9, 4096])
@@ -142,7 +142,7 @@ public sealed class BodyRejectionTests
     }
 
     [Fact]
-    public async Task A_refusal_stays_a_refusal_at_every_later_read()
+    public async Task A_rejected_body_fails_every_later_read()
     {
         using var body = SentBody.Plain(Data, (Crc32, WrongCrc)).Open();
         var buffer = new byte[64];
@@ -158,7 +158,7 @@ public sealed class BodyRejectionTests
     }
 
     [Fact]
-    public async Task Details_of_a_digest_that_differs_are_those_of_S3()
+    public async Task Digest_mismatch_details_match_S3()
     {
         var wrong = new byte[16];
         var error = (await SentBody.Plain(Data, ("Content-MD5", Convert.ToBase64String(wrong))).RefusalAsync()).ShouldNotBeNull();

@@ -5,7 +5,7 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Tests.Bodies;
 
-/// <summary>What holds for every chunked body, however it arrives and wherever it is damaged.</summary>
+/// <summary>Properties of chunked bodies under any fragmentation or corruption.</summary>
 public sealed class ChunkedBodyPropertyTests(ITestOutputHelper output)
 {
     private const int Seed = 11;
@@ -26,7 +26,7 @@ public sealed class ChunkedBodyPropertyTests(ITestOutputHelper output)
     [InlineData("signed")]
     [InlineData("signed, trailer")]
     [InlineData("unsigned, trailer")]
-    public async Task However_reads_and_arrivals_are_split_the_bytes_are_the_same(string form)
+    public async Task Fragmentation_does_not_change_the_decoded_bytes(string form)
     {
         output.WriteLine(Seed.ToString(CultureInfo.InvariantCulture));
         var random = new Random(Seed);
@@ -67,7 +67,7 @@ public sealed class ChunkedBodyPropertyTests(ITestOutputHelper output)
     [InlineData("signed")]
     [InlineData("signed, trailer")]
     [InlineData("unsigned, trailer")]
-    public async Task No_change_of_one_byte_ends_with_other_bytes(string form)
+    public async Task No_single_byte_change_yields_different_content(string form)
     {
         var sent = Valid(form);
         for (var at = 0; at < sent.Wire.Length; at++)
@@ -97,7 +97,7 @@ public sealed class ChunkedBodyPropertyTests(ITestOutputHelper output)
         (await sent.Sending([.. sent.Wire, (byte)'x']).RefusalAsync()).ShouldNotBeNull().Code.ShouldBe("IncompleteBody");
         (await sent.Sending([.. sent.Wire, .. sent.Wire]).RefusalAsync()).ShouldNotBeNull().Code.ShouldBe("IncompleteBody");
 
-        // Also when they come in a packet of their own, after the end was already seen.
+        // They are also rejected if they arrive in a separate packet after the end was read.
         var late = new FragmentedStream([.. sent.Wire, (byte)'x'], () => 1);
         (await Should.ThrowAsync<S3Exception>(async () => await sent.ReadAsync(source: late))).Error.Code.ShouldBe("IncompleteBody");
     }

@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Tests.Bodies;
 
-/// <summary>Bodies as a real server gets them from clients that send too little, break off, or wait to be asked.</summary>
+/// <summary>Request bodies on a real server, from clients that send too little, disconnect, or wait for 100 Continue.</summary>
 public sealed class KestrelBodyTests : IAsyncLifetime
 {
     private readonly Channel<string> _outcomes = Channel.CreateUnbounded<string>();
@@ -48,7 +48,7 @@ public sealed class KestrelBodyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Chunks_of_both_kinds_at_once_are_decoded()
+    public async Task HTTP_chunking_combined_with_aws_chunked_is_decoded()
     {
         using var client = Connect();
         var sent = SentBody.Unsigned("123456789"u8.ToArray(), "x-amz-checksum-crc32:y/Q5Jg==\r\n\r\n", chunkBytes: 4);
@@ -71,7 +71,7 @@ public sealed class KestrelBodyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_client_that_breaks_off_is_no_internal_error()
+    public async Task A_client_disconnect_is_not_an_internal_error()
     {
         using (var client = Connect())
         {
@@ -86,7 +86,7 @@ public sealed class KestrelBodyTests : IAsyncLifetime
     [Theory]
     [InlineData("", "HTTP/1.1 100 Continue")]
     [InlineData("Content-MD5: nonsense\r\n", "HTTP/1.1 200 OK")]
-    public async Task A_client_that_waits_is_asked_for_its_body_only_when_the_headers_are_right(string header, string expected)
+    public async Task The_server_sends_100_Continue_only_if_the_headers_are_valid(string header, string expected)
     {
         using var client = Connect();
         await SendAsync(client, $"PUT / HTTP/1.1\r\nHost: h\r\nContent-Length: 9\r\nExpect: 100-continue\r\n{header}\r\n");

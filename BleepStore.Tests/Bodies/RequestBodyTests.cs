@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace BleepStore.Tests.Bodies;
 
-/// <summary>What an operation gets from a body that is right, and from a client that goes away.</summary>
+/// <summary>Reading valid request bodies, and handling client disconnects.</summary>
 public sealed class RequestBodyTests
 {
     private static readonly byte[] Data = "123456789"u8.ToArray();
@@ -19,7 +19,7 @@ public sealed class RequestBodyTests
     [InlineData("CRC64NVME")]
     [InlineData("SHA1")]
     [InlineData("SHA256")]
-    public async Task A_checksum_in_a_header_or_trailer_is_verified_and_given_back(string name)
+    public async Task A_checksum_in_a_header_or_trailer_is_verified_and_returned(string name)
     {
         var info = ChecksumAlgorithms.ParseName(name).Info();
         var value = RunningChecksum.Compute(info.Algorithm, Data);
@@ -44,7 +44,7 @@ public sealed class RequestBodyTests
     }
 
     [Fact]
-    public async Task Without_a_checksum_ours_is_CRC64NVME()
+    public async Task The_default_checksum_is_CRC64NVME()
     {
         using var body = SentBody.Plain(Data).Open();
         await body.ReadAllAsync(TestContext.Current.CancellationToken);
@@ -54,7 +54,7 @@ public sealed class RequestBodyTests
     }
 
     [Fact]
-    public async Task Without_a_checksum_a_part_gets_that_of_its_upload()
+    public async Task A_part_without_a_checksum_uses_the_algorithm_of_its_upload()
     {
         using var body = SentBody.Plain(Data).Requiring(new BodyRequirements(99) { Algorithm = ChecksumAlgorithm.Sha1 }).Open();
         await body.ReadAllAsync(TestContext.Current.CancellationToken);
@@ -63,14 +63,14 @@ public sealed class RequestBodyTests
     }
 
     [Fact]
-    public async Task Content_MD5_and_payload_hash_that_are_right_are_accepted()
+    public async Task A_correct_Content_MD5_and_payload_hash_are_accepted()
         => (await SentBody.Plain(Data, ("Content-MD5", Convert.ToBase64String(MD5.HashData(Data))))
             .Paying(new PayloadMode.SignedHash(SHA256.HashData(Data))).ReadAsync()).ShouldBe(Data);
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task An_empty_body_is_a_body(bool isFramed)
+    public async Task An_empty_body_is_accepted(bool isFramed)
     {
         var sent = isFramed
             ? SentBody.Unsigned([], "x-amz-checksum-crc32:AAAAAA==\r\n\r\n", 16, ("x-amz-trailer", "x-amz-checksum-crc32"))
@@ -108,7 +108,7 @@ public sealed class RequestBodyTests
     [InlineData("reset", "IncompleteBody")]
     [InlineData("end", "IncompleteBody")]
     [InlineData("slow", "RequestTimeout")]
-    public async Task A_client_that_goes_away_is_no_fault_of_ours(string kind, string code)
+    public async Task A_client_disconnect_is_not_a_server_error(string kind, string code)
     {
         Exception failure = kind switch
         {
@@ -128,7 +128,7 @@ public sealed class RequestBodyTests
     [Theory]
     [InlineData("", "IncompleteBody")]
     [InlineData("9\r\n123456789\r\n0\r\n", "MalformedTrailerError")]
-    public async Task A_line_without_end_is_given_up_early(string before, string code)
+    public async Task An_endless_line_is_rejected_early(string before, string code)
     {
         var sent = SentBody.Unsigned(Data, "");
         var endless = new FragmentedStream([.. Encoding.ASCII.GetBytes(before), .. Enumerable.Repeat((byte)'0', 1 << 20)], () => 4096);
@@ -137,7 +137,7 @@ public sealed class RequestBodyTests
     }
 
     [Fact]
-    public async Task A_cancelled_read_is_cancelled_and_leaves_no_body_that_could_end_well()
+    public async Task A_canceled_read_throws_and_later_reads_fail_as_incomplete()
     {
         using var body = SentBody.Plain(Data).Open(new FragmentedStream(Data, () => 4));
         using var cancellation = new CancellationTokenSource();

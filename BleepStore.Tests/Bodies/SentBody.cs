@@ -11,7 +11,7 @@ using Microsoft.Extensions.Primitives;
 
 namespace BleepStore.Tests.Bodies;
 
-/// <summary>A request with a body as a client would send it, signed by an implementation of its own where the mode asks for it.</summary>
+/// <summary>A request with a body as a client would send it. An independent implementation signs it if the mode requires a signature.</summary>
 internal sealed class SentBody
 {
     public const string AmzDate = "20130524T000000Z";
@@ -170,7 +170,7 @@ internal sealed class SentBody
         return result.ToArray();
     }
 
-    /// <summary>The error a read to the end, or already the headers, ends with; null when it ends well.</summary>
+    /// <summary>Returns the error from parsing the headers or reading the body, or null on success.</summary>
     public async Task<S3Error?> RefusalAsync(int bufferBytes = 64 * 1024)
     {
         try
@@ -198,7 +198,7 @@ internal sealed class SentBody
             Encoding.UTF8.GetBytes("AWS4" + secret), (key, text) => HMACSHA256.HashData(key, Encoding.UTF8.GetBytes(text)));
 }
 
-/// <summary>Gives its bytes in pieces of chosen sizes, asynchronously, as a network does.</summary>
+/// <summary>Returns its bytes asynchronously in fragments of the given sizes, like a network.</summary>
 internal sealed class FragmentedStream(byte[] bytes, Func<int> nextSize) : ReadOnlyStream
 {
     private int _at;

@@ -3,11 +3,11 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Tests.Checksums;
 
-/// <summary>What names a checksum is understood, or refused; never ignored.</summary>
+/// <summary>A checksum name is either recognized or rejected, never ignored.</summary>
 public sealed class ChecksumAlgorithmsTests
 {
     [Fact]
-    public void The_numbers_that_reach_disk_stay()
+    public void Persisted_algorithm_numbers_are_stable()
         => ChecksumAlgorithms.All.Select(i => $"{(int)i.Algorithm} {i.Name} {i.HeaderName} {i.LengthBytes}").ShouldBe(
         [
             "1 CRC32 x-amz-checksum-crc32 4",
@@ -23,7 +23,7 @@ public sealed class ChecksumAlgorithmsTests
         ]);
 
     [Fact]
-    public void The_numbers_of_types_that_reach_disk_stay()
+    public void Persisted_type_numbers_are_stable()
         => (((int)ChecksumType.FullObject), ((int)ChecksumType.Composite)).ShouldBe((1, 2));
 
     [Theory]
@@ -31,7 +31,7 @@ public sealed class ChecksumAlgorithmsTests
     [InlineData("XXHASH32")]
     [InlineData("CRC16")]
     [InlineData("")]
-    public void A_name_that_is_none_is_refused(string name)
+    public void An_unknown_name_is_rejected(string name)
     {
         Should.Throw<S3Exception>(() => ChecksumAlgorithms.ParseName(name)).Error.Code.ShouldBe("InvalidRequest");
         Should.Throw<S3Exception>(() => ChecksumAlgorithms.FromHeaderName("x-amz-checksum-" + name)).Error.Code.ShouldBe("InvalidRequest");

@@ -16,7 +16,7 @@ public sealed class CrcPolynomialTests(ITestOutputHelper output)
     [InlineData("CRC64NVME", "ae8b14860a799888")]
     [InlineData("SHA1", "f7c3bc1d808e04732adf679965ccc34ca7ae3441")]
     [InlineData("SHA256", "15e2b0d3c33891ebb0f1ef609ec419420c20e320ce94c65fbc8c3312448eb225")]
-    public void The_published_check_value_of_123456789_comes_out(string name, string expected)
+    public void The_CRC_of_123456789_matches_the_published_check_value(string name, string expected)
         => Convert.ToHexStringLower(RunningChecksum.Compute(ChecksumAlgorithms.ParseName(name), "123456789"u8)).ShouldBe(expected);
 
     [Theory]
@@ -67,7 +67,7 @@ public sealed class CrcPolynomialTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_crc_of_a_whole_follows_from_those_of_its_pieces(string name)
+    public void Combined_CRCs_of_pieces_equal_the_CRC_of_the_whole(string name)
     {
         var (polynomial, _, _) = Of(name);
         var random = new Random(Seed);

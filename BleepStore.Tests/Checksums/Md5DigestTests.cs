@@ -6,7 +6,7 @@ using BleepStore.Api.Wire.Checksums;
 
 namespace BleepStore.Tests.Checksums;
 
-/// <summary>MD5 alone and beside others, against RFC 1321's own suite and the framework's.</summary>
+/// <summary>Single and multi-lane MD5, compared with the RFC 1321 test suite and the .NET implementation.</summary>
 public sealed class Md5DigestTests(ITestOutputHelper output)
 {
     private const int Seed = 20261126;
@@ -18,10 +18,10 @@ public sealed class Md5DigestTests(ITestOutputHelper output)
         ["sixteen lanes"] = Md5Batcher.Create<SixteenLanes>,
     };
 
-    /// <summary>What this processor has.</summary>
+    /// <summary>The vector widths that this CPU supports.</summary>
     public static TheoryData<string> WidthNames => [.. Widths.Keys.Take(Avx512F.IsSupported ? 3 : Avx2.IsSupported ? 2 : 1)];
 
-    /// <summary>The same without the one that has nobody to share with.</summary>
+    /// <summary>The supported widths that have more than one lane.</summary>
     public static TheoryData<string> VectorNames => [.. Widths.Keys.Take(Avx512F.IsSupported ? 3 : Avx2.IsSupported ? 2 : 1).Skip(1)];
 
     [Theory]
@@ -32,11 +32,11 @@ public sealed class Md5DigestTests(ITestOutputHelper output)
     [InlineData("abcdefghijklmnopqrstuvwxyz", "c3fcd3d76192e4007dfb496cca67e13b")]
     [InlineData("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789", "d174ab98d277d9f5a5611c2c9f419d9f")]
     [InlineData("12345678901234567890123456789012345678901234567890123456789012345678901234567890", "57edf4a22be3c955ac49da2e2107b67a")]
-    public void The_suite_of_the_RFC_comes_out(string text, string expected)
+    public void The_RFC_test_suite_passes(string text, string expected)
         => Convert.ToHexStringLower(Md5Digest.Compute(Encoding.ASCII.GetBytes(text))).ShouldBe(expected);
 
     [Fact]
-    public void Every_length_to_300_in_two_pieces_split_anywhere_is_right()
+    public void Every_length_to_300_hashes_correctly_at_any_split_point()
     {
         var data = RandomBytes(new Random(Seed), 300);
         for (var length = 0; length <= data.Length; length++)
@@ -54,7 +54,7 @@ public sealed class Md5DigestTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(WidthNames))]
-    public async Task Many_bodies_at_once_in_pieces_of_any_length_are_each_right(string width)
+    public async Task Concurrent_bodies_in_pieces_of_any_length_hash_correctly(string width)
     {
         output.WriteLine(Seed.ToString(CultureInfo.InvariantCulture));
         foreach (var processors in new[] { 1, 4 })
@@ -72,11 +72,11 @@ public sealed class Md5DigestTests(ITestOutputHelper output)
     [Theory]
     [InlineData("eight lanes", 8)]
     [InlineData("sixteen lanes", 16)]
-    public async Task As_many_as_there_are_lanes_wait_for_nobody(string width, int lanes)
+    public async Task Hashing_starts_without_waiting_when_all_lanes_are_filled(string width, int lanes)
     {
         if (!WidthNames.Any(row => row.Data == width))
         {
-            // Another processor's.
+            // This CPU does not support the width.
             return;
         }
 
@@ -94,7 +94,7 @@ public sealed class Md5DigestTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(VectorNames))]
-    public async Task A_piece_waits_for_others_no_longer_than_a_moment_and_the_next_ones_not_at_all(string width)
+    public async Task A_piece_waits_only_briefly_for_other_lanes_and_later_pieces_do_not_wait(string width)
     {
         var time = new ObservedTimeProvider();
         var batches = Widths[width](time, 1);
@@ -118,7 +118,7 @@ public sealed class Md5DigestTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(VectorNames))]
-    public void Nobody_waits_while_every_body_can_have_a_processor(string width)
+    public void No_body_waits_while_there_are_enough_processors(string width)
     {
         var batches = Widths[width](new ObservedTimeProvider(), 4);
         var data = RandomBytes(new Random(Seed), 100_000);
@@ -129,7 +129,7 @@ public sealed class Md5DigestTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(VectorNames))]
-    public async Task A_body_that_is_given_up_is_not_waited_for(string width)
+    public async Task An_abandoned_body_does_not_delay_others(string width)
     {
         var batches = Widths[width](new ObservedTimeProvider(), 1);
         var data = RandomBytes(new Random(Seed), 100_000);
@@ -141,7 +141,7 @@ public sealed class Md5DigestTests(ITestOutputHelper output)
         digests[1].Finish().ShouldBe(MD5.HashData(data));
     }
 
-    // Each has begun, as a body has that is in the midst of its bytes.
+    // Each digest has already started, like a body in the middle of an upload.
     private static Md5Digest[] Open(Md5Batcher batches, int count)
     {
         var digests = Enumerable.Range(0, count).Select(_ => new Md5Digest(batches)).ToArray();
@@ -149,7 +149,7 @@ public sealed class Md5DigestTests(ITestOutputHelper output)
         return digests;
     }
 
-    // The buffer is filled anew for each piece, as an upload's is.
+    // The buffer is reused for each piece, as in an upload.
     private static async Task HashAsync(Md5Batcher batches, Random random)
     {
         using var digest = new Md5Digest(batches);

@@ -10,7 +10,7 @@ public sealed class MultipartChecksumTests
     [InlineData("CRC32")]
     [InlineData("CRC32C")]
     [InlineData("CRC64NVME")]
-    public void A_full_object_checksum_is_that_of_one_upload_of_the_same_bytes(string name)
+    public void A_full_object_checksum_equals_that_of_a_single_upload_of_the_same_bytes(string name)
     {
         var algorithm = ChecksumAlgorithms.ParseName(name);
         var random = new Random(7);
@@ -32,7 +32,7 @@ public sealed class MultipartChecksumTests
     [InlineData("CRC32C")]
     [InlineData("SHA1")]
     [InlineData("SHA256")]
-    public void A_composite_checksum_is_that_of_the_parts_checksums(string name)
+    public void A_composite_checksum_is_the_checksum_of_the_part_checksums(string name)
     {
         var algorithm = ChecksumAlgorithms.ParseName(name);
         var first = RunningChecksum.Compute(algorithm, "first"u8);
@@ -53,7 +53,7 @@ public sealed class MultipartChecksumTests
     }
 
     [Fact]
-    public void A_part_with_a_checksum_of_another_length_is_a_mistake_of_ours()
+    public void A_part_checksum_of_the_wrong_length_is_an_internal_error()
     {
         using var checksum = new MultipartChecksum(ChecksumAlgorithm.Crc32, ChecksumType.FullObject);
         Should.Throw<ArgumentException>(() => checksum.Append(new byte[8], 1));

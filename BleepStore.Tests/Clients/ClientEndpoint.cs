@@ -3,7 +3,7 @@ using BleepStore.Tests.Processes;
 namespace BleepStore.Tests.Clients;
 
 /// <summary>
-/// The store that client tests speak to: a server process of this build, or what <c>BLEEPSTORE_TEST_ENDPOINT</c>,
+/// The store that client tests use: a server process of this build, or the one that <c>BLEEPSTORE_TEST_ENDPOINT</c>,
 /// <c>BLEEPSTORE_TEST_ACCESS_KEY</c> and <c>BLEEPSTORE_TEST_SECRET_KEY</c> name.
 /// </summary>
 internal sealed class ClientEndpoint : IAsyncDisposable
@@ -17,7 +17,7 @@ internal sealed class ClientEndpoint : IAsyncDisposable
         Certificate = certificate;
     }
 
-    /// <summary>Null where the endpoint is not ours.</summary>
+    /// <summary>Null if the endpoint is external.</summary>
     public ServerProcess? Server { get; }
 
     public Uri Url { get; }

@@ -3,12 +3,12 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Clients;
 
-/// <summary>One client against one store: its directory, its environment (nobody's real settings), its steps run one by one.</summary>
+/// <summary>Runs one client's steps against one store, in its own directory and an isolated environment.</summary>
 internal sealed class ClientRun : IAsyncDisposable
 {
     private const string Directories = "/usr/local/bin:/usr/bin:/bin";
 
-    // Runs may share a store that is not ours, so each has a bucket of its own.
+    // Runs may share an external store, so each has its own bucket.
     private static int _runs;
 
     private readonly Client _client;
@@ -53,7 +53,7 @@ internal sealed class ClientRun : IAsyncDisposable
         }
     }
 
-    /// <summary>Runs a step; a failure names it and shows what the client and the server said.</summary>
+    /// <summary>Runs a step. A failure names the step and shows the client and server output.</summary>
     public async Task<ToolResult> RunAsync(ClientStep step, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var command = new ToolCommand("/bin/bash", "-c", $". \"$SCRIPTS/prelude.sh\"\n{_client.Prelude}\n{step.Script}", step.Name)
@@ -74,7 +74,7 @@ internal sealed class ClientRun : IAsyncDisposable
         }
     }
 
-    /// <summary>Lines of our server's access log that tell of an internal error; 501 is an answer, not an error.</summary>
+    /// <summary>Returns the access log lines that report an internal error. Status 501 does not count as one.</summary>
     public IReadOnlyList<string> ServerErrors() =>
         [.. (_endpoint.Server?.Log.Lines ?? []).Where(line => line.Contains(" status=5", StringComparison.Ordinal)
             && !line.Contains(" status=501", StringComparison.Ordinal))];
@@ -90,7 +90,7 @@ internal sealed class ClientRun : IAsyncDisposable
 
     private static Dictionary<string, string> BareEnvironment(string root) => new()
     {
-        // The system's programs first: what a developer's version manager puts before them is not what is tested here.
+        // Prefer the system's programs to those of a developer's version manager.
         ["PATH"] = Environment.GetEnvironmentVariable("PATH") is { Length: > 0 } path ? $"{Directories}:{path}" : Directories,
         ["HOME"] = Path.Combine(root, "home"),
         ["TMPDIR"] = Path.Combine(root, "work"),
@@ -118,7 +118,7 @@ internal sealed class ClientRun : IAsyncDisposable
         environment["AWS_CONFIG_FILE"] = Path.Combine(_root, "home", "aws-config");
         environment["AWS_SHARED_CREDENTIALS_FILE"] = Path.Combine(_root, "home", "aws-credentials");
         environment["AWS_EC2_METADATA_DISABLED"] = "true";
-        // An answer that the server gets wrong must fail the step, not be tried again.
+        // An incorrect response must fail the step instead of being retried.
         environment["AWS_MAX_ATTEMPTS"] = "1";
         environment["AWS_PAGER"] = "";
         if (_endpoint.Certificate is { } certificate)

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace BleepStore.Tests.Clients;
 
-/// <summary>The clients that BleepStore is tried with.</summary>
+/// <summary>The clients that BleepStore is tested with.</summary>
 internal static class ClientTable
 {
     public static IReadOnlyList<Client> Clients { get; } =
@@ -64,7 +64,7 @@ internal static class ClientTable
         step() { /usr/bin/python3 "$SCRIPTS/boto3_steps.py" "$@"; }
         """;
 
-    // As root without the right to mount, as in many containers, nobody can; others mount by a program of the system.
+    // Root cannot mount without CAP_SYS_ADMIN, which many containers lack. Other users mount through a system helper program.
     private static bool MayMount()
     {
         const int SystemAdministration = 21;

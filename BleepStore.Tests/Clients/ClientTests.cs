@@ -8,7 +8,7 @@ public sealed class ClientTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(10);
 
-    // Later steps often fail for an earlier one's failure; with a server that is known to differ it still helps to see them all.
+    // Later steps often fail because an earlier one did, but seeing all results helps with a server that is known to differ.
     private static bool KeepsGoing => Environment.GetEnvironmentVariable("BLEEPSTORE_TEST_KEEP_GOING") == "1";
 
     /// <summary>Every client, or those that <c>BLEEPSTORE_TEST_CLIENTS</c> names, separated by commas.</summary>

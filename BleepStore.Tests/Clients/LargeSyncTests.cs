@@ -4,7 +4,7 @@ using System.Globalization;
 namespace BleepStore.Tests.Clients;
 
 /// <summary>
-/// The main promise, seen through the client that most people use: <c>aws s3 sync</c> of a real tree up and down is byte-identical.
+/// Uploading and downloading a directory tree with <c>aws s3 sync</c> preserves every byte.
 /// 200 files and 60 MiB; 2,000 files and 1 GiB with <c>BLEEPSTORE_LONG=1</c>.
 /// </summary>
 public sealed class LargeSyncTests(ITestOutputHelper output)

@@ -4,8 +4,8 @@ using BleepStore.Tests.Crash;
 namespace BleepStore.Tests.Cluster;
 
 /// <summary>
-/// Machines of a cluster are killed in turn while clients write through all of them, and every third one comes back without anything that it had. What one machine
-/// acknowledged is read through the others. <c>BLEEPSTORE_LONG=1</c> kills 200 times.
+/// Kills cluster nodes in turn while clients write through all of them. Every third node restarts with no data. Writes that one node
+/// acknowledged are read through the other nodes. <c>BLEEPSTORE_LONG=1</c> kills 200 times.
 /// </summary>
 public sealed class ClusterKillTests(ITestOutputHelper output)
 {
@@ -13,7 +13,7 @@ public sealed class ClusterKillTests(ITestOutputHelper output)
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    /// <summary>Without a majority nothing is read that could be past, unless a request says that this will do.</summary>
+    /// <summary>Without a quorum, reads fail unless the request accepts stale results.</summary>
     private static async Task ShouldReadItsOwnCopyAloneAsync(ThreeNodeCluster cluster)
     {
         using var client = new CrashClient { Endpoint = cluster.Servers[0].S3Url };
@@ -26,7 +26,7 @@ public sealed class ClusterKillTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Killed_and_emptied_machines_lose_nothing_that_was_acknowledged()
+    public async Task Killed_and_wiped_nodes_lose_no_acknowledged_writes()
     {
         await using var cluster = await ThreeNodeCluster.StartAsync(Token);
         var clients = cluster.Servers.Select(server => new CrashClient { Endpoint = server.S3Url }).ToArray();
@@ -41,7 +41,7 @@ public sealed class ClusterKillTests(ITestOutputHelper output)
             if (victim == 2)
                 Directory.Delete(cluster.FolderOf(victim), recursive: true);
 
-            // The others go on without it.
+            // The other nodes keep serving.
             await crowd.WaitForAsync(40);
             await crowd.EndAsync();
             Directory.CreateDirectory(cluster.FolderOf(victim));

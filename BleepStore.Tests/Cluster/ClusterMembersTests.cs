@@ -10,7 +10,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Cluster;
 
-/// <summary>Machines come and go by the commands that users have, while clients write; the first one brings the store that it served alone.</summary>
+/// <summary>Adds and removes nodes with the CLI while clients write. The first node starts from a standalone store.</summary>
 public sealed class ClusterMembersTests(TestServerFixture upstream) : IAsyncLifetime, IClassFixture<TestServerFixture>
 {
     private const int Machines = 3;
@@ -36,7 +36,7 @@ public sealed class ClusterMembersTests(TestServerFixture upstream) : IAsyncLife
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_store_of_one_machine_becomes_that_of_three_loses_its_first_and_nothing_else(bool hasOwnEtcd)
+    public async Task Converted_single_node_survives_loss_of_the_original_node(bool hasOwnEtcd)
     {
         ThreeNodeCluster.RequireEtcd();
         _etcd = hasOwnEtcd ? null : await EtcdServer.StartForClusterAsync();
@@ -48,7 +48,7 @@ public sealed class ClusterMembersTests(TestServerFixture upstream) : IAsyncLife
         await WriteAsync(crowd, 60);
         await first.StopAsync(Token);
 
-        // Alone it takes its store along, packed and inline objects, too.
+        // The conversion keeps the node's store, including packed and inline objects.
         await first.RestartAsync(Token, options => options with { Environment = SettingsOf(0, [0]) });
         SetEndpoints(clients, first.S3Url, first.S3Url, first.S3Url);
         await crowd.VerifyAsync(Token);
@@ -65,7 +65,7 @@ public sealed class ClusterMembersTests(TestServerFixture upstream) : IAsyncLife
 
         (await RunAsync("status")).ShouldContain("\"zone\": \"rack-2\"");
 
-        // The second asks for it, since no machine takes itself out.
+        // The second node sends the request, because a node cannot remove itself.
         await TestTimeout.UntilAsync(async () => await CountVotersAsync() == Machines);
         crowd.Start(Token);
         SetEndpoints(clients, _servers[1].S3Url, _servers[2].S3Url, _servers[1].S3Url);
@@ -79,7 +79,7 @@ public sealed class ClusterMembersTests(TestServerFixture upstream) : IAsyncLife
     }
 
     [Fact]
-    public async Task A_machine_that_is_added_counts_for_a_majority_also_where_a_provider_has_the_bytes()
+    public async Task An_added_node_counts_toward_the_quorum_with_an_external_storage_backend()
     {
         ThreeNodeCluster.RequireEtcd();
         await upstream.Server.Client.PutBucketAsync("blobs", Token);
@@ -156,7 +156,7 @@ public sealed class ClusterMembersTests(TestServerFixture upstream) : IAsyncLife
         return status.RootElement.GetProperty("nodes").EnumerateArray().Count(node => node.GetProperty("state").GetString() is "leader" or "follower");
     }
 
-    /// <summary>Runs a command of <c>cluster</c> as a user does, by the last machine that serves.</summary>
+    /// <summary>Runs a <c>cluster</c> command against the last running node.</summary>
     private async Task<string> RunAsync(string verb, params string[] arguments)
     {
         await using var output = new StringWriter();

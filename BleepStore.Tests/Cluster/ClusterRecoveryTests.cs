@@ -4,7 +4,7 @@ using BleepStore.Tests.Crash;
 
 namespace BleepStore.Tests.Cluster;
 
-/// <summary>Most machines are gone for good: one goes on with what it has, and others join it again.</summary>
+/// <summary>After most nodes have permanently failed, one node recovers from its own data and other nodes rejoin it.</summary>
 public sealed class ClusterRecoveryTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -12,7 +12,7 @@ public sealed class ClusterRecoveryTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task What_one_machine_has_is_enough_to_go_on(bool isLogLost)
+    public async Task A_cluster_recovers_from_one_surviving_node(bool isLogLost)
     {
         await using var cluster = await ThreeNodeCluster.StartAsync(Token);
         var clients = cluster.Servers.Select(server => new CrashClient { Endpoint = server.S3Url }).ToArray();

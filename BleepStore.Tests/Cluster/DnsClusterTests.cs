@@ -5,7 +5,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Cluster;
 
-/// <summary>Servers that know a name and no other machine make a cluster. The name stands in a hosts file that they alone see.</summary>
+/// <summary>Servers form a cluster from a DNS name alone. The name is in a hosts file that only they see.</summary>
 public sealed class DnsClusterTests : IAsyncLifetime
 {
     private const int Machines = 3;
@@ -24,7 +24,7 @@ public sealed class DnsClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_name_is_all_that_machines_need()
+    public async Task Nodes_form_a_cluster_from_a_DNS_name()
     {
         ThreeNodeCluster.RequireEtcd();
         var hosts = Path.Combine(_data.FullName, "hosts");

@@ -9,7 +9,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Cluster;
 
-/// <summary>Machines that know nothing but a name in DNS find each other.</summary>
+/// <summary>Nodes discover each other through a DNS name.</summary>
 public sealed class DnsDiscoveryTests : IAsyncLifetime
 {
     private static readonly IPAddress[] Addresses = [.. Enumerable.Range(1, 3).Select(last => IPAddress.Parse($"127.0.0.{last}"))];
@@ -32,7 +32,7 @@ public sealed class DnsDiscoveryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Each_finds_the_others_as_soon_as_all_are_there()
+    public async Task Nodes_discover_each_other_once_all_are_running()
     {
         await StartAsync(0);
         await StartAsync(1);
@@ -46,7 +46,7 @@ public sealed class DnsDiscoveryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task One_that_is_part_of_a_cluster_is_enough()
+    public async Task Finding_one_cluster_member_is_enough()
     {
         await StartAsync(0);
         await StartAsync(1, isNew: false);
@@ -55,7 +55,7 @@ public sealed class DnsDiscoveryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_name_that_leads_nowhere_yet_is_asked_again()
+    public async Task An_unresolved_name_is_retried()
     {
         _known = [];
         for (var machine = 0; machine < 3; machine++)

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Cluster;
 
-/// <summary>Who takes part in a cluster is a list in an etcd that somebody else runs, here a real one.</summary>
+/// <summary>Cluster membership stored in an external etcd. The tests use a real etcd.</summary>
 public sealed class ExternalEtcdMembershipTests : IAsyncLifetime
 {
     private static readonly ClusterPeer[] Peers = [.. "abcdefg".Select(static (id, index) => new ClusterPeer(id.ToString(), "10.0.0." + (char)('1' + index), 9100))];
@@ -31,7 +31,7 @@ public sealed class ExternalEtcdMembershipTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Machines_that_start_at_once_make_one_cluster_and_one_that_comes_back_is_the_same()
+    public async Task Nodes_that_start_concurrently_form_one_cluster_and_a_restarted_node_keeps_its_identity()
     {
         var all = await Task.WhenAll(Peers.Select(peer => JoinAsync(peer, Peers)));
         var members = (await all[0].FindAsync(Token))!.Value;
@@ -45,7 +45,7 @@ public sealed class ExternalEtcdMembershipTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_machine_has_to_be_let_in_learns_first_and_ends_when_it_is_taken_out()
+    public async Task A_node_must_be_added_starts_as_a_learner_and_stops_when_removed()
     {
         var first = await JoinAsync(Peers[0], [Peers[0]]);
         (await RefusalAsync(Peers[1], [Peers[1]])).ShouldContain("bleepstore cluster add 10.0.0.2:9100");
@@ -69,7 +69,7 @@ public sealed class ExternalEtcdMembershipTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_emptied_machine_is_a_new_one_and_whoever_still_runs_in_its_place_ends()
+    public async Task A_wiped_node_joins_as_a_new_member_and_its_old_instance_stops()
     {
         var machines = await Task.WhenAll(Peers[..3].Select(peer => JoinAsync(peer, Peers[..3])));
         var former = (await machines[0].FindAsync(Token))!.Value[2];
@@ -84,7 +84,7 @@ public sealed class ExternalEtcdMembershipTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_store_of_its_own_makes_a_cluster_anew_until_all_of_it_is_there_but_takes_no_other_ones_place()
+    public async Task An_incomplete_conversion_starts_over_but_does_not_replace_another_cluster()
     {
         var first = await JoinAsync(Peers[0], [Peers[0]], bringsStore: true);
         await PutAsync("bleepstore-cluster/log/commit");
@@ -96,7 +96,7 @@ public sealed class ExternalEtcdMembershipTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_etcd_that_lost_the_cluster_is_not_believed()
+    public async Task An_etcd_that_lost_the_cluster_data_is_rejected()
     {
         (await RefusalAsync(Peers[0], Peers[..3], hasBlobs: true)).ShouldContain("Restore etcd from a backup");
         (await CountAsync("bleepstore-cluster/")).ShouldBe(0);
@@ -104,7 +104,7 @@ public sealed class ExternalEtcdMembershipTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_etcd_that_others_use_is_refused()
+    public async Task An_etcd_shared_with_other_applications_is_rejected()
     {
         await PutAsync("registry/pods/web");
         (await RefusalAsync(Peers[0], [])).ShouldBe("Cannot join the cluster yet. A cluster requires a dedicated etcd, but the one at cluster.etcd.endpoints contains the unrelated key registry/pods/web.");
@@ -112,7 +112,7 @@ public sealed class ExternalEtcdMembershipTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_etcd_that_takes_no_large_requests_is_refused()
+    public async Task An_etcd_with_a_small_request_limit_is_rejected()
     {
         await using var small = await EtcdServer.StartAsync();
         (await RefusalAsync(Peers[0], [], etcd: small)).ShouldContain("--max-request-bytes 16777216");
@@ -125,7 +125,7 @@ public sealed class ExternalEtcdMembershipTests : IAsyncLifetime
         return membership;
     }
 
-    /// <summary>What a machine says that waits.</summary>
+    /// <summary>Returns the message of a waiting node.</summary>
     private async Task<string> RefusalAsync(ClusterPeer self, ClusterPeer[] configured, bool hasBlobs = false, bool bringsStore = false, EtcdServer? etcd = null)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(Token);

@@ -3,7 +3,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Cluster;
 
-/// <summary>Three processes with folders of their own that serve one store together, each with its etcd.</summary>
+/// <summary>Three server processes that serve one store, each with its own directory and etcd.</summary>
 internal sealed class ThreeNodeCluster : IAsyncDisposable
 {
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("bleepstore-cluster-");
@@ -19,13 +19,13 @@ internal sealed class ThreeNodeCluster : IAsyncDisposable
         for (var index = 0; index < 3; index++)
             Directory.CreateDirectory(machines.FolderOf(index));
 
-        // None is ready before a majority is.
+        // No node is ready until a quorum is running.
         machines.Servers = await Task.WhenAll(Enumerable.Range(0, 3).Select(index => ServerProcess.StartAsync(
             new ServerProcessOptions { DataDirectory = machines.FolderOf(index), Environment = machines.SettingsOf(index) }, cancellationToken)));
         return machines;
     }
 
-    /// <summary>Skips the test where there is none.</summary>
+    /// <summary>Skips the test if etcd is not installed.</summary>
     public static void RequireEtcd()
     {
         if (!File.Exists("/usr/bin/etcd"))
@@ -34,7 +34,7 @@ internal sealed class ThreeNodeCluster : IAsyncDisposable
 
     public string FolderOf(int machine) => Path.Combine(_data.FullName, string.Create(CultureInfo.InvariantCulture, $"n{machine}"));
 
-    /// <summary>Where the others reach a machine.</summary>
+    /// <summary>The peer address of a node.</summary>
     public string AddressOf(int machine) => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{_ports[machine]}");
 
     public async ValueTask DisposeAsync()
@@ -44,7 +44,7 @@ internal sealed class ThreeNodeCluster : IAsyncDisposable
         _data.Delete(recursive: true);
     }
 
-    /// <summary>The environment of a machine's server.</summary>
+    /// <summary>The environment variables of a node's server.</summary>
     public Dictionary<string, string?> SettingsOf(int machine)
     {
         var settings = new Dictionary<string, string?>

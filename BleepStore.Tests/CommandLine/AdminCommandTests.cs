@@ -5,7 +5,7 @@ using BleepStore.Tests.QueryApi;
 
 namespace BleepStore.Tests.CommandLine;
 
-/// <summary>The commands that ask a running server: <c>bleepstore user …</c>, <c>group …</c> and <c>key …</c>.</summary>
+/// <summary>The commands that call a running server: <c>bleepstore user …</c>, <c>group …</c> and <c>key …</c>.</summary>
 public sealed class AdminCommandTests
 {
     [Theory]
@@ -46,7 +46,7 @@ public sealed class AdminCommandTests
     }
 
     [Fact]
-    public async Task What_the_server_refuses_is_one_line_and_ends_with_1()
+    public async Task A_server_rejection_prints_one_line_and_exits_1()
     {
         await using var server = await TestServer.StartAsync(_ => { });
 

@@ -7,7 +7,7 @@ namespace BleepStore.Tests.CommandLine;
 public sealed class BucketCommandTests
 {
     [Fact]
-    public async Task Buckets_are_made_listed_and_deleted_from_the_command_line()
+    public async Task Buckets_are_created_listed_and_deleted_from_the_command_line()
     {
         await using var server = await TestServer.StartAsync(_ => { });
         (await RunAsync("create", "photos")).ShouldBe((0, "{\"name\":\"photos\"}", ""));

@@ -2,7 +2,7 @@ using BleepStore.Api.Server.CommandLine;
 
 namespace BleepStore.Tests.CommandLine;
 
-/// <summary>What a user sees of the command before it serves: help, version, and one line and an exit code for every mistake.</summary>
+/// <summary>Help, version, and the one-line message and exit code for each usage error.</summary>
 public sealed class CommandLineAppTests
 {
     [Theory]
@@ -14,7 +14,7 @@ public sealed class CommandLineAppTests
     [InlineData("serve", "--prot")]
     [InlineData("serve", "--prot", "9000")]
     [InlineData("fsck", "/a", "--data", "/b")]
-    public async Task A_wrong_command_line_is_one_line_and_ends_with_2(params string[] arguments)
+    public async Task An_invalid_command_line_prints_one_line_and_exits_2(params string[] arguments)
     {
         var (exitCode, output, errors) = await RunAsync(arguments);
         exitCode.ShouldBe(2);
@@ -30,7 +30,7 @@ public sealed class CommandLineAppTests
     [InlineData("--log-format", "xml", "bleepstore: logging.format = xml (--log-format): must be text or json.")]
     [InlineData("--max-object-size", "0", "bleepstore: server.max_object_size = 0 (--max-object-size): must be a size from 1 to 5GiB")]
     [InlineData("--config", "/nowhere.yaml", "bleepstore: --config = /nowhere.yaml: no such file.")]
-    public async Task A_wrong_value_is_one_line_and_ends_with_2(string option, string value, string line)
+    public async Task An_invalid_value_prints_one_line_and_exits_2(string option, string value, string line)
     {
         foreach (var arguments in new[] { new[] { option, value }, ["serve", option, value], ["serve", $"{option}={value}"] })
         {
@@ -56,7 +56,7 @@ public sealed class CommandLineAppTests
     [InlineData("bleepstore: unknown command user lst; did you mean list? Available commands: list, create, show, delete, disable, enable, key, group, policy (see bleepstore user --help)", "user", "lst")]
     [InlineData("bleepstore: unknown command user policy frob. Available commands: list, put, delete, attach, detach (see bleepstore user policy --help)", "user", "policy", "frob")]
     [InlineData("bleepstore: key needs a command. Available commands: show, rotate (see bleepstore key --help)", "key")]
-    public async Task A_wrong_or_missing_verb_is_told_with_those_that_there_are(string line, params string[] arguments)
+    public async Task An_unknown_or_missing_verb_lists_the_available_verbs(string line, params string[] arguments)
     {
         var (exitCode, output, errors) = await RunAsync(arguments);
         exitCode.ShouldBe(2);

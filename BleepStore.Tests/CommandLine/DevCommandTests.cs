@@ -4,11 +4,11 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.CommandLine;
 
-/// <summary><c>bleepstore dev</c>: a cluster on this machine.</summary>
+/// <summary><c>bleepstore dev</c> runs a local cluster.</summary>
 public sealed class DevCommandTests
 {
     [Fact]
-    public async Task It_serves_and_keeps_its_secret_from_others()
+    public async Task The_dev_cluster_serves_requests_and_keeps_its_secret_private()
     {
         if (!File.Exists("/usr/bin/etcd"))
             TestRequirement.Missing("/usr/bin/etcd was not found. Install the etcd-server package.");

@@ -8,7 +8,7 @@ namespace BleepStore.Tests.CommandLine;
 public sealed class HealthCommandTests
 {
     [Fact]
-    public async Task Health_ends_with_0_while_the_server_serves_and_with_1_when_there_is_none()
+    public async Task Health_exits_0_while_the_server_runs_and_1_otherwise()
     {
         string url;
         await using (var server = await TestServer.StartAsync(_ => { }))
@@ -26,7 +26,7 @@ public sealed class HealthCommandTests
     }
 
     [Fact]
-    public async Task Commands_believe_the_certificate_of_the_configuration_and_no_other()
+    public async Task Commands_trust_only_the_configured_certificate()
     {
         using var own = new TemporaryDirectory();
         using var other = new TemporaryDirectory();

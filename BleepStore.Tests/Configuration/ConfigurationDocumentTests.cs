@@ -59,7 +59,7 @@ public sealed class ConfigurationDocumentTests
         (await RowsAsync()).Select(row => row[0]).Where(cell => cell.All(char.IsAsciiDigit)).ShouldBe(codes, ignoreOrder: true);
     }
 
-    /// <summary>What only one kind of broker has stands in docs/events.md.</summary>
+    /// <summary>Broker-specific keys are documented in docs/events.md.</summary>
     private static bool IsOfSink(string key)
         => key.StartsWith("queue.redis.", StringComparison.Ordinal) || (key.StartsWith("queue.targets[].", StringComparison.Ordinal) && key is not ("queue.targets[].name" or "queue.targets[].type" or "queue.targets[].accounts"));
 

@@ -3,7 +3,7 @@ using BleepStore.Api.Server.Configuration;
 
 namespace BleepStore.Tests.Configuration;
 
-/// <summary>Configuration files as people write and save them: they work, or a line names the place and the remedy.</summary>
+/// <summary>Handwritten configuration files either load or produce an error with the location and the fix.</summary>
 public sealed class ConfigurationFileTests
 {
     private static readonly Dictionary<string, string> Variables = new()
@@ -16,7 +16,7 @@ public sealed class ConfigurationFileTests
     };
 
     [Fact]
-    public void Variables_are_put_into_values_of_every_kind()
+    public void Environment_variables_are_expanded_in_values_of_every_type()
     {
         var options = Load("""
             server: {port: ${PORT}, domains: ["${DOMAINS}"], buckets: [${BUCKET:-one}, two], admin_port: ${FLAG}}
@@ -69,7 +69,7 @@ public sealed class ConfigurationFileTests
     [InlineData("auth:\n  secret_key: [secret12\n  access_key: ann", "P:2: invalid YAML: a bracket is not closed; put a value in quotes if it begins with a bracket.")]
     [InlineData("auth:\n  access_key: ann\n  secret_key: se: cret12",
         "P:3: invalid YAML: quote values that contain a colon and a space, and indent all keys of a section equally.")]
-    public void What_YAML_reads_otherwise_than_its_writer_is_told_with_its_line_and_without_its_value(string yaml, string line)
+    public void A_YAML_pitfall_is_reported_with_its_line_and_without_its_value(string yaml, string line)
     {
         using var file = new TemporaryFile(yaml);
         var expected = line.Replace("(F:", $"({Path.GetFileName(file.Path)}:", StringComparison.Ordinal).Replace("P:", file.Path + ":", StringComparison.Ordinal);

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Tests.Configuration;
 
 /// <summary>
-/// What a user writes into a file, a variable or a flag takes effect, or the start stops with a line that says what is wrong.
+/// A setting in a file, environment variable or flag takes effect, or startup fails with a one-line error.
 /// </summary>
 public sealed class ConfigurationLoaderTests
 {
@@ -91,7 +91,7 @@ public sealed class ConfigurationLoaderTests
     [InlineData("server: {host: 0.0.0.0}",
         "server.host = 0.0.0.0 (F:1): the well-known default credentials are accepted on loopback only; set auth.access_key and auth.secret_key "
         + "(BLEEPSTORE__AUTH__ACCESS_KEY, BLEEPSTORE__AUTH__SECRET_KEY), or auth.allow_default_credentials: true.")]
-    public void A_wrong_file_stops_the_start_with_one_clear_line(string yaml, string line)
+    public void An_invalid_file_fails_startup_with_one_clear_line(string yaml, string line)
     {
         using var file = new TemporaryFile(yaml);
         var lines = Should.Throw<ConfigurationException>(() => Load(file.Path)).Lines;
@@ -99,7 +99,7 @@ public sealed class ConfigurationLoaderTests
     }
 
     [Fact]
-    public void Every_fault_has_its_own_line_and_none_shows_a_secret()
+    public void Every_error_has_its_own_line_and_none_shows_a_secret()
     {
         using var file = new TemporaryFile("server: {port: x, hots: y}\nauth: {secret_key: 'sec ret'}");
         var exception = Should.Throw<ConfigurationException>(() => Load(file.Path));
@@ -112,7 +112,7 @@ public sealed class ConfigurationLoaderTests
     [InlineData("server: {port: 1, port: 2}", "invalid YAML")]
     [InlineData("server: {port: 1, PORT: 2}", "is given twice")]
     [InlineData("just text", "must contain sections")]
-    public void A_file_that_is_no_configuration_is_refused_with_its_line(string yaml, string reason)
+    public void A_malformed_file_is_rejected_with_its_line_number(string yaml, string reason)
     {
         using var file = new TemporaryFile(yaml);
         var line = Should.Throw<ConfigurationException>(() => Load(file.Path)).Lines.ShouldHaveSingleItem();
@@ -125,7 +125,7 @@ public sealed class ConfigurationLoaderTests
         => Should.Throw<ConfigurationException>(() => Load("/nowhere/at-all.yaml")).Lines.ShouldBe(["--config = /nowhere/at-all.yaml: no such file."]);
 
     [Fact]
-    public void Without_anything_the_documented_defaults_hold()
+    public void The_documented_defaults_apply_without_any_configuration()
     {
         var options = Load(file: null);
         options.Server.ShouldSatisfyAllConditions(
@@ -147,7 +147,7 @@ public sealed class ConfigurationLoaderTests
     }
 
     [Fact]
-    public void A_file_with_the_keys_of_other_capabilities_switched_off_works()
+    public void A_file_with_disabled_settings_for_other_features_is_accepted()
     {
         const string yaml = """
             server:
@@ -199,7 +199,7 @@ public sealed class ConfigurationLoaderTests
     }
 
     [Fact]
-    public void A_flag_wins_over_a_variable_over_the_file_over_the_addresses_of_the_platform()
+    public void Precedence_is_flag_then_environment_variable_then_file_then_platform_addresses()
     {
         using var file = new TemporaryFile("server: {port: 3}");
         var platform = new Dictionary<string, string> { ["ASPNETCORE_URLS"] = "http://127.0.0.1:4;http://127.0.0.1:5" };
@@ -218,7 +218,7 @@ public sealed class ConfigurationLoaderTests
     [InlineData("ASPNETCORE_URLS", "http://*:81")]
     [InlineData("HTTP_PORTS", "81;82")]
     [InlineData("ASPNETCORE_HTTP_PORTS", "81")]
-    public void Addresses_of_the_platform_on_all_interfaces_need_credentials(string variable, string value)
+    public void Platform_addresses_on_all_interfaces_require_credentials(string variable, string value)
     {
         var variables = new Dictionary<string, string> { [variable] = value };
         Should.Throw<ConfigurationException>(() => Load(file: null, variables)).Message.ShouldContain($"({variable}): the well-known default credentials");
@@ -251,7 +251,7 @@ public sealed class ConfigurationLoaderTests
     }
 
     [Fact]
-    public void The_admin_listener_is_as_strict_as_the_other()
+    public void The_admin_listener_is_as_strict_as_the_S3_listener()
     {
         var variables = new Dictionary<string, string> { ["BLEEPSTORE__SERVER__ADMIN_HOST"] = "0.0.0.0" };
         Should.Throw<ConfigurationException>(() => Load(file: null, variables)).Message.ShouldStartWith("server.admin_host = 0.0.0.0 (BLEEPSTORE__");
@@ -260,7 +260,7 @@ public sealed class ConfigurationLoaderTests
     }
 
     [Fact]
-    public void Variables_set_lists_by_index_and_whatever_their_case()
+    public void Environment_variables_set_lists_by_index_and_are_case_insensitive()
     {
         var options = Load(file: null, new()
         {
@@ -301,7 +301,7 @@ public sealed class ConfigurationLoaderTests
     [InlineData("s")]
     [InlineData("99999999999999999999d")]
     [InlineData("1000000d")]
-    public void What_is_no_duration_is_refused(string text) => Durations.TryParse(text, out _).ShouldBeFalse();
+    public void An_invalid_duration_is_rejected(string text) => Durations.TryParse(text, out _).ShouldBeFalse();
 
     [Theory]
     [InlineData("0", 0)]
@@ -325,7 +325,7 @@ public sealed class ConfigurationLoaderTests
     [InlineData("1.5GB")]
     [InlineData("9223372036854775808")]
     [InlineData("99999999TiB")]
-    public void What_is_no_size_is_refused(string text) => ByteSizes.TryParse(text, out _).ShouldBeFalse();
+    public void An_invalid_size_is_rejected(string text) => ByteSizes.TryParse(text, out _).ShouldBeFalse();
 
     private static BleepStoreOptions Load(string? file, Dictionary<string, string>? variables = null)
         => ConfigurationLoader.Load(file, variables ?? [], new Dictionary<string, SourcedValue>());

@@ -2,13 +2,13 @@ using BleepStore.Api.Server.Configuration;
 
 namespace BleepStore.Tests.Configuration;
 
-/// <summary>One folder says where a store lies, and a store that lies somewhere is found rather than replaced by an empty one.</summary>
+/// <summary>One directory sets the location of a store. An existing store is found instead of being replaced with an empty one.</summary>
 public sealed class DataDirectoryTests : IDisposable
 {
     private readonly DirectoryInfo _checkout = Directory.CreateTempSubdirectory("bleepstore-checkout-");
 
     [Fact]
-    public void Metadata_and_objects_lie_below_the_folder()
+    public void Metadata_and_objects_are_stored_in_the_data_directory()
     {
         var options = Load(("data", "/srv/data"));
         options.Metadata.SqlitePath.ShouldBe("/srv/data/metadata.db");
@@ -18,7 +18,7 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
-    public void A_place_of_its_own_wins_over_the_default_and_must_not_contradict_a_folder_that_is_named()
+    public void An_explicit_path_overrides_the_default_but_must_not_conflict_with_an_explicit_data_directory()
     {
         Load(("storage:local:root_dir", "/disk/objects")).Metadata.SqlitePath.ShouldBe("./data/metadata.db");
         Load(("data", "/srv/data"), ("metadata:sqlite:path", "/srv/data/../data/metadata.db")).Storage.LocalRoot.ShouldBe("/srv/data/objects");
@@ -46,7 +46,7 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
-    public void Of_two_stores_it_is_told_which_is_opened_and_how_to_choose()
+    public void With_two_stores_the_message_names_the_opened_one_and_how_to_choose()
     {
         MakeStore("BleepStore.Api/data");
         MakeStore("data");

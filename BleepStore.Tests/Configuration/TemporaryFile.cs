@@ -1,6 +1,6 @@
 namespace BleepStore.Tests.Configuration;
 
-/// <summary>A configuration file for the time of a test.</summary>
+/// <summary>A configuration file that exists for the duration of a test.</summary>
 internal sealed class TemporaryFile : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("bleepstore-configuration-");

@@ -5,7 +5,7 @@ using BleepStore.Tests.Repository;
 
 namespace BleepStore.Tests.Configuration;
 
-/// <summary>A variable that was meant for the server and has no effect does not stay unnoticed; those of others do.</summary>
+/// <summary>Unknown environment variables that are meant for the server cause a warning. Unrelated ones do not.</summary>
 public sealed class UnknownVariablesTests
 {
     [Theory]
@@ -17,7 +17,7 @@ public sealed class UnknownVariablesTests
     [InlineData("BLEEPSTORE_DATA", "BLEEPSTORE__DATA")]
     [InlineData("BLEEPSTORE_ROOTKEY", "BLEEPSTORE_ROOT_KEY")]
     [InlineData("BLEEPSTORE_AUTH_USERS_0_SECRET_KEY", "BLEEPSTORE__AUTH__USERS__0__SECRET_KEY")]
-    public void A_variable_without_effect_is_told_with_the_right_name(string name, string right)
+    public void The_warning_for_an_unknown_variable_suggests_the_correct_name(string name, string right)
         => Warnings((name, "a-value")).ShouldBe([$"the variable {name} has no effect; did you mean {right}?"]);
 
     [Theory]
@@ -33,7 +33,7 @@ public sealed class UnknownVariablesTests
     public void Known_and_foreign_variables_are_left_alone(string name, string value) => Warnings((name, value)).ShouldBeEmpty();
 
     [Fact]
-    public void The_variables_of_the_guide_for_contributors_are_known()
+    public void The_variables_in_the_contributor_guide_are_known()
     {
         var guide = File.ReadAllText(RepositoryFiles.Absolute("CONTRIBUTING.md"));
         var names = Regex.Matches(guide, "BLEEPSTORE_[A-Z]+(_[A-Z]+)*", RegexOptions.ExplicitCapture, TimeSpan.FromSeconds(10)).Select(match => match.Value).Distinct().ToArray();
@@ -42,11 +42,11 @@ public sealed class UnknownVariablesTests
     }
 
     [Fact]
-    public void A_placeholder_that_nobody_filled_is_noticed()
+    public void An_unexpanded_placeholder_is_detected()
         => Warnings(("BLEEPSTORE__AUTH__SECRET_KEY", "${S3_SECRET_KEY}")).ShouldHaveSingleItem().ShouldStartWith("BLEEPSTORE__AUTH__SECRET_KEY contains a placeholder");
 
     [Fact]
-    public void It_is_told_with_the_fault_that_it_leads_to()
+    public void The_warning_is_included_in_a_resulting_configuration_error()
         => Should.Throw<ConfigurationException>(() => Warnings(("BLEEPSTORE_AUTH_SECRET_KEY", "my-own-secret"), ("BLEEPSTORE__SERVER__HOST", "0.0.0.0")))
             .Lines[^1].ShouldBe("the variable BLEEPSTORE_AUTH_SECRET_KEY has no effect; did you mean BLEEPSTORE__AUTH__SECRET_KEY?");
 

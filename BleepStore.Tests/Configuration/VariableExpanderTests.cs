@@ -41,7 +41,7 @@ public sealed class VariableExpanderTests
     [InlineData("$name", "$name")]
     [InlineData("$1.50$", "$1.50$")]
     [InlineData("plain", "plain")]
-    public void A_value_is_what_compose_makes_of_it(string written, string expected)
+    public void Values_expand_as_in_Compose(string written, string expected)
         => new VariableExpander(Variables).Expand(written).ShouldBe((expected, null));
 
     [Theory]
@@ -51,7 +51,7 @@ public sealed class VariableExpanderTests
     [InlineData("${EMPTY:?}", "the variable EMPTY is empty.")]
     [InlineData("${EMPTY:?say who}", "the variable EMPTY is empty: say who")]
     [InlineData("${MISSING:-${GONE}}", "the variable GONE is not set; set it, give a default (${GONE:-default}), or write $$ for a dollar sign.")]
-    public void What_is_not_set_is_named(string written, string fault) => new VariableExpander(Variables).Expand(written).Fault.ShouldBe(fault);
+    public void An_unset_variable_is_named(string written, string fault) => new VariableExpander(Variables).Expand(written).Fault.ShouldBe(fault);
 
     [Theory]
     [InlineData("s3cret${")]
@@ -60,7 +60,7 @@ public sealed class VariableExpanderTests
     [InlineData("s3cret${aws:username}")]
     [InlineData("s3cret${1ST}")]
     [InlineData("s3cret${NAME/a/b}")]
-    public void What_is_no_variable_is_refused_without_its_text(string written)
+    public void An_invalid_reference_is_rejected_without_revealing_its_text(string written)
     {
         var fault = new VariableExpander(Variables).Expand(written).Fault.ShouldNotBeNull();
         fault.ShouldStartWith("has a malformed placeholder");
@@ -68,6 +68,6 @@ public sealed class VariableExpanderTests
     }
 
     [Fact]
-    public void Defaults_within_defaults_have_an_end()
+    public void Nested_defaults_have_a_depth_limit()
         => new VariableExpander(Variables).Expand(string.Concat(Enumerable.Repeat("${A:-", 100_000)) + new string('}', 100_000)).Fault.ShouldNotBeNull();
 }

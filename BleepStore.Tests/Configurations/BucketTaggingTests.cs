@@ -27,7 +27,7 @@ public abstract class BucketTaggingTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Fifty_tags_are_taken_and_one_more_is_refused()
+    public async Task Fifty_tags_are_accepted_and_more_are_rejected()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var tags = Enumerable.Range(0, 51).Select(i => (i.ToString(CultureInfo.InvariantCulture), "x")).ToArray();
@@ -60,7 +60,7 @@ public abstract class BucketTaggingTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_document_needs_a_digest_of_any_kind_and_it_must_be_right()
+    public async Task A_document_requires_a_valid_digest_of_any_kind()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var body = Encoding.UTF8.GetBytes(Tags(("a", "b")));
@@ -74,7 +74,7 @@ public abstract class BucketTaggingTests(ApiHost fixture)
     [InlineData("GET")]
     [InlineData("PUT")]
     [InlineData("DELETE")]
-    public async Task Only_the_owner_may(string method)
+    public async Task Only_the_owner_can_access_bucket_tags(string method)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host, S3TestHost.Alice);
         var answer = method switch

@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Configurations;
 
-/// <summary>What browsers are told: preflights, answers and errors, by the bucket's rules.</summary>
+/// <summary>CORS headers on preflight, success and error responses, according to the bucket's rules.</summary>
 public sealed class CorsTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>
 {
     private const string Rules =
@@ -22,7 +22,7 @@ public sealed class CorsTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHo
     [InlineData("https://.wild.example", "DELETE", "", "https://.wild.example", "PUT, DELETE", "true", null)]
     [InlineData("http://anybody", "HEAD", "", "*", "HEAD", null, null)]
     [InlineData("null", "HEAD", "", "*", "HEAD", null, null)]
-    public async Task A_preflight_that_fits_a_rule_is_answered_without_credentials(
+    public async Task A_preflight_that_matches_a_rule_succeeds_without_credentials(
         string origin, string method, string headers, string allowed, string methods, string? credentials, string? maxAge)
     {
         var bucket = await CreateAsync();
@@ -50,7 +50,7 @@ public sealed class CorsTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHo
     [InlineData("https://a.wild.example.evil", "PUT", "")]
     [InlineData("http://a.wild.example", "PUT", "")]
     [InlineData("http://anybody", "HEAD", "x-amz-date")]
-    public async Task A_preflight_that_fits_no_rule_is_403(string origin, string method, string headers)
+    public async Task A_preflight_that_matches_no_rule_returns_403(string origin, string method, string headers)
     {
         var bucket = await CreateAsync();
         var answer = await PreflightAsync(bucket, "key", origin, method, headers);
@@ -62,7 +62,7 @@ public sealed class CorsTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHo
     }
 
     [Fact]
-    public async Task A_preflight_that_does_not_say_what_it_asks_is_400()
+    public async Task An_incomplete_preflight_returns_400()
     {
         var bucket = await CreateAsync();
         (await bucket.SendAsItIsAsync(bucket.Request("OPTIONS", "key"))).ShouldRefuse(400, "BadRequest");
@@ -72,7 +72,7 @@ public sealed class CorsTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHo
     }
 
     [Fact]
-    public async Task Without_rules_a_preflight_is_403_and_answers_say_nothing()
+    public async Task Without_rules_a_preflight_returns_403_and_responses_have_no_CORS_headers()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var answer = await PreflightAsync(bucket, "key", "http://exact.example", "GET", "");
@@ -94,7 +94,7 @@ public sealed class CorsTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHo
     }
 
     [Fact]
-    public async Task Answers_and_errors_alike_carry_what_the_rule_allows()
+    public async Task Success_and_error_responses_carry_the_CORS_headers_of_the_rule()
     {
         var bucket = await CreateAsync();
         await bucket.PutAsync("key", "content");
@@ -115,7 +115,7 @@ public sealed class CorsTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHo
     }
 
     [Fact]
-    public async Task An_answer_to_who_may_not_see_it_says_nothing()
+    public async Task A_request_that_matches_no_rule_gets_no_CORS_headers()
     {
         var bucket = await CreateAsync();
         await bucket.PutAsync("key", "content");
@@ -139,7 +139,7 @@ public sealed class CorsTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHo
     [InlineData("<CORSRule><AllowedMethod>GET</AllowedMethod></CORSRule>", "MalformedXML")]
     [InlineData("<CORSRule><AllowedMethod>GET</AllowedMethod><AllowedOrigin>*</AllowedOrigin><MaxAgeSeconds>soon</MaxAgeSeconds></CORSRule>", "MalformedXML")]
     [InlineData("", "MalformedXML")]
-    public async Task Rules_that_cannot_be_are_refused(string rules, string code)
+    public async Task Invalid_rules_are_rejected(string rules, string code)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (await bucket.PutDocumentAsync("cors", $"<CORSConfiguration>{rules}</CORSConfiguration>")).ShouldRefuse(400, code);
@@ -147,14 +147,14 @@ public sealed class CorsTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHo
     }
 
     [Fact]
-    public async Task A_preflight_for_what_is_no_header_is_no_preflight()
+    public async Task A_preflight_with_an_invalid_header_name_returns_400()
     {
         var bucket = await CreateAsync();
         var refused = await PreflightAsync(bucket, "key", "http://exact.example", "GET", "invalid header");
         refused.ShouldRefuse(400, "BadRequest");
         refused.Element("Message").ShouldBe("Access-Control-Request-Headers \"invalid header\" contains invalid character.");
 
-        // As S3 does, what no browser sends is told before whether the bucket has rules.
+        // As in S3, a malformed preflight is rejected before the bucket's rules are checked.
         var other = await TestBucket.CreateAsync(fixture.Host);
         (await PreflightAsync(other, "key", "http://exact.example", "get", "")).Element("Message").ShouldBe("Invalid Access-Control-Request-Method: get");
         (await PreflightAsync(other, "key", "http://exact.example", "GET", "a(b)")).ShouldRefuse(400, "BadRequest");
@@ -162,7 +162,7 @@ public sealed class CorsTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHo
     }
 
     [Fact]
-    public async Task A_rule_may_tell_a_negative_age()
+    public async Task A_rule_may_have_a_negative_max_age()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         const string Rule = "<CORSRule><AllowedMethod>GET</AllowedMethod><AllowedOrigin>*</AllowedOrigin><MaxAgeSeconds>-100</MaxAgeSeconds></CORSRule>";
@@ -171,7 +171,7 @@ public sealed class CorsTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHo
     }
 
     [Fact]
-    public async Task A_hundred_rules_are_the_most()
+    public async Task At_most_a_hundred_rules_are_accepted()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         const string Rule = "<CORSRule><AllowedMethod>GET</AllowedMethod><AllowedOrigin>*</AllowedOrigin></CORSRule>";
@@ -180,7 +180,7 @@ public sealed class CorsTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHo
     }
 
     [Fact]
-    public async Task Default_origins_hold_where_a_bucket_has_no_rules_of_its_own()
+    public async Task Default_origins_apply_to_a_bucket_without_rules()
     {
         await using var host = await S3TestHost.StartAsync(
             configure: services => services.AddSingleton(new BleepStore.Api.Rules.Cors.DefaultOrigins(["https://*.example.com"])));

@@ -101,7 +101,7 @@ public sealed class DocumentRoundTripTests(DurableApiHost fixture) : IClassFixtu
 
     [Theory]
     [MemberData(nameof(Documents))]
-    public async Task A_document_is_absent_kept_shown_and_gone(string subresource, string absent, string sent, string? shown)
+    public async Task A_document_is_initially_absent_and_can_be_stored_read_and_deleted(string subresource, string absent, string sent, string? shown)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await ShouldBeAbsentAsync();
@@ -110,7 +110,7 @@ public sealed class DocumentRoundTripTests(DurableApiHost fixture) : IClassFixtu
         put.Body.ShouldBeEmpty();
         (await bucket.GetDocumentAsync(subresource)).Document().ShouldBe(Of(shown ?? sent));
 
-        // What was shown can be sent again.
+        // The response is valid input.
         (await bucket.PutDocumentAsync(subresource, Of(shown ?? sent))).Status.ShouldBe(200);
         (await bucket.GetDocumentAsync(subresource)).Document().ShouldBe(Of(shown ?? sent));
         if (absent.StartsWith("404", StringComparison.Ordinal))
@@ -142,7 +142,7 @@ public sealed class DocumentRoundTripTests(DurableApiHost fixture) : IClassFixtu
 
     [Theory]
     [MemberData(nameof(Operations))]
-    public void The_operations_of_a_subresource_have_the_names_of_AWS(string subresource, string get, string put, string? delete)
+    public void The_operations_of_a_subresource_use_the_AWS_names(string subresource, string get, string put, string? delete)
     {
         foreach (var (method, name) in new[] { ("GET", get), ("PUT", put), ("DELETE", delete) }.Where(pair => pair.Item2 is not null))
         {
@@ -154,7 +154,7 @@ public sealed class DocumentRoundTripTests(DurableApiHost fixture) : IClassFixtu
 
     [Theory]
     [MemberData(nameof(Operations))]
-    public async Task A_subresource_of_no_bucket_is_404_and_of_another_account_403(string subresource, string get, string put, string? delete)
+    public async Task A_subresource_returns_404_for_a_missing_bucket_and_403_for_another_account(string subresource, string get, string put, string? delete)
     {
         get.ShouldNotBe(put);
         var bucket = await TestBucket.CreateAsync(fixture.Host, S3TestHost.Alice);
@@ -172,7 +172,7 @@ public sealed class DocumentRoundTripTests(DurableApiHost fixture) : IClassFixtu
 
     [Theory]
     [MemberData(nameof(Operations))]
-    public async Task No_document_is_no_request(string subresource, string get, string put, string? delete)
+    public async Task An_empty_malformed_or_oversized_document_is_rejected(string subresource, string get, string put, string? delete)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (await bucket.PutDocumentAsync(subresource, "")).ShouldRefuse(400, "MissingRequestBodyError");
@@ -183,7 +183,7 @@ public sealed class DocumentRoundTripTests(DurableApiHost fixture) : IClassFixtu
     }
 
     [Fact]
-    public async Task Documents_outlive_each_other()
+    public async Task Changing_one_document_preserves_the_others()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutDocumentAsync("requestPayment", "<RequestPaymentConfiguration><Payer>Requester</Payer></RequestPaymentConfiguration>");

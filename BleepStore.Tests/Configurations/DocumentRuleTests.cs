@@ -69,7 +69,7 @@ public sealed class DocumentRuleTests(MemoryApiHost fixture) : IClassFixture<Mem
     public Task Words(string subresource, string root, string content) => ShouldRefuseAsync(subresource, root, content, "MalformedXML");
 
     [Fact]
-    public async Task Fifty_routing_rules_are_taken_and_one_more_is_refused()
+    public async Task Fifty_routing_rules_are_accepted_and_more_are_rejected()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         const string Rule = "<RoutingRule><Redirect><HostName>h</HostName></Redirect></RoutingRule>";
@@ -106,7 +106,7 @@ public sealed class DocumentRuleTests(MemoryApiHost fixture) : IClassFixture<Mem
     }
 
     [Fact]
-    public async Task Grants_on_logs_by_address_become_the_account()
+    public async Task Log_grants_by_email_address_resolve_to_the_account()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var grants = "<TargetGrants><Grant><Grantee xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\" xsi:type=\"AmazonCustomerByEmail\"><EmailAddress>alice@example.com</EmailAddress></Grantee>"
@@ -132,7 +132,7 @@ public sealed class DocumentRuleTests(MemoryApiHost fixture) : IClassFixture<Mem
     }
 
     [Fact]
-    public async Task Whoever_is_not_the_owner_of_a_bucket_whose_requesters_pay_must_say_that_they_do()
+    public async Task Callers_other_than_the_owner_must_acknowledge_Requester_Pays()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host, S3TestHost.Alice);
         await bucket.SendAsync(bucket.Request("PUT", "key").With("x-amz-acl", "public-read"), S3TestHost.Alice);

@@ -3,7 +3,7 @@ using BleepStore.Tests.Api;
 
 namespace BleepStore.Tests.Configurations;
 
-/// <summary>What PutBucketLifecycleConfiguration takes and refuses.</summary>
+/// <summary>Validation of PutBucketLifecycleConfiguration documents.</summary>
 public sealed class LifecycleDocumentTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>
 {
     private const string Head = "<Rule><ID>a</ID><Status>Enabled</Status><Filter/>";
@@ -46,7 +46,7 @@ public sealed class LifecycleDocumentTests(MemoryApiHost fixture) : IClassFixtur
     [InlineData(Head + "<Transition><Days>30</Days><StorageClass>ICE</StorageClass></Transition></Rule>", "MalformedXML")]
     [InlineData(Head + "<Transition><Days>-1</Days><StorageClass>GLACIER</StorageClass></Transition></Rule>", "InvalidArgument")]
     [InlineData(Head + "<Transition><StorageClass>GLACIER</StorageClass></Transition></Rule>", "MalformedXML")]
-    public async Task What_breaks_a_rule_is_refused(string rules, string code)
+    public async Task An_invalid_document_is_rejected(string rules, string code)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (await PutAsync(bucket, rules)).ShouldRefuse(code == "NotImplemented" ? 501 : 400, code);
@@ -67,7 +67,7 @@ public sealed class LifecycleDocumentTests(MemoryApiHost fixture) : IClassFixtur
     }
 
     [Fact]
-    public async Task A_thousand_rules_are_the_most()
+    public async Task At_most_a_thousand_rules_are_accepted()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         static string Rules(int count) => string.Concat(Enumerable.Range(0, count)
@@ -77,7 +77,7 @@ public sealed class LifecycleDocumentTests(MemoryApiHost fixture) : IClassFixtur
     }
 
     [Fact]
-    public async Task The_smallest_size_of_transitions_is_kept_with_the_rules()
+    public async Task The_minimum_transition_size_is_stored_with_the_rules()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (await PutAsync(bucket, Head + Days + "</Rule>")).Header("x-amz-transition-default-minimum-object-size").ShouldBe("all_storage_classes_128K");

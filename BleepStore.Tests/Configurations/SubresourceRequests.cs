@@ -19,7 +19,7 @@ internal static class SubresourceRequests
         request.Body = body;
         if (subresource == "notification")
         {
-            // The document is tried, not who stands behind its names.
+            // Only the document is under test, not the destinations that it names.
             request.With("x-amz-skip-destination-validation", "true");
         }
 
@@ -32,7 +32,7 @@ internal static class SubresourceRequests
     public static Task<RawResponse> DeleteDocumentAsync(this TestBucket bucket, string subresource, Credential? who = null)
         => bucket.SendAsync(bucket.Request("DELETE", query: subresource), who);
 
-    /// <summary>What is inside the XML declaration, with S3's namespace left out: what a test compares documents by.</summary>
+    /// <summary>Returns the document without its XML declaration and S3 namespace, for comparison.</summary>
     public static string Document(this RawResponse response)
     {
         response.Status.ShouldBe(200, response.Text);

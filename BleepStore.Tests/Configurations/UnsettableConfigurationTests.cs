@@ -3,7 +3,7 @@ using BleepStore.Tests.Api;
 namespace BleepStore.Tests.Configurations;
 
 /// <summary>
-/// What of a bucket cannot be set may still be asked for: GetBucketReplication, GetBucketAnalyticsConfiguration, ListBucketAnalyticsConfigurations,
+/// Bucket configurations that cannot be set can still be queried: GetBucketReplication, GetBucketAnalyticsConfiguration, ListBucketAnalyticsConfigurations,
 /// GetBucketIntelligentTieringConfiguration, ListBucketIntelligentTieringConfigurations, GetBucketInventoryConfiguration,
 /// ListBucketInventoryConfigurations, GetBucketMetricsConfiguration and ListBucketMetricsConfigurations say that there is none.
 /// </summary>
@@ -14,7 +14,7 @@ public sealed class UnsettableConfigurationTests(MemoryApiHost fixture) : IClass
     [InlineData("intelligent-tiering", "ListBucketIntelligentTieringConfigurationsOutput")]
     [InlineData("inventory", "ListInventoryConfigurationsResult")]
     [InlineData("metrics", "ListMetricsConfigurationsResult")]
-    public async Task A_list_is_empty_and_none_can_be_put_on_it(string subresource, string root)
+    public async Task A_configuration_list_is_empty_and_cannot_be_added_to(string subresource, string root)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var listed = await bucket.SendAsync("GET", null, subresource, null);

@@ -73,7 +73,7 @@ public sealed class WebsiteTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Browsers_have_the_rights_of_nobody_whatever_they_send()
+    public async Task Website_requests_are_anonymous_regardless_of_their_credentials()
     {
         var bucket = await CreateAsync(Index);
         await bucket.PutAsync("secret", "content");
@@ -93,7 +93,7 @@ public sealed class WebsiteTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_host_without_bucket_or_website_says_so()
+    public async Task A_host_without_a_bucket_or_website_returns_an_error()
     {
         var bucket = await TestBucket.CreateAsync(_host);
         (await BrowseAsync(bucket, "/")).Header("x-amz-error-code").ShouldBe("NoSuchWebsiteConfiguration");
@@ -120,7 +120,7 @@ public sealed class WebsiteTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_object_can_send_browsers_elsewhere_and_tells_others_where()
+    public async Task An_object_redirect_applies_to_browsers_and_is_reported_to_API_clients()
     {
         var bucket = await CreateAsync(Index);
         (string, string)[] headers = [("x-amz-website-redirect-location", "/other.html"), ("x-amz-acl", "public-read")];
@@ -142,7 +142,7 @@ public sealed class WebsiteTests : IAsyncLifetime
     [InlineData("elsewhere")]
     [InlineData("ftp://example.com/")]
     [InlineData("javascript:alert(1)")]
-    public async Task Locations_that_browsers_must_not_follow_are_refused(string location)
+    public async Task Unsafe_redirect_locations_are_rejected(string location)
     {
         var bucket = await TestBucket.CreateAsync(_host);
         (await bucket.PutAsync("key", "x", ("x-amz-website-redirect-location", location))).ShouldRefuse(400, "InvalidRedirectLocation");
@@ -152,7 +152,7 @@ public sealed class WebsiteTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Pages_of_other_origins_are_answered_as_the_rules_of_the_bucket_say()
+    public async Task Cross_origin_requests_follow_the_CORS_rules_of_the_bucket()
     {
         var bucket = await CreateAsync(Index);
         await PutPageAsync(bucket, "page", "page");

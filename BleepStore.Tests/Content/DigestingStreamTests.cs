@@ -3,11 +3,11 @@ using BleepStore.Api.Wire.Checksums;
 
 namespace BleepStore.Tests.Content;
 
-/// <summary>A copy that is given up holds no file of its source any longer.</summary>
+/// <summary>An abandoned copy releases its source files.</summary>
 public sealed class DigestingStreamTests
 {
     [Fact]
-    public async Task What_it_reads_is_disposed_asynchronously()
+    public async Task The_source_stream_is_disposed_asynchronously()
     {
         await using var source = new AsynchronousSource();
         await using (new DigestingStream(source, ChecksumAlgorithm.Crc64Nvme))

@@ -2,7 +2,7 @@ using BleepStore.Api.Rules.Content;
 
 namespace BleepStore.Tests.Content;
 
-/// <summary>The last part of a disk stays free, whichever of the two file systems it is.</summary>
+/// <summary>Free space is reserved on both the object data and the metadata file system.</summary>
 public sealed class FreeSpaceGuardTests
 {
     private const long GiB = 1L << 30;
@@ -15,7 +15,7 @@ public sealed class FreeSpaceGuardTests
     [InlineData(10, 100, 0L, 10, true)]
     [InlineData(10, 100, 0L, 11, false)]
     [InlineData(10, 100, 5L, 6, false)]
-    public void Bytes_are_added_only_where_the_reserve_stays(long free, long total, long? minFree, long bytes, bool allowed)
+    public void Writes_are_allowed_only_if_the_reserve_remains_free(long free, long total, long? minFree, long bytes, bool allowed)
         => Guard(() => new DiskSpace(free, total), () => new DiskSpace(null, Total: null), minFree).CanAddBytes(bytes).ShouldBe(allowed);
 
     [Fact]
@@ -23,11 +23,11 @@ public sealed class FreeSpaceGuardTests
         => Guard(() => new DiskSpace(100 * GiB, 200 * GiB), () => new DiskSpace(GiB - 1, 10 * GiB), minFree: null).CanAddBytes(1).ShouldBeFalse();
 
     [Fact]
-    public void What_has_no_bound_has_room()
+    public void Unbounded_storage_always_has_free_space()
         => Guard(() => default, () => default, minFree: null).CanAddBytes(long.MaxValue).ShouldBeTrue();
 
     [Fact]
-    public void The_disk_is_looked_at_once_a_second()
+    public void Free_space_is_checked_once_a_second()
     {
         var time = new FakeTimeProvider();
         var looks = 0;
@@ -51,7 +51,7 @@ public sealed class FreeSpaceGuardTests
     }
 
     [Fact]
-    public void What_was_let_in_since_the_last_look_counts_until_a_look_shows_otherwise()
+    public void Admitted_bytes_count_against_free_space_until_the_next_check()
     {
         var free = 100L;
         var guard = new FreeSpaceGuard(() => new DiskSpace(free, 1000), () => default, minFree: 20, new FakeTimeProvider());

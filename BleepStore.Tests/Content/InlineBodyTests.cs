@@ -3,7 +3,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Tests.Content;
 
-/// <summary>The seal of bytes that the metadata keeps: what is not exactly what was written is an error.</summary>
+/// <summary>The integrity check of inline bodies: any difference from the written bytes is an error.</summary>
 public sealed class InlineBodyTests
 {
     private static readonly BlobId Id = new(0, 7, 42);
@@ -12,7 +12,7 @@ public sealed class InlineBodyTests
     [InlineData(1)]
     [InlineData(1000)]
     [InlineData(4096)]
-    public void What_was_sealed_opens(int length)
+    public void A_sealed_body_round_trips(int length)
     {
         var row = Sealed(length, out var plain);
         InlineBody.Verify(Id, row, length).ToArray().ShouldBe(plain);
@@ -37,7 +37,7 @@ public sealed class InlineBodyTests
     [InlineData(3)]
     [InlineData(36)]
     [InlineData(38)]
-    public void A_row_of_another_length_is_damage(int rowLength)
+    public void A_row_of_the_wrong_length_is_corrupt(int rowLength)
     {
         var row = Sealed(33, out _);
         Array.Resize(ref row, rowLength);
@@ -45,7 +45,7 @@ public sealed class InlineBodyTests
     }
 
     [Fact]
-    public void The_row_of_another_blob_is_damage()
+    public void The_row_of_another_blob_is_corrupt()
     {
         var row = Sealed(33, out _);
         Should.Throw<BlobCorruptException>(() => InlineBody.Verify(new BlobId(0, 7, 43), row, 33));
@@ -57,7 +57,7 @@ public sealed class InlineBodyTests
     [InlineData(4096, 3, 0)]
     [InlineData(4096, 1020, 1000)]
     [InlineData(0, 65536, 0)]
-    public void The_threshold_gives_way_to_what_the_engine_carries(long wanted, int engineBytes, int expected)
+    public void The_threshold_is_capped_at_the_limit_of_the_engine(long wanted, int engineBytes, int expected)
         => InlineLimit.Create(wanted, engineBytes).Bytes.ShouldBe(expected);
 
     private static byte[] Sealed(int length, out byte[] plain)

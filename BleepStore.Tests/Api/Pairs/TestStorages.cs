@@ -8,13 +8,13 @@ using BleepStore.Tests.Storage.Gateways;
 
 namespace BleepStore.Tests.Api.Pairs;
 
-/// <summary>Opens the bytes of one backend for a server, with whatever keeps them.</summary>
+/// <summary>Opens a storage backend for a server, along with the service behind it.</summary>
 public interface ITestStorage : IAsyncDisposable
 {
     internal Task<IObjectStorage> OpenAsync();
 }
 
-/// <summary>Bytes at another S3 server.</summary>
+/// <summary>Object data on another S3 server.</summary>
 public sealed class AwsTestStorage : ITestStorage
 {
     private S3TestHost? _upstream;
@@ -30,7 +30,7 @@ public sealed class AwsTestStorage : ITestStorage
     public ValueTask DisposeAsync() => _upstream?.DisposeAsync() ?? ValueTask.CompletedTask;
 }
 
-/// <summary>Bytes in a database.</summary>
+/// <summary>Object data in a database.</summary>
 public sealed class SqliteTestStorage : ITestStorage
 {
     private readonly TemporaryDirectory _directory = new();
@@ -45,7 +45,7 @@ public sealed class SqliteTestStorage : ITestStorage
     }
 }
 
-/// <summary>Bytes at Azure.</summary>
+/// <summary>Object data in Azure Blob Storage.</summary>
 public sealed class AzureTestStorage : ITestStorage
 {
     private readonly Azurite _azurite = new();
@@ -60,7 +60,7 @@ public sealed class AzureTestStorage : ITestStorage
     public ValueTask DisposeAsync() => _azurite.DisposeAsync();
 }
 
-/// <summary>Bytes at Google Cloud Storage.</summary>
+/// <summary>Object data in Google Cloud Storage.</summary>
 public sealed class GcpTestStorage : ITestStorage
 {
     private readonly GcsFixture _server = new();
@@ -75,7 +75,7 @@ public sealed class GcpTestStorage : ITestStorage
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 }
 
-/// <summary>Makes a place the store's.</summary>
+/// <summary>Claims a storage location for the store.</summary>
 internal static class Claim
 {
     public static async Task<IObjectStorage> ByAsync(BleepStore.Storage.Gateways.GatewayObjectStorage storage)

@@ -6,7 +6,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Api.Pairs;
 
-/// <summary>Two processes that serve one store: its metadata is in PostgreSQL, its bytes are at a third S3 server.</summary>
+/// <summary>Two processes that serve one store, with metadata in PostgreSQL and object data on a third S3 server.</summary>
 public sealed class TwoServers : IAsyncLifetime
 {
     private readonly List<ServerProcess> _processes = [];
@@ -15,7 +15,7 @@ public sealed class TwoServers : IAsyncLifetime
 
     internal ServerProcess Second => _processes[2];
 
-    /// <summary>A client of each.</summary>
+    /// <summary>One client per server.</summary>
     internal AmazonS3Client[] Clients { get; private set; } = [];
 
     public async ValueTask InitializeAsync()
@@ -37,10 +37,10 @@ public sealed class TwoServers : IAsyncLifetime
             await _processes[index].DisposeAsync();
     }
 
-    /// <summary>What makes a server one of a store.</summary>
-    /// <param name="connectionString">The PostgreSQL.</param>
+    /// <summary>The settings that attach a server to a store.</summary>
+    /// <param name="connectionString">The PostgreSQL connection string.</param>
     /// <param name="schema">The schema of the store.</param>
-    /// <param name="upstream">Who keeps the bytes, in the bucket <c>blobs</c>.</param>
+    /// <param name="upstream">The server that stores the object data, in the bucket <c>blobs</c>.</param>
     internal static Dictionary<string, string?> Settings(string connectionString, string schema, ServerProcess upstream) => new()
     {
         ["BLEEPSTORE_ROOT_KEY"] = new string('a', 64),

@@ -8,7 +8,7 @@ using BleepStore.Api.Server.Configuration;
 
 namespace BleepStore.Tests.Api.Pairs;
 
-/// <summary>What two servers of one store are asked for in the same moment comes out as if one had been asked.</summary>
+/// <summary>Concurrent requests to two servers of one store behave as if they were sent to one server.</summary>
 public sealed class TwoServersRaceTests(TwoServers servers) : IClassFixture<TwoServers>
 {
     private const int Rounds = 40;
@@ -83,7 +83,7 @@ public sealed class TwoServersRaceTests(TwoServers servers) : IClassFixture<TwoS
     }
 
     [Fact]
-    public async Task A_listing_through_one_server_has_what_the_other_acknowledged_before()
+    public async Task A_listing_on_one_server_includes_writes_that_the_other_acknowledged()
     {
         await servers.Clients[0].PutBucketAsync("listed", Token);
         var written = new List<string>();
@@ -93,7 +93,7 @@ public sealed class TwoServersRaceTests(TwoServers servers) : IClassFixture<TwoS
             await servers.Clients[round % 2].PutObjectAsync(new PutObjectRequest { BucketName = "listed", Key = key, ContentBody = "a" }, Token);
             written.Add(key);
 
-            // Others are on their way while the pages are read.
+            // More writes are in flight while the pages are read.
             var later = servers.Clients[round % 2].PutObjectAsync(new PutObjectRequest { BucketName = "listed", Key = Name("later", round), ContentBody = "a" }, Token);
             var seen = new List<string>();
             string? from = null;
@@ -123,7 +123,7 @@ public sealed class TwoServersRaceTests(TwoServers servers) : IClassFixture<TwoS
         await TestTimeout.UntilAsync(async () => await StatusAsync(leaver.ListBucketsAsync(Token)) == HttpStatusCode.Forbidden);
     }
 
-    /// <summary>Asks both servers at once.</summary>
+    /// <summary>Sends a request to both servers concurrently.</summary>
     private static async Task<HttpStatusCode[]> RaceAsync(Func<int, Task<HttpStatusCode>> ask)
         => await Task.WhenAll(Enumerable.Range(0, 2).Select(index => Task.Run(() => ask(index), Token)));
 

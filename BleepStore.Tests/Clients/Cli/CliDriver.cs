@@ -8,7 +8,7 @@ using BleepStore.Tests.Repository;
 namespace BleepStore.Tests.Clients.Cli;
 
 /// <summary>
-/// The installed AWS CLI as one process that runs many commands: its own driver, parsing, signing and formatting, without the second that each start of it takes.
+/// Runs many commands in one process of the installed AWS CLI. This uses its real parsing, signing and formatting, but avoids a second of startup per command.
 /// </summary>
 internal sealed class CliDriver : IAsyncDisposable
 {
@@ -25,7 +25,7 @@ internal sealed class CliDriver : IAsyncDisposable
         _errors = process.StandardError.ReadToEndAsync(CancellationToken.None);
     }
 
-    /// <summary>Starts the CLI in a directory; ends the test where it is not installed.</summary>
+    /// <summary>Starts the CLI in a directory. Ends the test if the CLI is not installed.</summary>
     public static async Task<CliDriver> StartAsync(string directory, CancellationToken cancellationToken)
     {
         var environment = new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin", ["HOME"] = directory, ["LANG"] = "C.UTF-8", ["TZ"] = "UTC" };
@@ -51,9 +51,9 @@ internal sealed class CliDriver : IAsyncDisposable
     }
 
     /// <summary>Runs one command to its end.</summary>
-    /// <param name="arguments">What stands after <c>aws</c>.</param>
-    /// <param name="environment">All variables of AWS that the command sees.</param>
-    /// <param name="cancellationToken">Ends the waiting.</param>
+    /// <param name="arguments">The arguments after <c>aws</c>.</param>
+    /// <param name="environment">All AWS environment variables for the command.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     public async Task<CliResult> RunAsync(IEnumerable<string> arguments, IReadOnlyDictionary<string, string> environment, CancellationToken cancellationToken)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -78,5 +78,5 @@ internal sealed class CliDriver : IAsyncDisposable
     private sealed record Call(string[] Arguments, IReadOnlyDictionary<string, string> Environment);
 }
 
-/// <summary>How a command of the CLI ended and what it wrote.</summary>
+/// <summary>The exit code and output of a CLI command.</summary>
 internal sealed record CliResult([property: JsonRequired] int Code, string Output, string Error);

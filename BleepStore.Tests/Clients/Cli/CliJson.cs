@@ -7,7 +7,7 @@ namespace BleepStore.Tests.Clients.Cli;
 /// <summary>Compares what the CLI printed with what a story expects: the same fields, neither fewer nor more.</summary>
 internal static class CliJson
 {
-    // Newer releases of the CLI show more of an answer than the ones that stories are written for.
+    // Newer CLI releases print more response fields than the releases that the stories were written for.
     private static readonly HashSet<string> NewerFields = new(StringComparer.Ordinal)
     {
         "ChecksumType", "ChecksumCRC64NVME", "BucketArn", "BucketRegion", "TransitionDefaultMinimumObjectSize", "BlockedEncryptionTypes",

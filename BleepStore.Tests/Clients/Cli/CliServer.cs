@@ -4,8 +4,8 @@ using BleepStore.Tests.Processes;
 namespace BleepStore.Tests.Clients.Cli;
 
 /// <summary>
-/// The server that stories run against, with a second account, keys for SSE-KMS, and SSE-C over plain HTTP; and an OpenID Connect provider, which a story
-/// finds at <c>{idp-url}</c> and which vouches for who holds <c>{idp-token}</c>.
+/// The server that stories run against, with a second account, SSE-KMS keys, and SSE-C over plain HTTP. It includes an OpenID Connect
+/// provider at <c>{idp-url}</c>, which issued <c>{idp-token}</c>.
 /// </summary>
 public sealed class CliServer : IAsyncLifetime
 {

@@ -1,19 +1,19 @@
 namespace BleepStore.Tests.Clients.Cli;
 
-/// <summary>What people do with the AWS CLI, told as a session in a shell: each command sees what the ones before it left.</summary>
+/// <summary>An AWS CLI scenario, written as a shell session. Each command sees the effects of earlier commands.</summary>
 /// <param name="Area">Name of its file below Golden/Cli.</param>
-/// <param name="Steps">What is done, in order.</param>
+/// <param name="Steps">The steps, in order.</param>
 internal sealed record CliStory(string Area, IReadOnlyList<CliStep> Steps);
 
-/// <summary>One thing that a story does; it knows its line, which a failure names.</summary>
+/// <summary>One step of a story, with its line number for failure messages.</summary>
 internal abstract record CliStep(int Line);
 
-/// <summary>A command of the AWS CLI and what it has to answer.</summary>
-/// <param name="Line">Where it stands.</param>
-/// <param name="Caller">Who runs it: root, alice, anonymous, or whom the story has introduced.</param>
+/// <summary>An AWS CLI command and its expected result.</summary>
+/// <param name="Line">The line number.</param>
+/// <param name="Caller">The caller: root, alice, anonymous, or a caller that the story defines.</param>
 /// <param name="Arguments">Arguments after <c>aws</c>, with placeholders.</param>
-/// <param name="Output">What it prints: JSON, or plain text after <c>=</c>; nothing where it is empty.</param>
-/// <param name="Refusal">The error that the service answers; null for a success.</param>
+/// <param name="Output">The expected output: JSON, or plain text after <c>=</c>. Empty if there is no output.</param>
+/// <param name="Refusal">The expected service error, or null for success.</param>
 internal sealed record CliCommand(int Line, string Caller, IReadOnlyList<string> Arguments, string Output, CliError? Refusal) : CliStep(Line)
 {
     /// <summary>The service that is called, e.g. <c>s3api</c>.</summary>
@@ -25,8 +25,8 @@ internal sealed record CliCommand(int Line, string Caller, IReadOnlyList<string>
     public override string ToString() => $"aws {string.Join(' ', Arguments)}";
 }
 
-/// <summary>An error that a service answers.</summary>
-/// <param name="Code">Its code, which the CLI shows; the status where an answer has no body.</param>
+/// <summary>An error that a service returns.</summary>
+/// <param name="Code">The error code that the CLI shows, or the status if the response has no body.</param>
 /// <param name="Message">Its message, with placeholders; null where it is not compared.</param>
 internal sealed record CliError(string Code, string? Message);
 
@@ -36,5 +36,5 @@ internal sealed record CliFile(int Line, string Name, string Content) : CliStep(
 /// <summary>Compares a file that a command left.</summary>
 internal sealed record CliExpectedFile(int Line, string Name, string Content) : CliStep(Line);
 
-/// <summary>Introduces a caller whose keys an answer has shown.</summary>
+/// <summary>Defines a caller from keys returned in an earlier response.</summary>
 internal sealed record CliCaller(int Line, string Name, IReadOnlyList<string> Keys) : CliStep(Line);

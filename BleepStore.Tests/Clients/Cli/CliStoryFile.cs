@@ -5,7 +5,7 @@ using BleepStore.Tests.Repository;
 
 namespace BleepStore.Tests.Clients.Cli;
 
-/// <summary>Reads the stories below Golden/Cli; their README tells the format.</summary>
+/// <summary>Reads the stories in Golden/Cli. The README there describes the format.</summary>
 internal static partial class CliStoryFile
 {
     private const string Folder = "BleepStore.Tests/Golden/Cli";
@@ -14,8 +14,8 @@ internal static partial class CliStoryFile
     public static IReadOnlyList<CliStory> ReadAll()
         => [.. RepositoryFiles.Find(".txt", Folder).Order(StringComparer.Ordinal).Select(path => Read(Path.GetFileNameWithoutExtension(path), File.ReadAllLines(path)))];
 
-    /// <summary>The story that the lines tell.</summary>
-    /// <exception cref="FormatException">A line is none that a story may have.</exception>
+    /// <summary>Parses a story from its lines.</summary>
+    /// <exception cref="FormatException">A line is invalid.</exception>
     public static CliStory Read(string area, IReadOnlyList<string> lines)
     {
         var steps = new List<CliStep>();
@@ -83,7 +83,7 @@ internal static partial class CliStoryFile
         return index + 1;
     }
 
-    /// <summary>What stands below a command, up to an empty line or the next step.</summary>
+    /// <summary>Reads the lines after a command, up to an empty line or the next step.</summary>
     private static (CliError? Refusal, string Output, int Next) ReadAnswer(IReadOnlyList<string> lines, int index)
     {
         if (index < lines.Count && RefusalLine().Match(lines[index]) is { Success: true } refusal)

@@ -6,10 +6,10 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Clients.Cli;
 
-/// <summary>Runs a story against a server and says at which line it is not as told.</summary>
+/// <summary>Runs a story against a server and reports the line that fails.</summary>
 internal sealed class CliStoryRun(Uri endpoint, TestProvider provider, CliStory story, string directory)
 {
-    // The CLI says so of what a service answered; 252 and 255 are its own complaints.
+    // The CLI's exit code for a service error. Codes 252 and 255 are client-side errors.
     private const int ServiceRefused = 254;
 
     private readonly DocumentedValues _values = new(endpoint.Authority)

@@ -5,12 +5,12 @@ using BleepStore.Api.Operations.QueryApi;
 namespace BleepStore.Tests.Clients.Cli;
 
 /// <summary>
-/// The real AWS CLI through every operation: each story below Golden/Cli is run against a server, and each operation has a command that succeeds and one that
-/// is refused, answers and errors as AWS documents them.
+/// Runs each story in Golden/Cli with the real AWS CLI. Every operation has one command that succeeds and one that
+/// is rejected, with the responses and errors that AWS documents.
 /// </summary>
 public sealed class CliStoryTests(CliServer fixture) : IClassFixture<CliServer>
 {
-    // What no command of the CLI sends: a browser's form.
+    // The CLI cannot send a browser form.
     private static readonly string[] NotSent = ["PostObject"];
 
     private static readonly Lazy<IReadOnlyList<CliStory>> s_stories = new(CliStoryFile.ReadAll);
@@ -48,7 +48,7 @@ public sealed class CliStoryTests(CliServer fixture) : IClassFixture<CliServer>
             .ShouldBeEmpty("no command of a story shows their errors");
 
     [Fact]
-    public void Every_operation_that_is_missing_is_refused_as_such()
+    public void Every_unimplemented_operation_is_rejected_as_not_implemented()
     {
         var refused = Commands.Where(command => command.Refusal?.Code == "NotImplemented").Select(command => command.Operation).ToHashSet();
         KnownToTheCli.Except(refused).ShouldBeEmpty("no command of a story sees that they are not there");
@@ -65,7 +65,7 @@ public sealed class CliStoryTests(CliServer fixture) : IClassFixture<CliServer>
         => Actions().Where(name => !CalledWith("iam", isRefused: true).Contains(name) && !CalledWith("sts", isRefused: true).Contains(name))
             .ShouldBeEmpty("no command of a story shows their errors");
 
-    /// <summary>The missing operations that a CLI of 2023 has; later ones are of services that came after it.</summary>
+    /// <summary>The unimplemented operations that a 2023 CLI supports. It predates the others.</summary>
     private static IEnumerable<string> KnownToTheCli =>
         KnownOperations.All.Select(operation => operation.Name)
             .Where(name => !name.Contains("Abac", StringComparison.Ordinal) && !name.Contains("Metadata", StringComparison.Ordinal))
@@ -77,7 +77,7 @@ public sealed class CliStoryTests(CliServer fixture) : IClassFixture<CliServer>
             .Select(command => command.Operation)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
 
-    // The tables of actions need none of what their handlers work with.
+    // The action tables do not need their handlers' dependencies.
     private static IEnumerable<string> Actions()
         => typeof(IQueryActions).Assembly.GetTypes()
             .Where(type => type is { IsClass: true, IsAbstract: false } && type.IsAssignableTo(typeof(IQueryActions)))

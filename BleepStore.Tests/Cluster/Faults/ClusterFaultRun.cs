@@ -37,7 +37,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
     private ExternalEtcd? _etcd;
     private bool _isUpgraded = string.IsNullOrEmpty(OtherRelease);
 
-    /// <summary>A run as the arguments want it: seed, seconds, and milliseconds of the pause.</summary>
+    /// <summary>Creates a run from the arguments: the seed, the duration in seconds, and the pause in milliseconds.</summary>
     public static ClusterFaultRun Of(int[] numbers) => new(numbers[0], TimeSpan.FromSeconds(numbers[1]), TimeSpan.FromMilliseconds(numbers.ElementAtOrDefault(2)));
 
     /// <summary>Runs until its time is up, and returns the exit code.</summary>
@@ -124,7 +124,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
             await Task.Delay(_random.Next(500, 6000), CancellationToken.None);
             if (_random.Next(3) == 0)
             {
-                // A second one before the first is over.
+                // Start a second fault before the first one ends.
                 heal += await BreakAsync(network);
                 await Task.Delay(_random.Next(500, 3000), CancellationToken.None);
             }
@@ -333,7 +333,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
             {
                 if (_servers[machine].HasExited)
                 {
-                    // It was taken for dead, and says so: whoever looks after it starts it again.
+                    // The node was declared dead and exited. Restart it as a supervisor would.
                     Count("ended by themselves");
                     _servers[machine].Relaunch();
                 }
@@ -377,7 +377,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
             ["BLEEPSTORE__CLUSTER__ENABLED"] = "true",
             ["BLEEPSTORE__CLUSTER__NODE_ID"] = "n" + Text(machine),
             ["BLEEPSTORE__CLUSTER__SECRET"] = new string('s', 32),
-            // So that machines come back to a log that has forgotten what they missed.
+            // Make returning nodes find that the entries they missed have been compacted.
             ["BLEEPSTORE__CLUSTER__SNAPSHOT_THRESHOLD"] = seed % 2 == 0 ? "100" : "100000",
             ["BLEEPSTORE__CLUSTER__DATA_DIR"] = Path.Combine(FolderOf(machine), "cluster"),
         };

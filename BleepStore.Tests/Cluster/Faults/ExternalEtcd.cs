@@ -4,12 +4,12 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Cluster.Faults;
 
-/// <summary>An etcd that runs beside the servers of a cluster, a member on each machine, as an operator may do it. Its members are paused and cut off, but keep their disks.</summary>
+/// <summary>An external etcd with one member per node. Its members are paused and partitioned, but keep their disks.</summary>
 internal sealed class ExternalEtcd : IDisposable
 {
     private readonly Process[] _members;
 
-    /// <summary>Starts it.</summary>
+    /// <summary>Starts all members.</summary>
     public ExternalEtcd(FaultNetwork network, int machines, string folder)
     {
         var all = string.Join(',', Enumerable.Range(0, machines).Select(machine => $"m{Text(machine)}={UrlOf(machine, 2380)}"));
@@ -26,11 +26,11 @@ internal sealed class ExternalEtcd : IDisposable
         }
     }
 
-    /// <summary>Its members for a machine, the own one first.</summary>
+    /// <summary>The endpoints for a node, with its local member first.</summary>
     public static string EndpointsFor(int machine, int machines)
         => string.Join(',', Enumerable.Range(0, machines).Select(next => UrlOf((machine + next) % machines, 2379)));
 
-    /// <summary>The process on a machine.</summary>
+    /// <summary>The etcd process on a node.</summary>
     public int ProcessOn(int machine) => _members[machine].Id;
 
     public void Dispose()

@@ -4,8 +4,8 @@ using System.Globalization;
 namespace BleepStore.Tests.Cluster.Faults;
 
 /// <summary>
-/// Machines with a network of their own, for a process that has one itself: each pair has a cable, and each machine one to the clients. What goes one way through a
-/// cable between machines can be made to vanish.
+/// Gives each node a network namespace, with one link per pair of nodes and one to the clients. The calling process needs its own namespace.
+/// Traffic between nodes can be dropped in either direction.
 /// </summary>
 internal sealed class FaultNetwork : IDisposable
 {
@@ -14,10 +14,10 @@ internal sealed class FaultNetwork : IDisposable
     private readonly Process[] _machines;
     private readonly HashSet<(int From, int To)> _cut = [];
 
-    /// <summary>Lays the cables.</summary>
+    /// <summary>Creates the namespaces and links.</summary>
     public FaultNetwork(int machines)
     {
-        // Each lives as long as a process that does nothing.
+        // An idle process keeps each namespace alive.
         _machines = [.. Enumerable.Range(0, machines).Select(_ => Process.Start("unshare", ["--net", "sleep", "infinity"]))];
         for (var machine = 0; machine < machines; machine++)
         {
@@ -44,17 +44,17 @@ internal sealed class FaultNetwork : IDisposable
 
     public static string AddressOf(int machine) => "10.77.0." + Text(machine + 1);
 
-    /// <summary>What a command is started with to run on a machine.</summary>
+    /// <summary>The prefix that runs a command in a node's namespace.</summary>
     public string[] LauncherOf(int machine) => ["nsenter", $"--net=/proc/{PidOf(machine)}/ns/net"];
 
-    /// <summary>Lets all that a machine sends to another one vanish.</summary>
+    /// <summary>Drops all traffic from one node to another.</summary>
     public void Cut(int from, int to)
     {
         _cut.Add((from, to));
         RunOn(from, $"ip neighbour replace {AddressOf(to)} lladdr {Nowhere} dev to{Text(to)} nud permanent");
     }
 
-    /// <summary>Lets it arrive again.</summary>
+    /// <summary>Restores the traffic.</summary>
     public void Heal(int from, int to)
     {
         if (_cut.Remove((from, to)))
@@ -74,7 +74,7 @@ internal sealed class FaultNetwork : IDisposable
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 
-    // Until then it still has the network of this process.
+    // Until then, it is still in the network namespace of this process.
     private static void WaitForOwn(Process machine)
     {
         var own = new FileInfo("/proc/self/ns/net").LinkTarget;

@@ -21,7 +21,7 @@ internal static class ProcessTree
             }
             catch (IOException)
             {
-                // The thread has ended since.
+                // The thread has already exited.
                 return [];
             }
         }

@@ -6,7 +6,7 @@ using BleepStore.Tests.Crash;
 
 namespace BleepStore.Tests.Cluster.Faults;
 
-/// <summary>Clients that write and read a few objects through all machines, and remember when they saw what.</summary>
+/// <summary>Clients that write and read a few objects through all nodes, and record a history.</summary>
 internal sealed class RegisterClients(CrashClient[] machines, int seed, TimeSpan pause)
 {
     private const int Registers = 4;
@@ -14,7 +14,7 @@ internal sealed class RegisterClients(CrashClient[] machines, int seed, TimeSpan
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
-    // Within the metadata, in a file of its own, and in several frames of one.
+    // Sizes for an inline object, a blob file, and a blob with several frames.
     private static readonly int[] Lengths = [100, 6_000, 150_000];
 
     private readonly ConcurrentBag<RegisterRequest>[] _history = [.. Enumerable.Range(0, Registers).Select(_ => new ConcurrentBag<RegisterRequest>())];
@@ -28,17 +28,17 @@ internal sealed class RegisterClients(CrashClient[] machines, int seed, TimeSpan
 
     public int Unanswered => Volatile.Read(ref _unanswered);
 
-    /// <summary>The longest that a request took that was answered well.</summary>
+    /// <summary>The highest latency of a successful request.</summary>
     public TimeSpan Longest => TimeProvider.System.GetElapsedTime(0, Interlocked.Read(ref _longest));
 
-    /// <summary>Works until it is told to end.</summary>
+    /// <summary>Runs until canceled.</summary>
     public Task RunAsync(CancellationToken end) => Task.WhenAll(Enumerable.Range(0, Workers).Select(worker => Task.Run(() => WorkAsync(new Random(seed + worker), end), CancellationToken.None)));
 
-    /// <summary>Judges all that was seen so far.</summary>
+    /// <summary>Checks the history recorded so far.</summary>
     public string? FindContradiction()
         => _history.Select((history, register) => RegisterHistory.FindContradiction(history) is { } found ? $"register {register}: {found}" : null).FirstOrDefault(found => found is not null);
 
-    /// <summary>Lets all machines make one object that may not be there yet, at once: one succeeds, and its bytes are there.</summary>
+    /// <summary>Sends concurrent create-only writes of one object through all nodes. Exactly one must succeed, and its content must be stored.</summary>
     public async Task<string?> RaceAsync(CancellationToken cancellationToken)
     {
         var key = string.Create(CultureInfo.InvariantCulture, $"lock-{_locks++}");
@@ -118,7 +118,7 @@ internal sealed class RegisterClients(CrashClient[] machines, int seed, TimeSpan
         }
         else if (isWrite)
         {
-            // It may take place later, or never.
+            // The write may take effect later, or never.
             _history[register].Add(new RegisterRequest(value, IsWrite: true, start));
             await Task.Delay(50, CancellationToken.None);
         }

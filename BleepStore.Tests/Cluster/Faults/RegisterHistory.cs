@@ -1,20 +1,20 @@
 namespace BleepStore.Tests.Cluster.Faults;
 
-/// <summary>One request to a register, from before it was sent to after its answer.</summary>
-/// <param name="Value">What was written or read. No value is written twice; 0 was there before all.</param>
-/// <param name="IsWrite">Whether it was written.</param>
+/// <summary>One register operation, from invocation to response.</summary>
+/// <param name="Value">The value written or read. Written values are unique, and the initial value is 0.</param>
+/// <param name="IsWrite">Whether the operation is a write.</param>
 /// <param name="Start">When it was sent.</param>
-/// <param name="End">When it was answered; never where the answer is not known.</param>
+/// <param name="End">When the response arrived, or infinity if the outcome is unknown.</param>
 internal readonly record struct RegisterRequest(int Value, bool IsWrite, long Start, long End = long.MaxValue);
 
 /// <summary>
-/// Decides whether clients of one register could have seen what they saw, had each request taken place at one moment between its start and its end. As no value is
-/// written twice, that holds exactly if no read comes before its write, and if the stretches in which the values must have stood do not get in each other's way
+/// Checks whether the history of one register is linearizable. Because written values are unique, it is linearizable if and only if
+/// no read precedes its write and the intervals in which the values must have been current do not conflict
 /// (P. B. Gibbons and E. Korach, Testing Shared Memories, 1997).
 /// </summary>
 internal static class RegisterHistory
 {
-    /// <summary>The first contradiction in words; null where there is none.</summary>
+    /// <summary>Describes the first violation, or returns null.</summary>
     public static string? FindContradiction(IEnumerable<RegisterRequest> history)
     {
         var stretches = new List<Stretch>();
@@ -34,7 +34,7 @@ internal static class RegisterHistory
 
             if (reads.Length == 0 && write.End == long.MaxValue)
             {
-                // Perhaps it never took place.
+                // The write may never have taken effect.
                 continue;
             }
 
@@ -58,7 +58,7 @@ internal static class RegisterHistory
 
         foreach (var moment in stretches.Where(stretch => !stretch.MustStand))
         {
-            // The last that begins before it: they do not overlap.
+            // Find the last interval that starts before it. The intervals do not overlap.
             var index = Array.FindLastIndex(standing, stretch => stretch.From < moment.From);
             if (index >= 0 && moment.To < standing[index].To)
             {
@@ -69,6 +69,6 @@ internal static class RegisterHistory
         return null;
     }
 
-    /// <summary>From the first end of a value's requests to the last start, or the other way round: then it may have been there for a moment only.</summary>
+    /// <summary>From the first end to the last start of a value's operations. If reversed, the value may have been current for only an instant.</summary>
     private sealed record Stretch(int Value, long From, long To, bool MustStand);
 }

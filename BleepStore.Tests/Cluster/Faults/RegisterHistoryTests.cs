@@ -1,6 +1,6 @@
 namespace BleepStore.Tests.Cluster.Faults;
 
-/// <summary>The judge of histories is held to those whose verdict is plain, and to a register that it watches.</summary>
+/// <summary>Tests the linearizability checker with known histories and a simulated register.</summary>
 public sealed class RegisterHistoryTests
 {
     [Theory]
@@ -17,14 +17,14 @@ public sealed class RegisterHistoryTests
     [InlineData("r7:0-1", false)]
     [InlineData("w1:0-1 r1:2-9 w2:3-4 r1:5-6", false)]
     [InlineData("w1:0-1 r1:2-9 w2:3-4 r2:5-6", true)]
-    public void Histories_are_judged(string text, bool isPossible)
+    public void Known_histories_get_the_expected_verdict(string text, bool isPossible)
     {
         var history = text.Split(' ').Select(Parse).ToArray();
         (RegisterHistory.FindContradiction(history) is null).ShouldBe(isPossible);
     }
 
     [Fact]
-    public void A_register_is_found_sound_and_one_that_forgets_is_found_out()
+    public void A_correct_register_passes_and_stale_reads_are_detected()
     {
         var found = 0;
         for (var seed = 1; seed <= 200; seed++)
@@ -36,7 +36,7 @@ public sealed class RegisterHistoryTests
         found.ShouldBeGreaterThan(150);
     }
 
-    /// <summary>Requests of several clients, each of which takes place at one moment; some reads tell of the value before.</summary>
+    /// <summary>Simulates atomic operations from several clients. Some reads return the previous value.</summary>
     private static List<RegisterRequest> Play(Random random, int staleReads)
     {
         var moments = Enumerable.Range(0, 100).Select(number => (At: random.Next(1000) * 2L, Number: number)).DistinctBy(request => request.At).OrderBy(request => request.At).ToArray();

@@ -5,7 +5,7 @@ using BleepStore.Tests.Metadata.Servers;
 
 namespace BleepStore.Tests.Cluster.Log;
 
-/// <summary>What the machines of a cluster rely on of their log.</summary>
+/// <summary>The contract of the cluster's commit log.</summary>
 public abstract class CommitLogContract : IAsyncLifetime
 {
     private ICommitLog _log = null!;
@@ -54,7 +54,7 @@ public abstract class CommitLogContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_follows_gets_every_commit_once_and_in_order_those_to_come_too()
+    public async Task A_follower_receives_every_existing_and_future_commit_once_and_in_order()
     {
         var position = (await AppendAsync(0, "0"))!.Value;
         var start = position;
@@ -83,7 +83,7 @@ public abstract class CommitLogContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_was_forgotten_is_said_to_be_so_and_all_since_is_there()
+    public async Task Compacted_entries_are_reported_as_compacted_and_later_entries_remain()
     {
         var first = (await AppendAsync(0, "a"))!.Value;
         var second = (await AppendAsync(first, "b"))!.Value;
@@ -112,13 +112,13 @@ public abstract class CommitLogContract : IAsyncLifetime
         => await _log.TryStartEpochAsync(expected, Entry(record, epoch: 1), Cancellation);
 }
 
-/// <summary>The contract of the log in memory that other tests use.</summary>
+/// <summary>Runs the contract on the in-memory log that other tests use.</summary>
 public sealed class MemoryLogTests : CommitLogContract
 {
     private protected override Task<ICommitLog> OpenAsync() => Task.FromResult<ICommitLog>(new MemoryLog());
 }
 
-/// <summary>The contract of the log in etcd: one of its own, since all of it forgets at once.</summary>
+/// <summary>Runs the contract on a dedicated etcd, because compaction affects the whole server.</summary>
 public sealed class EtcdLogTests : CommitLogContract
 {
     private EtcdServer? _server;

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Cluster.Log;
 
-/// <summary>A cluster whose rows lie in etcd, as those of earlier releases do, goes on with a log.</summary>
+/// <summary>Migrates a cluster that stores its rows in etcd, as earlier releases did, to the commit log.</summary>
 public sealed class LegacyRowMigrationTests : IAsyncDisposable
 {
     private readonly TemporaryDirectory _directory = new();
@@ -26,13 +26,13 @@ public sealed class LegacyRowMigrationTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Every_machine_gets_them_and_servers_that_know_no_log_write_no_more()
+    public async Task Every_node_receives_the_rows_and_older_servers_can_no_longer_write()
     {
         _server = await EtcdServer.StartAsync();
         var options = new EtcdOptions([_server.Endpoint]);
         var storeId = await CreateLegacyStoreAsync(options, buckets: 1200);
 
-        // All at once, as machines start.
+        // The nodes start concurrently.
         var stores = await Task.WhenAll(Enumerable.Range(1, 4).Select(machine => OpenAsync(options, $"{machine}")));
         await using var first = stores[0];
         first.StoreId.ShouldBe(storeId);
@@ -61,7 +61,7 @@ public sealed class LegacyRowMigrationTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Once_the_log_forgets_its_beginning_they_are_gone_from_etcd()
+    public async Task The_legacy_rows_are_deleted_from_etcd_after_log_compaction()
     {
         _server = await EtcdServer.StartAsync();
         var options = new EtcdOptions([_server.Endpoint]);

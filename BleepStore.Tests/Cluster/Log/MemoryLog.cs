@@ -4,7 +4,7 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Tests.Cluster.Log;
 
-/// <summary>A log in memory, which several machines of one test follow. Ending one of them leaves it to the others.</summary>
+/// <summary>An in-memory log shared by the nodes of a test. It stays available when one node stops.</summary>
 internal sealed class MemoryLog : ICommitLog
 {
     private const int PositionsPerCommit = 3;
@@ -17,13 +17,13 @@ internal sealed class MemoryLog : ICommitLog
     private long _first;
     private int _interruptions;
 
-    /// <summary>True to answer nothing.</summary>
+    /// <summary>True to simulate an unavailable log.</summary>
     public bool IsGone { get; set; }
 
     /// <summary>True to accept entries without delivering them to followers.</summary>
     public bool IsSilent { get; set; }
 
-    /// <summary>How many commits it still has.</summary>
+    /// <summary>The number of retained commits.</summary>
     public int Count
     {
         get
@@ -33,7 +33,7 @@ internal sealed class MemoryLog : ICommitLog
         }
     }
 
-    /// <summary>Ends what everybody follows.</summary>
+    /// <summary>Interrupts all followers.</summary>
     public void Interrupt()
     {
         lock (_gate)
@@ -43,7 +43,7 @@ internal sealed class MemoryLog : ICommitLog
         }
     }
 
-    /// <summary>Goes back to an earlier state, as a log does that comes from a backup.</summary>
+    /// <summary>Rolls back to an earlier state, like a log restored from a backup.</summary>
     public void Restore(int commits)
     {
         lock (_gate)

@@ -6,7 +6,7 @@ namespace BleepStore.Tests.Cluster.Log;
 public sealed class PositionWaitersTests
 {
     [Fact]
-    public void Each_ends_with_its_position_and_who_gave_up_is_forgotten()
+    public void A_waiter_completes_at_its_position_and_canceled_waiters_are_removed()
     {
         var waits = new PositionWaiters();
         var (near, far, given) = (waits.WaitForAsync(3), waits.WaitForAsync(8), waits.WaitForAsync(9));

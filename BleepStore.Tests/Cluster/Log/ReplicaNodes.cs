@@ -5,7 +5,7 @@ using BleepStore.Cluster.Log;
 
 namespace BleepStore.Tests.Cluster.Log;
 
-/// <summary>Machines of one process that keep the same rows, each in a folder of its own. Each can be reached by the others.</summary>
+/// <summary>In-process nodes that replicate the same rows, each in its own directory. All nodes can reach each other.</summary>
 internal sealed class ReplicaNodes : IAsyncDisposable
 {
     private readonly TemporaryDirectory _directory = new();
@@ -13,7 +13,7 @@ internal sealed class ReplicaNodes : IAsyncDisposable
 
     public MemoryLog Log { get; } = new();
 
-    /// <summary>What keeps machines from following, as their logs say it.</summary>
+    /// <summary>The logged errors that keep nodes from following the log.</summary>
     public List<string> Said { get; } = [];
 
     /// <summary>A node whose snapshots arrive with a flipped bit.</summary>
@@ -21,7 +21,7 @@ internal sealed class ReplicaNodes : IAsyncDisposable
 
     public string FolderOf(int machine) => Path.Join(_directory.Path, machine.ToString(CultureInfo.InvariantCulture));
 
-    /// <summary>Starts a machine with what its folder has.</summary>
+    /// <summary>Starts a node from its existing directory.</summary>
     public ReplicatedRowStore Start(int machine, int? mostCommits = null)
         => _running[machine] = ReplicatedRowStore.Open(Log, new Others(this, machine), FolderOf(machine), mostCommits, TimeProvider.System, new CallbackLogger(Say));
 
@@ -71,7 +71,7 @@ internal sealed class ReplicaNodes : IAsyncDisposable
     }
 }
 
-/// <summary>No other machine.</summary>
+/// <summary>An empty set of peers.</summary>
 internal sealed class NoPeerReplicas : IPeerReplicas
 {
     public Task<ImmutableArray<ReplicaProgress>> GetProgressAsync(CancellationToken cancellationToken) => Task.FromResult<ImmutableArray<ReplicaProgress>>([]);

@@ -6,8 +6,8 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Tests.Cluster.Log;
 
 /// <summary>
-/// Three machines of which one at a time is stopped, loses what its disk had not written, or all that it had, and sometimes the power of all is cut, while they commit and the log forgets what it may. Every
-/// machine has the rows of a dictionary whenever it is asked. <c>BLEEPSTORE_LONG=1</c> takes a thousand seeds.
+/// Three nodes commit and compact the log while one at a time is stopped, loses unsynced writes or is wiped. Sometimes all nodes lose power.
+/// Every node must always match a reference dictionary. <c>BLEEPSTORE_LONG=1</c> runs a thousand seeds.
 /// </summary>
 [Slow]
 public sealed class ReplicatedRowsModelTests : IAsyncDisposable
@@ -34,7 +34,7 @@ public sealed class ReplicatedRowsModelTests : IAsyncDisposable
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task Every_machine_has_the_same_rows_whatever_became_of_it(int seed)
+    public async Task Every_node_has_the_same_rows_after_any_fault(int seed)
     {
         var random = new Random(seed);
         for (var machine = 0; machine < Count; machine++)
@@ -94,7 +94,7 @@ public sealed class ReplicatedRowsModelTests : IAsyncDisposable
             File.Copy(file, Path.Join(to, Path.GetFileName(file)));
     }
 
-    /// <summary>After a cut of the power the disk has what it had at the last sync.</summary>
+    /// <summary>Simulates a power failure by reverting the disk to its last sync.</summary>
     private async Task StopAsync(int machine, bool hasLostPower)
     {
         await _machines.StopAsync(machine);
@@ -115,7 +115,7 @@ public sealed class ReplicatedRowsModelTests : IAsyncDisposable
         _synced[machine] = 0;
     }
 
-    /// <summary>The power of all machines is cut, and the disks of one do not come back.</summary>
+    /// <summary>All nodes lose power, and one node loses its disks.</summary>
     private async Task LoseAllPowerAsync(int lost)
     {
         await EmptyAsync(lost);
@@ -146,7 +146,7 @@ public sealed class ReplicatedRowsModelTests : IAsyncDisposable
         Copy(_machines.FolderOf(machine), DiskOf(_machines.FolderOf(machine), _disks.Path));
     }
 
-    /// <summary>Forgets what machines have that answer, as one of them does.</summary>
+    /// <summary>Compacts the log based on the progress of the available nodes, as a node would.</summary>
     private async Task ForgetAsync(bool isLong)
     {
         var answering = Enumerable.Range(0, Count).Where(machine => _stores[machine] is not null).ToArray();

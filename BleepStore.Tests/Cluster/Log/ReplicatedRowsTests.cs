@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Cluster.Log;
 
-/// <summary>The rows of a machine are what the log says, whatever happened while it was away.</summary>
+/// <summary>A node's rows match the log, regardless of what happened while it was unavailable.</summary>
 public sealed class ReplicatedRowsTests : IAsyncDisposable
 {
     private readonly ReplicaNodes _machines = new();
@@ -15,7 +15,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _machines.DisposeAsync();
 
     [Fact]
-    public async Task A_machine_goes_on_from_where_it_was()
+    public async Task A_restarted_node_resumes_from_its_last_position()
     {
         var other = _machines.Start(0);
         await CommitAsync(other, "a", "1");
@@ -32,7 +32,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task What_the_log_has_forgotten_comes_from_another_machine()
+    public async Task A_node_behind_the_compacted_log_catches_up_from_a_peer()
     {
         var other = _machines.Start(0);
         await CommitAsync(other, "a", "1");
@@ -48,7 +48,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Without_another_machine_it_waits_and_keeps_what_it_has()
+    public async Task Without_a_peer_a_node_waits_and_keeps_its_rows()
     {
         var other = _machines.Start(0);
         await CommitAsync(other, "a", "1");
@@ -70,7 +70,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_damaged_file_is_replaced_by_that_of_another_machine(bool isRunning)
+    public async Task A_corrupt_file_is_replaced_from_a_peer(bool isRunning)
     {
         var other = _machines.Start(0);
         var damaged = _machines.Start(1);
@@ -96,7 +96,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_log_that_came_back_from_a_backup_is_refused_and_nothing_is_removed()
+    public async Task A_log_restored_from_a_backup_is_rejected_and_nothing_is_removed()
     {
         var store = _machines.Start(0);
         for (var i = 0; i < 5; i++)
@@ -112,7 +112,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task An_interrupted_log_is_followed_again_and_leaves_out_nothing()
+    public async Task A_follower_resumes_after_an_interruption_without_missing_commits()
     {
         var (writer, reader) = (_machines.Start(0), _machines.Start(1));
         for (var i = 0; i < 200; i++)
@@ -128,7 +128,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_tool_reads_what_the_server_beside_it_writes()
+    public async Task A_tool_reads_the_writes_of_a_running_server()
     {
         var server = _machines.Start(0, mostCommits: 1000);
         await CommitAsync(server, "a", "1");
@@ -141,7 +141,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_snapshot_stays_as_it_was()
+    public async Task A_snapshot_is_unaffected_by_later_commits()
     {
         var store = _machines.Start(0);
         await CommitAsync(store, "a", "1");
@@ -155,7 +155,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
 
     [Fact]
     [Slow]
-    public async Task The_log_forgets_what_all_have_on_their_disks()
+    public async Task The_log_is_compacted_up_to_the_position_that_all_nodes_have_persisted()
     {
         var first = _machines.Start(0, mostCommits: 1000);
         _machines.Start(1, mostCommits: 1000);
@@ -175,7 +175,7 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
     [InlineData(new long[] { 0, 6, 7 }, true, 6)]
     [InlineData(new long[] { 0, 0, 7, 8 }, true, 7)]
     [InlineData(new long[0], true, 10)]
-    public void A_log_that_gets_long_waits_for_a_majority_alone(long[] others, bool isLong, long expected)
+    public void Compaction_of_a_long_log_waits_only_for_a_quorum(long[] others, bool isLong, long expected)
         => LogCompactor.GetCompactionPoint(10, [.. others.Select(synced => new ReplicaProgress(synced, IsVoter: true)), .. isLong ? new[] { new ReplicaProgress(0, IsVoter: false) } : []], isLong).ShouldBe(expected);
 
     private static RowKey Key(string name) => RowKeys.Bucket(name);

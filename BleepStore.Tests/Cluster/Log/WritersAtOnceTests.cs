@@ -6,7 +6,7 @@ using BleepStore.Tests.Metadata;
 
 namespace BleepStore.Tests.Cluster.Log;
 
-/// <summary>Machines that write at once all come to their turn.</summary>
+/// <summary>All nodes make progress when they write concurrently.</summary>
 [Slow]
 public sealed class WritersAtOnceTests : IAsyncDisposable
 {
@@ -21,13 +21,13 @@ public sealed class WritersAtOnceTests : IAsyncDisposable
     [Theory]
     [InlineData(3)]
     [InlineData(5)]
-    public async Task Nobody_is_left_out(int count)
+    public async Task No_writer_is_starved(int count)
     {
         var stores = new List<IMetadataStore>();
         for (var machine = 0; machine < count; machine++)
             stores.Add(await SharedMetadataStore.OpenAsync(_machines.Start(machine), new SharedStoreOptions(), crashPoint: null, SharedEngines.FailTheTest, Token));
 
-        // Two write all the time and name each other, until all who come later are done.
+        // Two nodes write continuously and hand off to each other until the later writers finish.
         using var done = CancellationTokenSource.CreateLinkedTokenSource(Token);
         var busy = Task.WhenAll(Enumerable.Range(0, 16).Select(client => WriteAsync(stores[client % 2], $"busy-{client}", int.MaxValue, done.Token)));
         await TestTimeout.UntilAsync(async () => (await stores[0].ListBucketsAsync(ownerId: null, "busy-", after: null, 10_000, Token)).Length > 200);
