@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What every engine promises about accounts, credentials, boots, blob owners and the outbox.</summary>
+/// <summary>The engine contract for accounts, credentials, boots, blob owners and the outbox.</summary>
 public abstract class BookkeepingContract<TEngine> : StoreTest<TEngine>
     where TEngine : ITestEngine, new()
 {
@@ -53,7 +53,7 @@ public abstract class BookkeepingContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_boot_is_larger_than_any_that_store_or_root_remembers()
+    public async Task A_new_boot_number_exceeds_those_known_to_the_store_and_the_storage_root()
     {
         (await ExecuteAsync(new StartBoot { Time = Now(), Node = 0, RootHighestBoot = 0 })).ShouldBe(1u);
         (await ExecuteAsync(new StartBoot { Time = Now(), Node = 0, RootHighestBoot = 7 })).ShouldBe(8u);
@@ -105,7 +105,7 @@ public abstract class BookkeepingContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task Counters_are_adjusted_by_what_they_are_off()
+    public async Task AdjustCounters_applies_its_deltas()
     {
         await ExecuteAsync(Put("a", size: 10));
         await ExecuteAsync(new AdjustCounters { Time = Now(), BucketId = BucketId, Objects = 2, Bytes = -3 });
@@ -113,7 +113,7 @@ public abstract class BookkeepingContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task An_event_stands_in_the_outbox_with_the_order_of_its_change()
+    public async Task An_outbox_event_carries_the_order_of_its_change()
     {
         var put = await ExecuteAsync(Put("key", 7, "tag") with { Event = Event("e1") });
 
@@ -145,7 +145,7 @@ public abstract class BookkeepingContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_key_of_the_store_is_kept_once_and_rewrapped_only_from_what_was_read()
+    public async Task A_store_key_is_saved_once_and_rewrapped_only_if_unchanged()
     {
         (await ExecuteAsync(new AddStoreKey { Time = Now(), Id = 2, WrappedKey = new byte[] { 1 } })).ToArray().ShouldBe([1]);
         (await ExecuteAsync(new AddStoreKey { Time = Now(), Id = 2, WrappedKey = new byte[] { 2 } })).ToArray().ShouldBe([1], "the first one wins");
@@ -179,7 +179,7 @@ public abstract class BookkeepingContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task Health_can_be_asked_for_and_the_store_has_an_id()
+    public async Task The_health_check_succeeds_and_the_store_has_an_id()
     {
         await Store.CheckHealthAsync(Cancellation);
         Store.StoreId.Length.ShouldBe(32);

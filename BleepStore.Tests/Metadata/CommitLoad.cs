@@ -4,7 +4,7 @@ using System.Globalization;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>Commands against a large store, and how long each waited for its commit.</summary>
+/// <summary>Runs commands against a large store and measures their commit latency.</summary>
 internal sealed class CommitLoad(SqliteFixture bed, ScaleKeys keys)
 {
     private const int KeysOfDelete = 1000;
@@ -25,7 +25,7 @@ internal sealed class CommitLoad(SqliteFixture bed, ScaleKeys keys)
             },
             CancellationToken.None)));
 
-    /// <summary>Deletes the first keys in commands of 1,000, four at a time, and puts one key after another beside that.</summary>
+    /// <summary>Deletes the first keys in commands of 1,000, four at a time, while putting keys sequentially.</summary>
     public async Task DeleteAsync(int count, CancellationToken cancellationToken)
     {
         using var end = new CancellationTokenSource();

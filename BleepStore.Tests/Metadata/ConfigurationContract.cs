@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What every metadata engine promises about the configuration documents of a bucket.</summary>
+/// <summary>The engine contract for bucket configuration documents.</summary>
 public abstract class ConfigurationContract<TEngine> : StoreTest<TEngine>
     where TEngine : ITestEngine, new()
 {
@@ -25,7 +25,7 @@ public abstract class ConfigurationContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_document_does_not_reach_a_bucket_that_was_made_anew()
+    public async Task A_document_is_not_applied_to_a_recreated_bucket()
     {
         var set = Set("cors", "<one/>");
         await ExecuteAsync(new DeleteBucket { Time = Now(), Bucket = Bucket, BucketId = BucketId });
@@ -38,7 +38,7 @@ public abstract class ConfigurationContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_document_is_told_with_its_order()
+    public async Task A_document_change_publishes_an_event_with_its_order()
     {
         var intent = new EventIntent("id", "t", "r", "p", "a", Now(), ["x"]);
 

@@ -30,10 +30,10 @@ public sealed class SqliteFreshnessTests : FreshnessContract<SqliteEngine>;
 /// <summary>The contract in memory.</summary>
 public sealed class MemoryFreshnessTests : FreshnessContract<MemoryEngine>;
 
-/// <summary>The engine sqlite under the contract for identities.</summary>
+/// <summary>The identity contract on SQLite.</summary>
 public sealed class SqliteIdentityTests : IdentityContract<SqliteEngine>;
 
-/// <summary>The engine memory under the contract for identities.</summary>
+/// <summary>The identity contract in memory.</summary>
 public sealed class MemoryIdentityTests : IdentityContract<MemoryEngine>;
 
 /// <summary>The contract on SQLite.</summary>

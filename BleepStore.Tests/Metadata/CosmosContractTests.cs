@@ -1,6 +1,6 @@
 namespace BleepStore.Tests.Metadata;
 
-// The imitation looks through all items for each query: suites of thousands of rows are left to the others.
+// The emulator scans all items for each query, so suites with thousands of rows run only on other engines.
 // A partitioned commit takes many requests, so some suites use a single partition to save time.
 
 /// <summary>The contract on Cosmos DB.</summary>
@@ -9,7 +9,7 @@ public sealed class CosmosMetadataStoreContractTests : MetadataStoreContract<Cos
 /// <summary>The contract on one logical partition of Cosmos DB.</summary>
 public sealed class SinglePartitionCosmosMetadataStoreContractTests : MetadataStoreContract<SinglePartitionCosmosEngine>;
 
-/// <summary>The contract of rows on one logical partition of Cosmos DB.</summary>
+/// <summary>The row store contract on one logical partition of Cosmos DB.</summary>
 public sealed class SinglePartitionCosmosRowStoreTests : RowStoreContract<SinglePartitionCosmosEngine>;
 
 /// <summary>The contract on Cosmos DB.</summary>

@@ -2,7 +2,7 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>Passes on what a shared engine asks of a database, and counts it.</summary>
+/// <summary>Forwards and counts a shared engine's database requests.</summary>
 internal sealed class CountingRowStore(IRowStore inner) : IRowStore
 {
     private int _reads;
@@ -23,7 +23,7 @@ internal sealed class CountingRowStore(IRowStore inner) : IRowStore
     /// <summary>Runs after each request has been applied, with <c>head</c>, <c>read</c> or <c>commit</c>. It can delay or lose the response.</summary>
     public Func<string, Task> BeforeResponse { get; set; } = _ => Task.CompletedTask;
 
-    /// <summary>Says what was asked since the last call.</summary>
+    /// <summary>Returns the requests made since the last call.</summary>
     public string Take()
     {
         var (reads, pages, commits) = (Interlocked.Exchange(ref _reads, 0), Interlocked.Exchange(ref _pages, 0), Interlocked.Exchange(ref _commits, 0));

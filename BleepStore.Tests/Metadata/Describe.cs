@@ -14,7 +14,7 @@ internal static class Describe
 
     public static string Identity(IdentityRecord record) => Hex(IdentityRecordEncoding.Encode(new RecordWriter(), record));
 
-    /// <summary>All that queries tell of a store, but its id and sequence.</summary>
+    /// <summary>Describes everything that queries return for a store, except its ID and sequence number.</summary>
     public static async Task<string> StoreAsync(IMetadataStore store, CancellationToken cancellationToken)
     {
         const int All = int.MaxValue;

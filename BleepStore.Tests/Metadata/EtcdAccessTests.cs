@@ -9,7 +9,7 @@ using Grpc.Core;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>An etcd that wants certificates and passwords, as an operator guards it.</summary>
+/// <summary>Tests an etcd that requires client certificates and passwords.</summary>
 public sealed class EtcdAccessTests
 {
     private static readonly Marshaller<byte[]> Bytes = Marshallers.Create(static bytes => bytes, static bytes => bytes);
@@ -17,7 +17,7 @@ public sealed class EtcdAccessTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Certificates_and_a_password_let_in_and_a_token_that_is_over_is_replaced()
+    public async Task Certificate_and_password_authentication_succeeds_and_an_expired_token_is_replaced()
     {
         using var directory = new TemporaryDirectory();
         using var certificates = ClusterCertificates.Create(new string('s', 32), "127.0.0.1", TimeProvider.System.GetUtcNow());
@@ -36,7 +36,7 @@ public sealed class EtcdAccessTests
         var position = await log.TryStartEpochAsync(0, new NewEntry("head"u8.ToArray(), Epoch: 1, "record"u8.ToArray()), Token);
         position.ShouldNotBeNull();
 
-        // All of a user's tokens end with a new password, be it the same.
+        // Setting a password invalidates all of the user's tokens, even if the password is unchanged.
         using (var root = new EtcdFailoverClient(access, TimeProvider.System))
             await AskAsync(root, "UserChangePassword", "root", "right");
         var heads = await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => log.FindHeadAsync(Token).AsTask()));
@@ -52,7 +52,7 @@ public sealed class EtcdAccessTests
     }
 
     [Fact]
-    public void A_file_that_is_no_certificate_is_named()
+    public void An_invalid_certificate_file_is_named_in_the_error()
     {
         using var directory = new TemporaryDirectory();
         var file = Path.Join(directory.Path, "notes.txt");
@@ -70,7 +70,7 @@ public sealed class EtcdAccessTests
 
     private static Task<byte[]> AskAsync(EtcdFailoverClient members, string method, params string[] texts)
     {
-        // Messages with nothing but texts, numbered from one.
+        // Encodes a protobuf message with only string fields, numbered from 1.
         byte[] message = [.. texts.SelectMany((text, index) => (byte[])[(byte)(((index + 1) << 3) | 2), (byte)text.Length, .. Encoding.UTF8.GetBytes(text)])];
         return members.SendAsync((invoker, options) => invoker.AsyncUnaryCall(new Method<byte[], byte[]>(MethodType.Unary, "etcdserverpb.Auth", method, Bytes, Bytes), host: null, options, message), isCommit: false, Token);
     }

@@ -7,7 +7,7 @@ using Google.Protobuf;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>Which member of etcd is asked while the nearest one is away.</summary>
+/// <summary>Tests etcd member selection while the nearest member is unavailable.</summary>
 public sealed class EtcdFailoverClientTests
 {
     private static readonly ByteString Key = ByteString.CopyFromUtf8("who");
@@ -15,7 +15,7 @@ public sealed class EtcdFailoverClientTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task One_request_finds_the_first_member_silent_and_no_other_does_until_it_answers_again()
+    public async Task An_unresponsive_member_fails_one_request_and_is_skipped_until_it_recovers()
     {
         await using var first = await EtcdServer.StartAsync();
         await using var second = await EtcdServer.StartAsync();

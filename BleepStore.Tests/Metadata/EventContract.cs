@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What every engine promises about events: who is told of a change, and what becomes of those that nobody takes.</summary>
+/// <summary>The engine contract for event routing and undelivered events.</summary>
 public abstract class EventContract<TEngine> : StoreTest<TEngine>
     where TEngine : ITestEngine, new()
 {
@@ -22,7 +22,7 @@ public abstract class EventContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task Each_target_whose_rule_fits_the_key_gets_a_row_of_its_own()
+    public async Task Each_target_whose_rule_matches_the_key_gets_its_own_row()
     {
         var intent = Event("e") with
         {
@@ -45,7 +45,7 @@ public abstract class EventContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_removal_is_told_by_what_became_of_the_key()
+    public async Task A_removal_event_distinguishes_deletion_from_delete_marker_creation()
     {
         var intent = Event("e") with { Name = "s3:ObjectRemoved", Targets = [], Rules = [new EventRule("gone", ["s3:ObjectRemoved:Delete"]), new EventRule("all", ["s3:ObjectRemoved:*"])] };
         await ExecuteAsync(Put("a"));
@@ -59,7 +59,7 @@ public abstract class EventContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task An_event_that_was_given_up_is_listed_and_comes_back_where_it_was()
+    public async Task A_dead_letter_is_listed_and_requeued_at_its_original_position()
     {
         foreach (var key in new[] { "a", "b", "c" })
         {
@@ -86,7 +86,7 @@ public abstract class EventContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task Acknowledged_events_go_and_those_between_them_stay()
+    public async Task Only_acknowledged_events_are_removed()
     {
         for (var i = 0; i < 150; i++)
             await ExecuteAsync(Put($"{i}") with { Event = Event($"{i}") with { Targets = i is 3 or 90 ? ["other"] : ["queue"] } });

@@ -4,14 +4,14 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What every metadata engine promises about objects that lifecycle rules let expire: decided again in the transaction.</summary>
+/// <summary>The engine contract for lifecycle expiration, which is checked again in the transaction.</summary>
 public abstract class ExpirationContract<TEngine> : StoreTest<TEngine>
     where TEngine : ITestEngine, new()
 {
     private const string Rules = "<rules/>";
 
     [Fact]
-    public async Task An_object_of_a_bucket_without_versions_goes_with_its_bytes()
+    public async Task Expiring_an_unversioned_object_also_removes_its_data()
     {
         await ConfigureAsync();
         await ExecuteAsync(Put("key", size: 7));
@@ -24,7 +24,7 @@ public abstract class ExpirationContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task What_changed_since_it_was_found_due_stays()
+    public async Task An_object_that_changed_after_it_became_due_is_not_expired()
     {
         await ConfigureAsync();
         await ExecuteAsync(Put("key"));
@@ -46,7 +46,7 @@ public abstract class ExpirationContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task With_versions_a_marker_is_made_old_versions_go_for_ever_and_at_last_the_marker()
+    public async Task Versioned_expiration_adds_a_marker_then_removes_old_versions_and_finally_the_marker()
     {
         await ConfigureAsync();
         await ExecuteAsync(new SetBucketVersioning { Time = Now(), Bucket = Bucket, BucketId = BucketId, IsEnabled = true });
@@ -69,7 +69,7 @@ public abstract class ExpirationContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task What_object_lock_keeps_stays()
+    public async Task Locked_versions_are_not_expired()
     {
         await ConfigureAsync();
         await ExecuteAsync(new SetBucketVersioning { Time = Now(), Bucket = Bucket, BucketId = BucketId, IsEnabled = true });
@@ -101,7 +101,7 @@ public abstract class ExpirationContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_delete_marker_that_is_the_newest_is_not_counted_and_one_that_is_not_is()
+    public async Task Only_noncurrent_delete_markers_count_as_newer_versions()
     {
         await ConfigureAsync();
         var versions = await PutVersionsAsync(2);
@@ -113,7 +113,7 @@ public abstract class ExpirationContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task Versions_that_one_command_removes_are_not_counted_for_those_behind_them()
+    public async Task Versions_removed_by_a_command_do_not_count_as_newer_versions_in_that_command()
     {
         await ConfigureAsync();
         var versions = await PutVersionsAsync(5);
@@ -129,7 +129,7 @@ public abstract class ExpirationContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task All_versions_expire_only_while_their_trigger_is_the_newest_and_the_trigger_goes_last()
+    public async Task All_versions_expire_only_while_their_trigger_is_the_newest_and_the_trigger_is_removed_last()
     {
         await ConfigureAsync();
         var versions = await PutVersionsAsync(3);
@@ -142,7 +142,7 @@ public abstract class ExpirationContract<TEngine> : StoreTest<TEngine>
         (await ListAsync()).ShouldBeEmpty();
     }
 
-    /// <summary>Versions of one key, oldest first; beside it there are keys whose versions must not be counted.</summary>
+    /// <summary>Puts versions of one key, oldest first, and adjacent keys whose versions must not be counted.</summary>
     private async Task<List<ObjectRecord>> PutVersionsAsync(int count)
     {
         await ExecuteAsync(new SetBucketVersioning { Time = Now(), Bucket = Bucket, BucketId = BucketId, IsEnabled = true });

@@ -3,11 +3,11 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>
-/// A database in memory that several stores share, at the end of a bad line: some commits are refused, and of others the request or the answer gets lost, or the request arrives when
-/// nobody waits for it any more.
+/// A shared in-memory database behind an unreliable connection. Commits can be rejected, requests and responses can be lost,
+/// and a request can arrive after its caller has timed out.
 /// </summary>
-/// <param name="seed">Decides what happens.</param>
-/// <param name="isBad">True for all of that; else only time passes.</param>
+/// <param name="seed">The random seed for faults.</param>
+/// <param name="isBad">True to inject faults; false to add only delays.</param>
 internal sealed class FaultyRowStore(int seed, bool isBad)
 {
     private readonly Lock _gate = new();

@@ -1,6 +1,6 @@
 namespace BleepStore.Tests.Metadata;
 
-// The imitation sorts all documents for each query: suites of thousands of rows are left to the others.
+// The emulator sorts all documents for each query, so suites with thousands of rows run only on other engines.
 
 /// <summary>The contract on Firestore.</summary>
 public sealed class FirestoreMetadataStoreContractTests : MetadataStoreContract<FirestoreEngine>;

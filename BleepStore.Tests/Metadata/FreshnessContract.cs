@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What every engine promises about age: a query never answers an older state than one that was published when it began.</summary>
+/// <summary>The engine contract for freshness: a query never returns a state older than the one published when it began.</summary>
 public abstract class FreshnessContract<TEngine> : StoreTest<TEngine>
     where TEngine : ITestEngine, new()
 {
@@ -30,14 +30,14 @@ public abstract class FreshnessContract<TEngine> : StoreTest<TEngine>
             async () => Number((await Store.FindAccountAsync("id", Cancellation))!.DisplayName));
 
     [Fact]
-    public Task A_credential_that_comes_and_goes_is_never_older_than_what_was_published()
+    public Task A_repeatedly_added_and_removed_credential_is_never_read_stale()
         => RaceAsync(
             number => number % 2 == 0
                 ? ExecuteAsync(new PutCredential { Time = Start, Credential = Credential(Text(number)) }).AsTask()
                 : ExecuteAsync(new DeleteCredential { Time = Start, AccessKey = "AK" }).AsTask(),
             async () => Number((await Store.FindCredentialAsync("AK", Cancellation))?.DisplayName));
 
-    /// <summary>Makes numbered changes while others ask which one they see; null is an odd one, which removes.</summary>
+    /// <summary>Makes numbered changes during concurrent reads. Odd changes may be removals, which are read as null.</summary>
     private async Task RaceAsync(Func<int, Task> change, Func<Task<int?>> read)
     {
         await change(0);

@@ -3,14 +3,14 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What every metadata engine promises about users, groups, roles, managed policies and whose an access key is.</summary>
+/// <summary>The engine contract for users, groups, roles, managed policies and access key ownership.</summary>
 public abstract class IdentityContract<TEngine> : StoreTest<TEngine>
     where TEngine : ITestEngine, new()
 {
     private const string Account = "account";
 
     [Fact]
-    public async Task A_name_is_given_once_whatever_its_case_and_again_after_it_was_deleted()
+    public async Task Names_are_unique_ignoring_case_and_reusable_after_deletion()
     {
         (await CreateAsync(IdentityKind.User, "Alice")).ShouldBe(IdentityStatus.Done);
         (await CreateAsync(IdentityKind.User, "aLICE")).ShouldBe(IdentityStatus.Exists);
@@ -27,7 +27,7 @@ public abstract class IdentityContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task One_more_than_the_limit_of_a_kind_in_an_account_is_refused()
+    public async Task Exceeding_the_account_limit_for_an_identity_kind_is_rejected()
     {
         await CreateAsync(IdentityKind.User, "one");
         await CreateAsync(IdentityKind.Group, "group");
@@ -41,7 +41,7 @@ public abstract class IdentityContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task An_identity_comes_back_as_it_was_made_with_the_time_of_the_command()
+    public async Task An_identity_round_trips_with_the_time_of_its_command()
     {
         var time = Now();
         var role = New(IdentityKind.Role, "role") with
@@ -98,7 +98,7 @@ public abstract class IdentityContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_managed_policy_counts_its_attachments_and_stays_while_it_has_any()
+    public async Task A_managed_policy_counts_its_attachments_and_cannot_be_deleted_while_attached()
     {
         const string Arn = "arn:aws:iam::1:policy/p";
         await CreateAsync(IdentityKind.User, "u");
@@ -119,7 +119,7 @@ public abstract class IdentityContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_group_counts_its_members_and_stays_while_it_has_any()
+    public async Task A_group_counts_its_members_and_cannot_be_deleted_while_it_has_any()
     {
         await CreateAsync(IdentityKind.User, "u");
         await CreateAsync(IdentityKind.Group, "Group");
@@ -140,7 +140,7 @@ public abstract class IdentityContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task What_is_renamed_takes_its_keys_and_members_along()
+    public async Task A_renamed_identity_keeps_its_keys_and_members()
     {
         await CreateAsync(IdentityKind.User, "old");
         await CreateAsync(IdentityKind.User, "taken");
@@ -165,7 +165,7 @@ public abstract class IdentityContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task Access_keys_are_listed_with_whom_they_belong_to_whichever_command_made_them()
+    public async Task Access_keys_are_listed_by_owner_regardless_of_the_command_that_created_them()
     {
         (await ExecuteAsync(new CreateAccessKey { Time = Now(), Credential = Key("AK1", "u") })).ShouldBe(IdentityStatus.Missing);
         await ExecuteAsync(new PutCredential { Time = Now(), Credential = Key("AK0", "u") });
@@ -185,7 +185,7 @@ public abstract class IdentityContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_secret_is_rewrapped_only_as_it_was_read()
+    public async Task A_secret_is_rewrapped_only_if_unchanged()
     {
         await ExecuteAsync(new PutCredential { Time = Now(), Credential = Key("AK0", "u") });
         var rewrap = new RewrapCredential { Time = Now(), AccessKey = "AK0", Before = new byte[] { 1 }, After = new byte[] { 2 } };

@@ -3,14 +3,14 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What every metadata engine promises about the place of the lifecycle pass: one is kept, and only while it counts it is put.</summary>
+/// <summary>The engine contract for the lifecycle scan position: only one is stored, and only while its bucket and rules are current.</summary>
 public abstract class LifecyclePlaceContract<TEngine> : StoreTest<TEngine>
     where TEngine : ITestEngine, new()
 {
     private const string Rules = "<rules/>";
 
     [Fact]
-    public async Task One_place_is_kept_until_another_takes_its_place_or_it_is_removed()
+    public async Task The_scan_position_is_kept_until_replaced_or_removed()
     {
         await ConfigureAsync(Rules);
         (await Store.FindLifecyclePlaceAsync(Cancellation)).ShouldBeNull();
@@ -24,7 +24,7 @@ public abstract class LifecyclePlaceContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_place_of_other_rules_or_of_another_bucket_is_refused_and_nothing_is_changed()
+    public async Task A_scan_position_for_other_rules_or_another_bucket_is_rejected()
     {
         await ConfigureAsync(Rules);
         (await SetAsync(Place("kept"))).ShouldBeTrue();

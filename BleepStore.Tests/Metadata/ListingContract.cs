@@ -4,13 +4,13 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What every engine promises about listings of objects and uploads.</summary>
+/// <summary>The engine contract for object and upload listings.</summary>
 public abstract class ListingContract<TEngine> : StoreTest<TEngine>
     where TEngine : ITestEngine, new()
 {
     [Theory]
     [MemberData(nameof(ListingPages.Pages), MemberType = typeof(ListingPages))]
-    public async Task A_page_is_what_S3_says(
+    public async Task Pages_follow_S3_listing_semantics(
         string prefix, string delimiter, string? after, int limit, string[] objects, string[] prefixes, string? next)
     {
         await PutAllAsync(ListingPages.Keys);
@@ -70,7 +70,7 @@ public abstract class ListingContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_listing_sees_its_own_bucket_alone()
+    public async Task A_listing_includes_only_its_own_bucket()
     {
         await PutAllAsync(["b"]);
         var other = await CreateBucketAsync("other");

@@ -5,8 +5,8 @@ using BleepStore.Metadata.Listing;
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>
-/// A page costs what it holds: the same among few keys and many, wherever it starts, beside delete markers and while others write. The short form
-/// counts work; the explicit one measures it, and the longest commit, among <c>BLEEPSTORE_FIGURES_KEYS</c> keys on the file system of
+/// The cost of a page depends only on its size, not on key count, start position, delete markers or concurrent writes. The short test counts
+/// work. The explicit test measures page time and the longest commit with <c>BLEEPSTORE_FIGURES_KEYS</c> keys on the file system of
 /// <c>BLEEPSTORE_FIGURES_DIR</c>.
 /// </summary>
 public sealed class ListingScaleTests(ITestOutputHelper output)
@@ -30,7 +30,7 @@ public sealed class ListingScaleTests(ITestOutputHelper output)
     }
 
     [Fact(Explicit = true)]
-    public async Task Figures_of_pages_and_commits_among_10_million_keys()
+    public async Task Measures_pages_and_commits_with_10_million_keys()
     {
         var keys = int.Parse(Environment.GetEnvironmentVariable("BLEEPSTORE_FIGURES_KEYS") ?? "10000000", CultureInfo.InvariantCulture);
         var path = Environment.GetEnvironmentVariable("BLEEPSTORE_FIGURES_DIR");

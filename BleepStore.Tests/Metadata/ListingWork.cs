@@ -5,7 +5,7 @@ using SQLitePCL;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>Lists through a connection of its own and says what that cost the engine: no clock, so that a test may insist on it.</summary>
+/// <summary>Lists on a separate connection and reports the work done. The counts are deterministic, so tests can assert on them.</summary>
 internal sealed partial class ListingWork : IDisposable
 {
     private readonly SqliteDatabase _database;
@@ -19,7 +19,7 @@ internal sealed partial class ListingWork : IDisposable
         _queries = new SqliteQueries(_database);
     }
 
-    /// <summary>The page, the instructions of the engine's virtual machine, and the database pages it asked for.</summary>
+    /// <summary>Returns the page, the number of SQLite VM instructions and the number of database pages requested.</summary>
     public (ObjectPage Page, int Steps, int Pages) List(long bucketId, ListQuery query)
     {
         _queries.ListObjects(bucketId, query);
@@ -29,7 +29,7 @@ internal sealed partial class ListingWork : IDisposable
         return (page, steps, pages);
     }
 
-    /// <summary>The same of a page of versions.</summary>
+    /// <summary>Returns the same measurements for a page of versions.</summary>
     public (VersionPage Page, int Steps, int Pages) List(long bucketId, VersionListQuery query)
     {
         _queries.ListVersions(bucketId, query);

@@ -8,8 +8,8 @@ using BleepStore.Metadata.Shared;
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>
-/// Whatever becomes of commits on their way to a shared database: each write replaces exactly the object that its condition names, what was acknowledged stays, and the bucket's
-/// counters are right.
+/// Despite lost or delayed commits, each write replaces exactly the object that its condition names, acknowledged writes persist, and the bucket's
+/// counters are correct.
 /// </summary>
 [Slow]
 public sealed class LostCommitTests
@@ -33,7 +33,7 @@ public sealed class LostCommitTests
     [InlineData(4, false, 2)]
     [InlineData(5, true, 2)]
     [InlineData(6, true, 3)]
-    public async Task Every_write_follows_the_one_that_it_names(int seed, bool isBad, int servers)
+    public async Task Every_write_replaces_the_object_named_in_its_condition(int seed, bool isBad, int servers)
     {
         var database = new FaultyRowStore(seed, isBad);
         var stores = new List<IMetadataStore>();
@@ -95,7 +95,7 @@ public sealed class LostCommitTests
             }
             catch (MetadataUnavailableException)
             {
-                // Perhaps it is done.
+                // The write may have been applied.
             }
         }
     }

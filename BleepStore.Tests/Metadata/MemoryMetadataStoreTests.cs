@@ -5,13 +5,13 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What is the memory engine's alone: its bound.</summary>
+/// <summary>Tests the memory engine's size limit.</summary>
 public sealed class MemoryMetadataStoreTests
 {
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_bounded_store_refuses_what_would_outgrow_it_and_lets_deletes_run()
+    public async Task A_full_store_rejects_growth_but_allows_deletes()
     {
         await using var store = new MemoryMetadataStore(maxBytes: 20_000);
         var acl = new AccessControlList("o", []);

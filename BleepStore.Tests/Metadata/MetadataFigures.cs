@@ -13,7 +13,7 @@ public sealed class MetadataFigures
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact(Explicit = true)]
-    public async Task Figures_of_commands_listings_and_lookups()
+    public async Task Measures_commands_listings_and_lookups()
     {
         var path = Environment.GetEnvironmentVariable("BLEEPSTORE_FIGURES_DIR");
         await using var bed = await new SqliteFixture(SqliteFixture.AsServed, path is null ? null : Path.Combine(path, "figures")).WithBucketAsync();

@@ -10,8 +10,8 @@ using BleepStore.Metadata.Sqlite;
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>
-/// Random commands on two engines: every outcome, and then everything that queries tell, must be the same. A failure prints its seed;
-/// <c>BLEEPSTORE_MODEL_SEED</c> begins with it, <c>BLEEPSTORE_MODEL_RUNS</c> says with how many.
+/// Runs random commands on two engines and compares every outcome and the final query results. A failure prints its seed.
+/// <c>BLEEPSTORE_MODEL_SEED</c> sets the first seed, and <c>BLEEPSTORE_MODEL_RUNS</c> sets the number of runs.
 /// </summary>
 [Slow]
 public sealed class MetadataModelTest

@@ -4,7 +4,7 @@ using BleepStore.Metadata.Snapshots;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What every metadata engine promises about bucket usage and quotas.</summary>
+/// <summary>The engine contract for bucket usage and quotas.</summary>
 public abstract partial class MetadataStoreContract<TEngine>
 {
     [Fact]

@@ -4,12 +4,12 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What every metadata engine promises about buckets, objects, conditions and what is written beside them.</summary>
+/// <summary>The engine contract for buckets, objects, conditions and related rows.</summary>
 public abstract partial class MetadataStoreContract<TEngine> : StoreTest<TEngine>
     where TEngine : ITestEngine, new()
 {
     [Fact]
-    public async Task A_bucket_is_made_once_and_the_second_is_told_whose_it_is()
+    public async Task Creating_an_existing_bucket_reports_its_owner()
     {
         var outcome = await ExecuteAsync(NewBucket(Bucket, owner: "other"));
 
@@ -19,7 +19,7 @@ public abstract partial class MetadataStoreContract<TEngine> : StoreTest<TEngine
     }
 
     [Fact]
-    public async Task A_bucket_id_is_never_given_again()
+    public async Task A_bucket_id_is_never_reused()
     {
         var first = await CreateBucketAsync("again");
         await ExecuteAsync(new DeleteBucket { Time = Now(), Bucket = "again", BucketId = first });
@@ -31,7 +31,7 @@ public abstract partial class MetadataStoreContract<TEngine> : StoreTest<TEngine
     }
 
     [Fact]
-    public async Task A_bucket_with_objects_stays_and_an_empty_one_goes_with_one_garbage_row()
+    public async Task Only_an_empty_bucket_can_be_deleted_and_it_leaves_one_garbage_row()
     {
         var delete = new DeleteBucket { Time = Now(), Bucket = Bucket, BucketId = BucketId };
         await ExecuteAsync(Put("key"));
@@ -67,7 +67,7 @@ public abstract partial class MetadataStoreContract<TEngine> : StoreTest<TEngine
     }
 
     [Fact]
-    public async Task An_object_comes_back_as_it_was_put_with_order_and_time_of_the_store()
+    public async Task An_object_round_trips_with_the_order_and_time_assigned_by_the_store()
     {
         var put = Put("k\u00e9y/\U0001F600", 42, "abc");
         var record = put.Object with
@@ -106,7 +106,7 @@ public abstract partial class MetadataStoreContract<TEngine> : StoreTest<TEngine
     }
 
     [Fact]
-    public async Task Garbage_is_read_on_after_any_row_also_in_the_middle_of_a_command()
+    public async Task Garbage_paging_resumes_after_any_row_even_within_a_command()
     {
         foreach (var key in new[] { "a", "b", "c" })
         {
@@ -167,7 +167,7 @@ public abstract partial class MetadataStoreContract<TEngine> : StoreTest<TEngine
     }
 
     [Fact]
-    public async Task Of_32_writers_that_want_an_absent_key_exactly_one_wins()
+    public async Task Exactly_one_of_32_conditional_creates_of_a_key_succeeds()
     {
         for (var round = 0; round < 5; round++)
         {
@@ -217,7 +217,7 @@ public abstract partial class MetadataStoreContract<TEngine> : StoreTest<TEngine
     }
 
     [Fact]
-    public async Task Acl_and_tags_change_a_record_and_leave_its_bytes_order_and_time_alone()
+    public async Task Acl_and_tag_changes_preserve_data_order_and_time()
     {
         await ExecuteAsync(Put("key"));
         var before = (await FindAsync("key"))!;
@@ -235,7 +235,7 @@ public abstract partial class MetadataStoreContract<TEngine> : StoreTest<TEngine
     }
 
     [Fact]
-    public async Task Acl_and_tags_do_not_reach_an_object_that_came_meanwhile()
+    public async Task Acl_and_tag_changes_are_not_applied_to_a_replacement_object()
     {
         await ExecuteAsync(Put("key"));
         var before = (await FindAsync("key"))!;
@@ -253,7 +253,7 @@ public abstract partial class MetadataStoreContract<TEngine> : StoreTest<TEngine
     }
 
     [Fact]
-    public async Task A_remembered_write_answers_the_same_again_until_it_is_forgotten()
+    public async Task A_retried_write_returns_the_same_result_until_that_result_expires()
     {
         var retry = new RetryIdentity(new byte[] { 1, 2, 3 }, new byte[] { 9 });
         var put = Put("key") with { Condition = new WriteCondition(null, IfNoneMatch: true), Retry = retry };
@@ -275,7 +275,7 @@ public abstract partial class MetadataStoreContract<TEngine> : StoreTest<TEngine
     }
 
     [Fact]
-    public async Task Inline_bytes_live_and_go_with_their_blob_id()
+    public async Task Inline_data_is_stored_and_deleted_by_blob_id()
     {
         var segment = NewBlob() with { Kind = SegmentKind.Inline, Backend = "" };
         await ExecuteAsync(Put("key", segments: segment) with { InlineBody = new byte[] { 1, 2, 3 } });
@@ -302,7 +302,7 @@ public abstract partial class MetadataStoreContract<TEngine> : StoreTest<TEngine
     }
 
     [Fact]
-    public async Task A_body_of_the_largest_inline_size_comes_back_whole()
+    public async Task A_body_of_the_largest_inline_size_round_trips()
     {
         var body = new byte[Store.MaxInlineBytes];
         new Random(1).NextBytes(body);

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What every engine promises about multipart uploads.</summary>
+/// <summary>The engine contract for multipart uploads.</summary>
 public abstract class MultipartContract<TEngine> : StoreTest<TEngine>
     where TEngine : ITestEngine, new()
 {
@@ -29,7 +29,7 @@ public abstract class MultipartContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task Completing_again_with_the_same_list_gives_the_same_answer()
+    public async Task Completing_again_with_the_same_list_returns_the_same_result()
     {
         await ExecuteAsync(Initiate("key", "u1"));
         await ExecuteAsync(Part("key", "u1", 1));
@@ -76,7 +76,7 @@ public abstract class MultipartContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_part_in_place_of_another_drops_the_other_s_blob()
+    public async Task Replacing_a_part_drops_the_old_blob()
     {
         await ExecuteAsync(Initiate("key", "u1"));
         var first = Part("key", "u1", 1);
@@ -89,7 +89,7 @@ public abstract class MultipartContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_part_of_an_absent_upload_is_refused()
+    public async Task A_part_of_a_missing_upload_is_rejected()
     {
         (await ExecuteAsync(Part("key", "nowhere", 1))).Status.ShouldBe(WriteStatus.UploadMissing);
         await ExecuteAsync(Initiate("key", "u1"));
@@ -121,7 +121,7 @@ public abstract class MultipartContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task Idle_uploads_are_found_and_the_reaper_spares_one_that_moved()
+    public async Task Idle_uploads_are_found_and_the_reaper_spares_one_with_new_activity()
     {
         await ExecuteAsync(Initiate("a", "u1"));
         await ExecuteAsync(Initiate("b", "u2"));
@@ -136,7 +136,7 @@ public abstract class MultipartContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task Ten_thousand_parts_make_ten_manifest_chunks_that_offsets_and_numbers_find()
+    public async Task Ten_thousand_parts_make_ten_manifest_chunks_searchable_by_offset_and_part_number()
     {
         await ExecuteAsync(Initiate("key", "u1"));
         var numbers = Enumerable.Range(1, 10_000).ToArray();

@@ -3,14 +3,14 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What every engine promises about object lock: nothing removes a version that is locked, whoever asks and by whatever command.</summary>
+/// <summary>The engine contract for Object Lock: no caller or command can remove a locked version.</summary>
 public abstract class ObjectLockContract<TEngine> : StoreTest<TEngine>
     where TEngine : ITestEngine, new()
 {
     private static readonly DateTimeOffset Later = Start.AddDays(10);
 
     [Fact]
-    public async Task A_bucket_made_with_object_lock_has_versions_for_ever()
+    public async Task A_bucket_created_with_object_lock_is_permanently_versioned()
     {
         await ExecuteAsync(NewBucket("locked") is var create ? create with { Bucket = create.Bucket with { ObjectLockEnabled = true } } : create);
         var bucket = (await Store.FindBucketAsync("locked", Cancellation))!;
@@ -21,7 +21,7 @@ public abstract class ObjectLockContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task Object_lock_can_be_enabled_later_where_versions_are()
+    public async Task Object_lock_can_be_enabled_later_on_a_versioned_bucket()
     {
         (await ConfigureAsync(null)).Status.ShouldBe(WriteStatus.VersioningRequired);
         await VersioningAsync(isEnabled: false);
@@ -60,7 +60,7 @@ public abstract class ObjectLockContract<TEngine> : StoreTest<TEngine>
     [InlineData(RetentionMode.Compliance, false, WriteStatus.ObjectLocked)]
     [InlineData(RetentionMode.Compliance, true, WriteStatus.ObjectLocked)]
     [InlineData((RetentionMode)9, true, WriteStatus.ObjectLocked)]
-    public async Task A_retained_version_is_removed_only_past_governance(RetentionMode mode, bool bypasses, WriteStatus expected)
+    public async Task A_retained_version_is_removed_only_by_bypassing_governance(RetentionMode mode, bool bypasses, WriteStatus expected)
     {
         await LockAsync();
         var old = (await ExecuteAsync(Put("key", 10))).VersionId!;
@@ -76,7 +76,7 @@ public abstract class ObjectLockContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_held_version_is_removed_by_nobody_until_it_is_let_go()
+    public async Task A_version_under_legal_hold_cannot_be_removed_until_released()
     {
         await LockAsync();
         var version = (await ExecuteAsync(Put("key"))).VersionId!;
@@ -121,7 +121,7 @@ public abstract class ObjectLockContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task New_versions_get_the_default_of_the_bucket_and_parts_too()
+    public async Task New_versions_and_multipart_uploads_get_the_default_retention_of_the_bucket()
     {
         await LockAsync();
         await ConfigureAsync(new DefaultRetention(RetentionMode.Compliance, Days: 0, Years: 2));
@@ -139,7 +139,7 @@ public abstract class ObjectLockContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task One_locked_version_does_not_keep_others_of_a_batch()
+    public async Task A_locked_version_does_not_block_other_deletes_in_its_batch()
     {
         await LockAsync();
         var kept = (await ExecuteAsync(Put("kept"))).VersionId!;
@@ -154,7 +154,7 @@ public abstract class ObjectLockContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_delete_can_ask_for_size_and_time_of_the_current_object()
+    public async Task A_delete_can_be_conditional_on_size_and_modification_time()
     {
         var put = Put("key", 10);
         put = put with { Time = put.Time.AddTicks(TimeSpan.TicksPerMillisecond + 7) };

@@ -7,7 +7,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>Makes commands that often meet each other: few buckets, keys and uploads, a clock that sometimes goes back.</summary>
+/// <summary>Generates commands that often conflict, using few buckets, keys and uploads, and a clock that sometimes goes backward.</summary>
 internal sealed class RandomCommands(Random random)
 {
     private static readonly string[] Buckets = ["alpha", "beta"];
@@ -22,7 +22,7 @@ internal sealed class RandomCommands(Random random)
     private ulong _lastBlob;
     private int _lastEvent;
 
-    /// <summary>The next command as a function of a store to its outcome in words.</summary>
+    /// <summary>Returns the next command as a function that runs it on a store and describes the outcome.</summary>
     public async Task<(string Name, Func<IMetadataStore, Task<string>> Execute)> NextAsync(IMetadataStore model,
         CancellationToken cancellationToken)
     {
@@ -131,7 +131,7 @@ internal sealed class RandomCommands(Random random)
         }
     }
 
-    /// <summary>The command in words, and how a store carries it out.</summary>
+    /// <summary>Returns the command's description and a function that runs it on a store.</summary>
     public static (string Name, Func<IMetadataStore, Task<string>> Execute) Run<TResult>(MetadataCommand<TResult> command)
     {
         return (command.ToString(), ExecuteAsync);
@@ -228,7 +228,7 @@ internal sealed class RandomCommands(Random random)
 
     private RetentionMode AnyMode() => Pick([RetentionMode.Governance, RetentionMode.Compliance]);
 
-    /// <summary>Often none; else a version of the key, where it has one, or one that is not there.</summary>
+    /// <summary>Picks no version, an existing version of the key or a nonexistent version.</summary>
     private async Task<string?> AnyVersionAsync(IMetadataStore model, long bucketId, string key, CancellationToken cancellationToken)
     {
         if (random.Next(2) == 0)

@@ -5,12 +5,12 @@ using static BleepStore.Tests.Metadata.RandomCommands;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>Makes the commands about who asks and with what keys: few names, so that they often meet each other.</summary>
+/// <summary>Generates identity and access key commands, using few names so that they often conflict.</summary>
 internal sealed class RandomIdentityCommands(Random random)
 {
     private static readonly string[] Names = ["1", "2", "3"];
 
-    /// <summary>The next command as a function of a store to its outcome in words.</summary>
+    /// <summary>Returns the next command as a function that runs it on a store and describes the outcome.</summary>
     public (string Name, Func<IMetadataStore, Task<string>> Execute) Next(DateTimeOffset time) => random.Next(8) switch
     {
         0 => Run(new PutCredential { Time = time, Credential = NewCredential(), OnlyIfAbsent = random.Next(2) == 0 }),

@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What readers and the collector owe each other, in every order that their steps can have.</summary>
+/// <summary>Tests every interleaving of readers and the garbage collector.</summary>
 public sealed class ReaderRegistryTests
 {
     private const long Before = 5;
@@ -16,7 +16,7 @@ public sealed class ReaderRegistryTests
 
     [Theory]
     [MemberData(nameof(Contents))]
-    public void No_order_of_steps_takes_bytes_from_under_a_reader(string kind)
+    public void No_interleaving_deletes_data_that_a_reader_is_using(string kind)
     {
         var (content, garbage) = kind switch
         {
@@ -40,7 +40,7 @@ public sealed class ReaderRegistryTests
     }
 
     [Fact]
-    public void A_condition_means_neither_what_was_dropped_before_its_reader_entered_nor_what_it_is_false_for()
+    public void A_predicate_holds_only_matching_blobs_dropped_after_its_reader_entered()
     {
         var registry = new ReaderRegistry();
         using var reader = registry.Enter(Before);
@@ -64,7 +64,7 @@ public sealed class ReaderRegistryTests
         registry.Held().Holds(16, Dropped).ShouldBeFalse();
     }
 
-    /// <summary>Every order of the steps that three have to do.</summary>
+    /// <summary>Enumerates every interleaving of the steps of three actors.</summary>
     private static void Run(ImmutableList<char> steps, int reader, int collector, int writer, Action<ImmutableList<char>> run)
     {
         if (reader + collector + writer == 0)
@@ -123,7 +123,7 @@ public sealed class ReaderRegistryTests
             }
         }
 
-        /// <summary>All that a collector does, at once.</summary>
+        /// <summary>Runs all of the collector's steps at once.</summary>
         public void Collect()
         {
             for (var step = 0; step < 4; step++)

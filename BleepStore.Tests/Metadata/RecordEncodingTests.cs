@@ -8,7 +8,7 @@ using BleepStore.Tests.Golden;
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>
-/// What is on disk stays readable: the bytes of every record, the numbers of every enum and the names of every command are pinned.
+/// Pins record encodings, enum values and command names so that stored data stays readable.
 /// </summary>
 public sealed class RecordEncodingTests
 {
@@ -62,7 +62,7 @@ public sealed class RecordEncodingTests
     }
 
     [Fact]
-    public void A_record_of_a_newer_format_is_refused_by_name()
+    public void A_record_of_a_newer_format_is_rejected_by_name()
     {
         var bytes = ObjectRecordEncoding.Encode(Writer, RecordSamples.Object).ToArray();
         bytes[0] = 2;
@@ -72,7 +72,7 @@ public sealed class RecordEncodingTests
     }
 
     [Fact]
-    public void A_record_that_is_cut_short_is_damaged_or_shorter_but_never_read_past_its_end()
+    public void A_truncated_record_is_never_read_past_its_end()
     {
         var whole = ObjectRecordEncoding.Encode(Writer, RecordSamples.Object).ToArray();
         for (var length = 0; length < whole.Length; length++)
@@ -83,13 +83,13 @@ public sealed class RecordEncodingTests
             }
             catch (MetadataFormatException)
             {
-                // Told as damage.
+                // Reported as corruption.
             }
         }
     }
 
     [Fact]
-    public void A_record_with_a_flipped_bit_is_read_or_told_as_damaged()
+    public void A_record_with_a_flipped_bit_is_read_or_reported_as_corrupt()
     {
         var whole = ObjectRecordEncoding.Encode(Writer, RecordSamples.Object).ToArray();
         var told = 0;

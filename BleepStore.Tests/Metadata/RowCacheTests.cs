@@ -3,7 +3,7 @@ using BleepStore.Metadata.Engines;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What makes the rows kept in memory exact, and bounded.</summary>
+/// <summary>Tests row cache consistency and its size limit.</summary>
 public sealed class RowCacheTests
 {
     private readonly RowCache<string> _cache = new(limit: 3);

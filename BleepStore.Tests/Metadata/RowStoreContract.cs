@@ -82,7 +82,7 @@ public abstract class RowStoreContract<TEngine> : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Rows_are_replaced_and_removed_and_removing_an_absent_one_is_done()
+    public async Task Rows_are_replaced_and_removed_and_removing_a_missing_row_succeeds()
     {
         await CommitAsync(Put(Key("a"), "1"), Put(Key("b"), "2"));
         await CommitAsync(Put(Key("a"), "3"), Delete(Key("b")), Delete(Key("never")));
@@ -107,9 +107,9 @@ public abstract class RowStoreContract<TEngine> : IAsyncLifetime
     [InlineData(1)]
     [InlineData(3)]
     [InlineData(100)]
-    public async Task A_range_is_in_order_of_bytes_whatever_the_length_of_keys_and_the_size_of_pages(int limit)
+    public async Task A_range_is_in_byte_order_for_any_key_length_and_page_size(int limit)
     {
-        // Versions of keys as long as S3 allows them do not fit into the sort keys of every database.
+        // Version keys for the longest S3 keys exceed the sort key limit of some databases.
         var start = new string('x', 1010);
         string[] names = ["a", "a\0b", "a b", "ab", "é", "\uFFFD", "😀", start, .. Enumerable.Range(0, 9).Select(i => start + (char)('A' + (i * 7 % 9)) + "tail")];
         RowKey[] keys = [.. names.Select((name, i) => RowKeys.Version(7, name, i)), RowKeys.Version(6, "other", 1), RowKeys.Version(8, "other", 1)];
@@ -131,7 +131,7 @@ public abstract class RowStoreContract<TEngine> : IAsyncLifetime
     }
 
     [Fact]
-    public async Task As_much_as_it_says_goes_into_one_commit()
+    public async Task A_commit_of_the_declared_maximum_size_succeeds()
     {
         var count = Math.Min(_rows.Limits.RowsPerCommit - 1, 2000);
         var value = new string('v', (int)Math.Min(_rows.Limits.BytesPerRow, (_rows.Limits.BytesPerCommit / count) - 64));
@@ -214,20 +214,20 @@ public abstract class RowStoreContract<TEngine> : IAsyncLifetime
         => [.. (await _rows.ScanAsync(from, to, limit, Cancellation)).Rows.Select(row => Encoding.UTF8.GetString(row.Key.Bytes.AsSpan(1)))];
 }
 
-/// <summary>The contract of rows on PostgreSQL.</summary>
+/// <summary>The row store contract on PostgreSQL.</summary>
 public sealed class PostgresRowStoreTests : RowStoreContract<PostgresEngine>;
 
-/// <summary>The contract of rows on DynamoDB.</summary>
+/// <summary>The row store contract on DynamoDB.</summary>
 public sealed class DynamoRowStoreTests : RowStoreContract<DynamoEngine>;
 
-/// <summary>The contract of rows on Cosmos DB.</summary>
+/// <summary>The row store contract on Cosmos DB.</summary>
 public sealed class CosmosRowStoreTests : RowStoreContract<CosmosEngine>;
 
-/// <summary>The contract of rows on Firestore.</summary>
+/// <summary>The row store contract on Firestore.</summary>
 public sealed class FirestoreRowStoreTests : RowStoreContract<FirestoreEngine>;
 
-/// <summary>The contract of rows on etcd.</summary>
+/// <summary>The row store contract on etcd.</summary>
 public sealed class EtcdRowStoreTests : RowStoreContract<EtcdEngine>;
 
-/// <summary>The contract of rows that every machine has.</summary>
+/// <summary>The row store contract on replicated rows.</summary>
 public sealed class ReplicatedRowStoreTests : RowStoreContract<ReplicatedEngine>;

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>Callers wait for a database that fails for a moment, and not for one that is known to be gone.</summary>
+/// <summary>Callers retry a brief database failure, but fail fast during a known outage.</summary>
 public sealed class RowStoreRetryPolicyTests
 {
     private readonly ObservedTimeProvider _time = new(DateTimeOffset.UnixEpoch.AddYears(50));
@@ -13,7 +13,7 @@ public sealed class RowStoreRetryPolicyTests
     public RowStoreRetryPolicyTests() => _retries = new RowStoreRetryPolicy(_time, TimeSpan.FromSeconds(3));
 
     [Fact]
-    public async Task One_that_was_gone_for_as_long_as_callers_wait_is_asked_once_by_the_next_until_it_answers()
+    public async Task After_a_timeout_each_call_makes_one_attempt_until_the_database_responds()
     {
         (await AskAsync(answers: false)).ShouldBe(3);
         (await AskAsync(answers: false)).ShouldBe(1);
@@ -22,7 +22,7 @@ public sealed class RowStoreRetryPolicyTests
     }
 
     [Fact]
-    public async Task A_failure_of_long_ago_says_nothing()
+    public async Task An_old_failure_does_not_suppress_retries()
     {
         await AskAsync(answers: false);
         _time.Advance(TimeSpan.FromMinutes(1));

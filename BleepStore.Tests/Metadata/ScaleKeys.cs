@@ -18,7 +18,7 @@ internal sealed class ScaleKeys(int count)
     /// <summary>A directory of ten keys.</summary>
     public string Narrow(int number) => Text($"narrow/{number:d8}/");
 
-    /// <summary>Lines of a page of that name, where its limit does not end it.</summary>
+    /// <summary>The expected number of entries in the named page, unless its limit truncates it.</summary>
     public int Expected(string page) => page switch
     {
         "the top" => 3,
@@ -26,7 +26,7 @@ internal sealed class ScaleKeys(int count)
         _ => int.MaxValue,
     };
 
-    /// <summary>Puts every key by a command of its own.</summary>
+    /// <summary>Puts each key with a separate command.</summary>
     public async Task PutAsync(SqliteFixture bed, CancellationToken cancellationToken)
     {
         foreach (var numbers in Enumerable.Range(0, count).Chunk(Pipelined))
@@ -36,8 +36,8 @@ internal sealed class ScaleKeys(int count)
     }
 
     /// <summary>
-    /// Adds one delete marker a flat key, and as many again between them. The rows are written while the store is closed, which takes less long
-    /// than commands.
+    /// Adds one delete marker per flat key, and as many again between the keys. Writes the rows directly while the store is closed, which is faster
+    /// than running commands.
     /// </summary>
     public async Task AddDeleteMarkersAsync(SqliteFixture bed)
     {
@@ -52,7 +52,7 @@ internal sealed class ScaleKeys(int count)
 
     private string KeyOf(int number)
     {
-        // The three kinds grow side by side, as the keys of several writers do.
+        // Interleave the three kinds of keys, as concurrent writers would.
         var index = number / 4;
         return (number % 4) switch
         {

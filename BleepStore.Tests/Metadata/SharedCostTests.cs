@@ -12,7 +12,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>docs/engines.md says what requests of clients cost at a shared database, and in units of DynamoDB.</summary>
+/// <summary>Verifies the database request counts and DynamoDB capacity units in docs/engines.md.</summary>
 public sealed class SharedCostTests
 {
     private const string Bucket = "bucket";
@@ -20,14 +20,14 @@ public sealed class SharedCostTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Requests_ask_the_database_for_what_the_document_says()
+    public async Task Database_request_counts_match_the_documentation()
     {
         await using var server = await DynamoServer.StartAsync();
         var rows = new CountingRowStore(await DynamoRowStore.OpenAsync(new DynamoOptions("t", "us-east-1", server.Endpoint.ToString(), new BasicAWSCredentials("test", "test")), Token));
         var metadata = await SharedMetadataStore.OpenAsync(
             rows, new SharedStoreOptions { CacheTtl = TimeSpan.FromHours(1) }, crashPoint: null, SharedEngines.FailTheTest, Token);
 
-        // What works beside the requests asks too.
+        // Background work also sends database requests.
         await using var host = await S3TestHost.StartAsync(TestEngines.Memory, metadata, services => services.RemoveAll<IHostedService>(), domains: []);
         using var client = host.Client();
         await client.PutBucketAsync(Bucket, Token);

@@ -10,7 +10,7 @@ using BleepStore.Tests.Api;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>A shared database that throttles, fails or is away: clients hear of it in bounded time, nothing acknowledged is lost, and nobody has to start anything again.</summary>
+/// <summary>When a shared database throttles, fails or is unavailable, clients get a timely response, no acknowledged write is lost, and no restart is needed.</summary>
 public sealed class SharedFaultTests
 {
     private const string Bucket = "bucket";
@@ -23,7 +23,7 @@ public sealed class SharedFaultTests
     [InlineData("RequestLimitExceeded")]
     [InlineData(InternalError)]
     [Slow]
-    public async Task Faults_that_pass_are_not_seen_by_clients(string fault)
+    public async Task Transient_faults_are_invisible_to_clients(string fault)
     {
         await using var server = await DynamoServer.StartAsync();
         await using var host = await StartAsync(server, TimeSpan.FromSeconds(20));
@@ -50,7 +50,7 @@ public sealed class SharedFaultTests
     [Theory]
     [InlineData("ProvisionedThroughputExceededException")]
     [InlineData(InternalError)]
-    public async Task While_the_database_is_away_clients_get_503_and_afterwards_all_goes_on(string fault)
+    public async Task Clients_get_503_during_a_database_outage_and_succeed_afterward(string fault)
     {
         await using var server = await DynamoServer.StartAsync();
         await using var host = await StartAsync(server, TimeSpan.FromMilliseconds(300));

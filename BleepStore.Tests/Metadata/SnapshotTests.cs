@@ -9,12 +9,12 @@ using BleepStore.Metadata.Sqlite;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What every metadata engine promises about snapshots of itself.</summary>
+/// <summary>The engine contract for metadata snapshots.</summary>
 public abstract class SnapshotContract<TEngine> : StoreTest<TEngine>
     where TEngine : ITestEngine, new()
 {
     [Fact]
-    public async Task A_snapshot_stays_as_it_is_while_the_store_goes_on()
+    public async Task A_snapshot_is_unaffected_by_later_writes()
     {
         await CreateBucketAsync("before");
         var expected = await Describe.StoreAsync(Store, Cancellation);
@@ -34,7 +34,7 @@ public abstract class SnapshotContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_snapshot_taken_while_others_write_is_one_moment()
+    public async Task A_snapshot_taken_during_concurrent_writes_is_consistent()
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Cancellation);
         var written = 0;
@@ -85,10 +85,10 @@ public sealed class SqliteSnapshotTests : SnapshotContract<SqliteEngine>;
 /// <summary>The contract in memory.</summary>
 public sealed class MemorySnapshotTests : SnapshotContract<MemoryEngine>;
 
-/// <summary>The contract on DynamoDB, which shows no earlier state.</summary>
+/// <summary>The contract on DynamoDB, which has no point-in-time reads.</summary>
 public sealed class DynamoSnapshotTests : SnapshotContract<DynamoEngine>;
 
-/// <summary>The contract on Cosmos DB, which shows no earlier state.</summary>
+/// <summary>The contract on Cosmos DB, which has no point-in-time reads.</summary>
 public sealed class CosmosSnapshotTests : SnapshotContract<CosmosEngine>;
 
 /// <summary>The contract on PostgreSQL.</summary>
@@ -97,23 +97,23 @@ public sealed class PostgresSnapshotTests : SnapshotContract<PostgresEngine>;
 /// <summary>The contract on Firestore.</summary>
 public sealed class FirestoreSnapshotTests : SnapshotContract<FirestoreEngine>;
 
-/// <summary>The contract on the journal of a directory.</summary>
+/// <summary>The contract on the <c>local</c> engine.</summary>
 public sealed class LocalSnapshotTests : SnapshotContract<LocalEngine>;
 
 /// <summary>The contract on etcd.</summary>
 public sealed class EtcdSnapshotTests : SnapshotContract<EtcdEngine>;
 
-/// <summary>The rows of snapshots: what they hold, and that another engine makes the same store of them.</summary>
+/// <summary>Tests which rows snapshots contain, and that they restore the same store on another engine.</summary>
 public sealed class SnapshotRowsTests
 {
-    /// <summary>Tables whose rows a restored store makes anew or has no use for: see <see cref="SnapshotRows"/>.</summary>
+    /// <summary>Tables that a restored store rebuilds or does not need. See <see cref="SnapshotRows"/>.</summary>
     private static readonly string[] LeftOut =
         ["meta", "bucket_counters", "bucket_usage", "blob_owners", "backends", "garbage", "boots", "outbox", "operations", "lifecycle_place", "properties", "journal", "dead_letters"];
 
     private static readonly string[] Held =
         ["accounts", "credentials", "identities", "store_keys", "buckets", "objects", "versions", "inline_bodies", "uploads", "parts", "manifests", "completed_uploads"];
 
-    // What queries tell of tables that are left out, and of garbage.
+    // Description lines for excluded tables and garbage.
     private static readonly string[] LinesLeftOut = ["garbage ", "event ", "dead letter ", "events ", "owner ", "lifecycle ", "backends ", "boots "];
 
     [Fact]
@@ -130,7 +130,7 @@ public sealed class SnapshotRowsTests
                 await execute(model);
             }
 
-            // Uploads of deleted buckets wait as rows to become garbage.
+            // Upload rows of deleted buckets remain until they are expanded into garbage.
             foreach (var row in (await model.ReadGarbageAsync(after: null, long.MaxValue, int.MaxValue, token)).Where(row => row.Kind == GarbageKind.Bucket))
             {
                 await model.ExecuteAsync(new ExpandDeletedBucket { Time = DateTimeOffset.UnixEpoch, BucketId = row.BucketId }, token);

@@ -3,7 +3,7 @@ using BleepStore.Metadata.Sqlite;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>The reserve holds room, whatever became of its file since.</summary>
+/// <summary>The reserve occupies real disk space, even after its file has been altered.</summary>
 public sealed class SpaceReserveTests : IDisposable
 {
     private const int Size = 1 << 20;
@@ -15,7 +15,7 @@ public sealed class SpaceReserveTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public void A_reserve_is_full_of_bytes_that_do_not_pack()
+    public void A_reserve_is_filled_with_incompressible_data()
     {
         Renew();
 
@@ -34,7 +34,7 @@ public sealed class SpaceReserveTests : IDisposable
     [InlineData("copied")]
     [InlineData("preallocated")]
     [InlineData("cut")]
-    public void A_reserve_in_name_only_is_made_anew(string kind)
+    public void A_reserve_that_may_occupy_no_space_is_recreated(string kind)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "Requires Linux to read a file's allocated size.");
         Renew();
@@ -53,7 +53,7 @@ public sealed class SpaceReserveTests : IDisposable
 
                 break;
             case "copied":
-                // Its room may be shared with the original.
+                // The copy may share blocks with the original.
                 File.WriteAllBytes(FilePath, bytes);
                 break;
             case "preallocated":
@@ -69,7 +69,7 @@ public sealed class SpaceReserveTests : IDisposable
     }
 
     [Fact]
-    public void A_whole_reserve_is_left_alone()
+    public void An_intact_reserve_is_not_rewritten()
     {
         Renew();
         var written = File.GetLastWriteTimeUtc(FilePath);

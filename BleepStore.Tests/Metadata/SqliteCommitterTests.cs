@@ -5,7 +5,7 @@ using SQLitePCL;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>Group commit, and what an error does and does not do to the commands that share its batch.</summary>
+/// <summary>Tests group commit and how an error affects other commands in the batch.</summary>
 public sealed class SqliteCommitterTests
 {
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
@@ -25,7 +25,7 @@ public sealed class SqliteCommitterTests
     }
 
     [Fact]
-    public async Task A_batch_ends_where_its_bytes_end()
+    public async Task A_batch_ends_at_its_size_limit()
     {
         await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.HoldAsync(Cancellation);
@@ -39,7 +39,7 @@ public sealed class SqliteCommitterTests
     }
 
     [Fact]
-    public async Task A_batch_ends_where_its_time_ends()
+    public async Task A_batch_ends_at_its_time_limit()
     {
         await using var bed = await new SqliteFixture(options => options with { BatchTime = TimeSpan.Zero }).WithBucketAsync();
         await bed.HoldAsync(Cancellation);
@@ -74,7 +74,7 @@ public sealed class SqliteCommitterTests
     }
 
     [Fact]
-    public async Task A_command_that_throws_harms_no_other_of_its_batch()
+    public async Task A_command_that_throws_does_not_affect_the_rest_of_its_batch()
     {
         await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.HoldAsync(Cancellation);
@@ -92,7 +92,7 @@ public sealed class SqliteCommitterTests
     }
 
     [Fact]
-    public async Task A_command_that_throws_after_the_time_of_its_batch_was_up_repeats_nothing_that_was_committed()
+    public async Task A_command_that_throws_after_the_batch_time_limit_does_not_repeat_committed_commands()
     {
         var time = new FakeTimeProvider(DateTimeOffset.UnixEpoch);
         await using var bed = await new SqliteFixture(options => options with { Time = time }).WithBucketAsync();
@@ -133,7 +133,7 @@ public sealed class SqliteCommitterTests
     }
 
     [Fact]
-    public async Task An_input_error_outside_the_commit_fails_its_command_alone()
+    public async Task An_IO_error_outside_the_commit_fails_only_its_command()
     {
         await using var bed = await new SqliteFixture().WithBucketAsync();
         var read = new Broken
@@ -154,7 +154,7 @@ public sealed class SqliteCommitterTests
     [InlineData(raw.SQLITE_IOERR_FSYNC)]
     [InlineData(raw.SQLITE_IOERR_DIR_FSYNC)]
     [InlineData(raw.SQLITE_IOERR_WRITE)]
-    public async Task An_input_error_of_the_commit_itself_ends_the_process_with_one_line(int code)
+    public async Task An_IO_error_during_the_commit_terminates_the_process_with_a_one_line_message(int code)
     {
         await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.HoldAsync(Cancellation);
@@ -191,7 +191,7 @@ public sealed class SqliteCommitterTests
     }
 
     [Fact]
-    public async Task A_command_that_is_cancelled_before_its_turn_leaves_and_one_that_was_taken_stays()
+    public async Task Cancellation_removes_a_queued_command_but_not_one_that_has_started()
     {
         await using var bed = await new SqliteFixture().WithBucketAsync();
         using var source = new CancellationTokenSource();
@@ -209,7 +209,7 @@ public sealed class SqliteCommitterTests
     }
 
     [Fact]
-    public async Task More_commands_than_the_queue_holds_are_refused_at_once()
+    public async Task Commands_beyond_the_queue_capacity_are_rejected_immediately()
     {
         await using var bed = await new SqliteFixture(options => options with { QueueLimit = 2 }).WithBucketAsync();
         await bed.HoldAsync(Cancellation);
@@ -223,7 +223,7 @@ public sealed class SqliteCommitterTests
     }
 
     [Fact]
-    public async Task A_refusal_costs_no_transaction_on_disk_and_no_sequence()
+    public async Task A_rejected_command_uses_no_disk_transaction_or_sequence_number()
     {
         await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.PutAsync("key");
@@ -237,7 +237,7 @@ public sealed class SqliteCommitterTests
         new FileInfo(bed.File("metadata.db-wal")).Length.ShouldBe(journal);
     }
 
-    /// <summary>Counts how often it ran, and answers its order.</summary>
+    /// <summary>Counts its executions and returns its order.</summary>
     private sealed record Counted : MetadataCommand<long>
     {
         public required long BucketId { get; init; }
@@ -257,7 +257,7 @@ public sealed class SqliteCommitterTests
         }
     }
 
-    /// <summary>Writes half of what it means to, then throws.</summary>
+    /// <summary>Writes half of its changes, then throws.</summary>
     private sealed record Broken : MetadataCommand<bool>
     {
         public required long BucketId { get; init; }

@@ -3,7 +3,7 @@ using BleepStore.Metadata;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>A database file whose bytes were damaged is told as such: never a crash, never a page of a listing that quietly lacks keys.</summary>
+/// <summary>A corrupt database file is reported as corrupt. It never causes a crash or a listing that silently omits keys.</summary>
 public sealed class SqliteDamageTests(ITestOutputHelper output)
 {
     private const int PageSize = 4096;
@@ -13,7 +13,7 @@ public sealed class SqliteDamageTests(ITestOutputHelper output)
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Pages_of_garbage_fail_what_reads_them_and_nothing_else()
+    public async Task Corrupt_pages_fail_only_the_operations_that_read_them()
     {
         await using var bed = await FilledAsync();
         await bed.Store.DisposeAsync();
@@ -21,7 +21,7 @@ public sealed class SqliteDamageTests(ITestOutputHelper output)
         var random = new Random(1);
         for (var page = file.Length / PageSize / 2; page < file.Length / PageSize; page++)
         {
-            // The first page of a table or index tells its kind in its first byte; no page of SQLite begins with 0xEE.
+            // The first byte of a table or index root page is its type, and 0xEE is not a valid type.
             random.NextBytes(file.AsSpan(page * PageSize, PageSize));
             file[page * PageSize] = 0xEE;
         }
@@ -53,7 +53,7 @@ public sealed class SqliteDamageTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Any_flipped_bytes_are_read_or_told_as_damage_but_never_anything_else()
+    public async Task Flipped_bytes_are_either_read_or_reported_as_corruption()
     {
         await using var bed = await FilledAsync();
         await bed.Store.DisposeAsync();

@@ -4,7 +4,7 @@ using BleepStore.Metadata.Sqlite;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>A SQLite store in a directory of its own whose commits can be held, counted and broken.</summary>
+/// <summary>A SQLite store in a temporary directory, whose commits can be paused, counted and failed.</summary>
 internal sealed class SqliteFixture : IAsyncDisposable
 {
     private readonly TemporaryDirectory? _own;
@@ -16,13 +16,13 @@ internal sealed class SqliteFixture : IAsyncDisposable
     public SqliteFixture(Func<SqliteMetadataOptions, SqliteMetadataOptions>? configure = null, string? path = null)
     {
         _own = path is null ? new TemporaryDirectory() : null;
-        // A batch ends for what its test means, and not because the machine was busy.
+        // Prevents CPU load from ending a batch early.
         var options = new SqliteMetadataOptions { Path = path ?? Path.Combine(_own!.Path, "meta"), ReserveBytes = 0, BatchTime = TimeSpan.FromHours(1) };
         Options = configure?.Invoke(options) ?? options;
         Store = Open();
     }
 
-    /// <summary>The bounds of a server, for who measures.</summary>
+    /// <summary>The production limits, for benchmarks.</summary>
     public static Func<SqliteMetadataOptions, SqliteMetadataOptions> AsServed { get; } = static options => new() { Path = options.Path, ReserveBytes = options.ReserveBytes };
 
     public SqliteMetadataOptions Options { get; }
@@ -69,7 +69,7 @@ internal sealed class SqliteFixture : IAsyncDisposable
         return this;
     }
 
-    /// <summary>Holds the committer before its next commit; the answer ends when it stands there.</summary>
+    /// <summary>Pauses the committer before its next commit. The returned task completes when it has paused.</summary>
     public Task HoldAsync(CancellationToken cancellationToken)
     {
         _gate.Reset();

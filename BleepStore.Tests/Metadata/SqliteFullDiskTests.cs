@@ -9,13 +9,13 @@ using SQLitePCL;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>A full disk refuses what adds bytes, lets go what frees them, and recovers without a restart.</summary>
+/// <summary>A full disk rejects commands that add data, allows those that free space, and recovers without a restart.</summary>
 public sealed class SqliteFullDiskTests
 {
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_store_that_is_full_refuses_whole_commands_and_can_be_emptied()
+    public async Task A_full_store_rejects_commands_atomically_and_can_be_emptied()
     {
         await using var bed = await new SqliteFixture(options => options with { MaxPageCount = 400 }).WithBucketAsync();
         var stored = await FillAsync(bed, concurrent: 8);
@@ -30,7 +30,7 @@ public sealed class SqliteFullDiskTests
     }
 
     [Fact]
-    public async Task The_reserve_is_given_up_at_the_first_shortage_and_only_deletes_run_until_it_is_back()
+    public async Task A_full_disk_releases_the_reserve_and_allows_only_deletes_until_it_is_restored()
     {
         var free = 1L << 30;
         var breaks = 0;
@@ -57,7 +57,7 @@ public sealed class SqliteFullDiskTests
     }
 
     [Fact]
-    public async Task Rules_of_a_bucket_without_versions_make_room_on_a_full_disk()
+    public async Task Lifecycle_rules_of_an_unversioned_bucket_free_space_on_a_full_disk()
     {
         const string rules = "<LifecycleConfiguration><Rule><ID>all</ID><Status>Enabled</Status><Filter/><Expiration><Days>1</Days></Expiration></Rule></LifecycleConfiguration>";
         var free = 1L << 30;
@@ -90,7 +90,7 @@ public sealed class SqliteFullDiskTests
     }
 
     [Fact]
-    public async Task A_delete_that_meets_the_shortage_itself_runs_in_the_reserve_s_room()
+    public async Task A_delete_that_hits_a_full_disk_uses_the_reserve()
     {
         var free = 1L << 30;
         var breaks = 0;
@@ -142,7 +142,7 @@ public sealed class SqliteFullDiskTests
         bed.Fatal.ShouldBeEmpty();
     }
 
-    /// <summary>Puts objects of 16 KiB until one is refused for want of room; the answer is what was stored.</summary>
+    /// <summary>Puts 16 KiB objects until one is rejected for lack of space, and returns those that were stored.</summary>
     private static async Task<List<string>> FillAsync(SqliteFixture bed, int concurrent)
     {
         var stored = new List<string>();

@@ -8,13 +8,13 @@ using BleepStore.Tests.Repository;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What is SQLite's alone: files, their owner, their format, and what survives a restart.</summary>
+/// <summary>Tests SQLite-specific behavior: files, locking, formats and restarts.</summary>
 public sealed class SqliteMetadataStoreTests
 {
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Everything_is_there_after_a_restart()
+    public async Task All_metadata_survives_a_restart()
     {
         await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.PutAsync("key", inlineBytes: 100);
@@ -31,7 +31,7 @@ public sealed class SqliteMetadataStoreTests
     }
 
     [Fact]
-    public async Task A_killed_process_s_journal_is_read_by_the_next()
+    public async Task The_WAL_of_a_killed_process_is_recovered_at_the_next_start()
     {
         await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.PutAsync("key");
@@ -49,13 +49,13 @@ public sealed class SqliteMetadataStoreTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_store_opened_for_reading_alone_shows_everything_and_takes_no_command(bool wasKilled)
+    public async Task A_read_only_store_serves_all_queries_and_rejects_commands(bool wasKilled)
     {
         await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.PutAsync("key", inlineBytes: 100);
         var before = await Describe.StoreAsync(bed.Store, Cancellation);
         var sequence = bed.Store.PublishedSequence;
-        // A name that a URI would take apart.
+        // This name contains characters that are special in a URI.
         using var parent = new TemporaryDirectory();
         var copy = Directory.CreateDirectory(Path.Combine(parent.Path, "100% #1?x=y é")).FullName;
         if (!wasKilled)
@@ -84,7 +84,7 @@ public sealed class SqliteMetadataStoreTests
     }
 
     [Fact]
-    public void What_is_no_database_of_ours_is_not_made_one_by_reading()
+    public void A_read_only_open_does_not_initialize_a_database()
     {
         using var directory = new TemporaryDirectory();
         var options = new SqliteMetadataOptions { Path = directory.Path, IsReadOnly = true };
@@ -97,7 +97,7 @@ public sealed class SqliteMetadataStoreTests
     }
 
     [Fact]
-    public async Task A_second_opener_is_refused_and_told_who_holds_the_directory()
+    public async Task A_second_open_is_rejected_and_names_the_holder_of_the_directory()
     {
         await using var bed = new SqliteFixture();
 
@@ -128,7 +128,7 @@ public sealed class SqliteMetadataStoreTests
     [InlineData("PRAGMA user_version=99; UPDATE meta SET release='9.8.7'", "metadata format 99 from release 9.8.7")]
     [InlineData("PRAGMA user_version=99; DROP TABLE meta", "from release unknown")]
     [InlineData("PRAGMA application_id=77", "belongs to another application")]
-    public async Task A_newer_or_foreign_file_is_refused(string change, string message)
+    public async Task A_newer_or_foreign_file_is_rejected(string change, string message)
     {
         await using var bed = new SqliteFixture();
         await bed.Store.DisposeAsync();
@@ -141,7 +141,7 @@ public sealed class SqliteMetadataStoreTests
     }
 
     [Fact]
-    public async Task A_file_of_the_first_format_opens_with_all_it_holds_and_takes_identities()
+    public async Task A_format_1_file_keeps_its_data_and_accepts_identities()
     {
         using var directory = new TemporaryDirectory();
         await WriteFirstFormatAsync(Path.Combine(directory.Path, "metadata.db"));
@@ -188,7 +188,7 @@ public sealed class SqliteMetadataStoreTests
     }
 
     [Fact]
-    public async Task A_file_that_is_no_database_is_refused_and_left_alone()
+    public async Task A_file_that_is_not_a_database_is_rejected_and_left_unchanged()
     {
         await using var bed = new SqliteFixture();
         await bed.Store.DisposeAsync();
@@ -200,7 +200,7 @@ public sealed class SqliteMetadataStoreTests
     }
 
     [Fact]
-    public async Task The_database_is_durable_by_its_own_words()
+    public async Task The_database_uses_a_WAL_incremental_vacuum_and_the_current_format()
     {
         await using var bed = await new SqliteFixture().WithBucketAsync();
         using var database = SqliteDatabase.Open(bed.File("metadata.db"), TimeSpan.FromSeconds(1));
@@ -212,7 +212,7 @@ public sealed class SqliteMetadataStoreTests
     }
 
     [Fact]
-    public async Task The_journal_stays_near_its_soft_limit_while_readers_read()
+    public async Task The_WAL_stays_near_its_soft_limit_during_concurrent_reads()
     {
         const long SoftLimit = 256 * 1024;
         await using var bed = await new SqliteFixture(options => options with { JournalSoftLimitBytes = SoftLimit }).WithBucketAsync();
@@ -229,7 +229,7 @@ public sealed class SqliteMetadataStoreTests
     }
 
     [Fact]
-    public async Task A_closed_store_says_so()
+    public async Task Using_a_closed_store_throws()
     {
         var bed = await new SqliteFixture().WithBucketAsync();
         await bed.DisposeAsync();

@@ -2,7 +2,7 @@ using BleepStore.Metadata.Sqlite;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>That a few queries run at once, and that the others wait without a thread and may give up.</summary>
+/// <summary>Query concurrency is limited. Excess queries wait asynchronously and can be canceled.</summary>
 public sealed class SqliteReadersTests : IAsyncDisposable
 {
     private readonly SqliteFixture _bed = new();
@@ -24,7 +24,7 @@ public sealed class SqliteReadersTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task More_queries_than_turns_wait_and_are_answered()
+    public async Task Queries_beyond_the_concurrency_limit_wait_and_then_complete()
     {
         var held = await HoldAllAsync();
 
@@ -37,7 +37,7 @@ public sealed class SqliteReadersTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_query_that_is_given_up_while_it_waits_takes_no_turn()
+    public async Task A_query_canceled_while_waiting_takes_no_slot()
     {
         var held = await HoldAllAsync();
         using var stop = new CancellationTokenSource();
@@ -52,7 +52,7 @@ public sealed class SqliteReadersTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_query_that_fails_gives_its_turn_back()
+    public async Task A_failed_query_releases_its_slot()
     {
         for (var number = 0; number < 3 * Turns; number++)
         {

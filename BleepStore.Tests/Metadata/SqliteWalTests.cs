@@ -4,7 +4,7 @@ using SQLitePCL;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>A database without the journal that it needs says so, and one that is whole is never refused.</summary>
+/// <summary>A database that lacks a required WAL is rejected, and an intact one always opens.</summary>
 public sealed class SqliteWalTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -13,9 +13,9 @@ public sealed class SqliteWalTests
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(300)]
-    public async Task A_copy_of_the_database_alone_of_a_running_store_is_refused(int puts)
+    public async Task A_copy_of_a_running_database_without_its_WAL_is_rejected(int puts)
     {
-        // Small enough to be folded now and then.
+        // Small enough to trigger occasional checkpoints.
         await using var bed = await new SqliteFixture(options => options with { JournalSoftLimitBytes = 128 * 4096 }).WithBucketAsync();
         for (var number = 0; number < puts; number++)
         {
@@ -37,7 +37,7 @@ public sealed class SqliteWalTests
     }
 
     [Fact]
-    public async Task A_journal_that_another_program_folded_is_not_missed()
+    public async Task A_WAL_checkpointed_by_another_program_is_not_reported_missing()
     {
         await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.PutAsync("key");
@@ -54,12 +54,12 @@ public sealed class SqliteWalTests
     }
 
     [Fact]
-    public async Task A_store_that_lost_what_no_commit_had_synced_is_whole_at_every_later_start()
+    public async Task A_store_that_lost_only_unsynced_WAL_data_opens_at_every_later_start()
     {
         await using var bed = new SqliteFixture();
         using var copy = new TemporaryDirectory();
         Copy(bed, copy, "metadata.db", "metadata.db-wal");
-        // What a loss of power leaves of a journal that has just begun anew: its size, and nothing in it that counts.
+        // After a power failure, a just-restarted WAL can keep its size but contain no valid frames.
         await using (var journal = new FileStream(Path.Combine(copy.Path, "metadata.db-wal"), FileMode.Open))
         {
             await journal.WriteAsync(new byte[(int)journal.Length], Token);
@@ -73,7 +73,7 @@ public sealed class SqliteWalTests
     }
 
     [Fact]
-    public async Task A_store_closed_on_a_full_disk_is_whole_at_the_next_start()
+    public async Task A_store_closed_on_a_full_disk_is_intact_at_the_next_start()
     {
         await using var bed = await new SqliteFixture().WithBucketAsync();
         await bed.PutAsync("key");
@@ -82,7 +82,7 @@ public sealed class SqliteWalTests
         var path = bed.File("metadata.db");
         using (var database = SqliteDatabase.Open(path, TimeSpan.Zero))
         {
-            // The row asks for the journal and cannot be taken back.
+            // The row marks the WAL as required, and the mark cannot be cleared.
             var journal = new SqliteWal(database, isMarked: false);
             journal.Mark(isNeeded: true);
             raw.sqlite3_wal_checkpoint_v2(database.Handle, "main", raw.SQLITE_CHECKPOINT_PASSIVE, out _, out _).ShouldBe(raw.SQLITE_OK);

@@ -6,7 +6,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>A store under test and the few words the suites speak to it with.</summary>
+/// <summary>A store under test, with helpers shared by the test suites.</summary>
 /// <typeparam name="TEngine">The engine.</typeparam>
 public abstract class StoreTest<TEngine> : IAsyncLifetime
     where TEngine : ITestEngine, new()

@@ -23,7 +23,7 @@ public interface ITestEngine : IDisposable
     IMetadataStore Open();
 }
 
-/// <summary>Opens the rows of a shared engine: each time those of the same database.</summary>
+/// <summary>Opens the row store of a shared engine. Every call connects to the same database.</summary>
 public interface IRowEngine : ITestEngine
 {
     internal Task<IRowStore> OpenRowsAsync();
@@ -49,7 +49,7 @@ public sealed class SqliteEngine : ITestEngine
     public void Dispose() => _directory.Dispose();
 }
 
-/// <summary>Stores of the engine for shared databases, over rows in memory with a journal in a directory.</summary>
+/// <summary>Shared-engine stores over in-memory rows, with a journal in a directory.</summary>
 public sealed class LocalEngine : IRowEngine
 {
     private readonly TemporaryDirectory _directory = new();
@@ -80,7 +80,7 @@ public sealed class PostgresEngine : IRowEngine
         => await PostgresRowStore.OpenAsync((await SharedServers.GetPostgresAsync()).ConnectionString, _schema, CancellationToken.None);
 }
 
-/// <summary>Stores in tables of one imitation of DynamoDB, or of the server that <c>BLEEPSTORE_TEST_DYNAMODB</c> names.</summary>
+/// <summary>Stores in tables of the DynamoDB emulator, or of the server that <c>BLEEPSTORE_TEST_DYNAMODB</c> names.</summary>
 public sealed class DynamoEngine : IRowEngine
 {
     private readonly string _table = SharedEngines.NewName("t");
@@ -103,7 +103,7 @@ public sealed class DynamoEngine : IRowEngine
             CancellationToken.None);
 }
 
-/// <summary>Stores in containers of one imitation of Cosmos DB.</summary>
+/// <summary>Stores in containers of the Cosmos DB emulator.</summary>
 public sealed class CosmosEngine : IRowEngine
 {
     public string Container { get; } = SharedEngines.NewName("c");
@@ -139,7 +139,7 @@ public sealed class SinglePartitionCosmosEngine : IRowEngine
             CancellationToken.None);
 }
 
-/// <summary>Stores in collections of one imitation of Firestore.</summary>
+/// <summary>Stores in collections of the Firestore emulator.</summary>
 public sealed class FirestoreEngine : IRowEngine
 {
     private readonly string _collection = SharedEngines.NewName("c");
@@ -173,7 +173,7 @@ public sealed class EtcdEngine : IRowEngine
         => await EtcdRowStore.OpenAsync(new EtcdOptions([(await SharedServers.GetEtcdAsync()).Endpoint], _prefix), TimeProvider.System, CancellationToken.None);
 }
 
-/// <summary>Stores of machines that follow one log, each opened one on a machine of its own.</summary>
+/// <summary>Stores that replicate one log. Each opened store is a separate node.</summary>
 public sealed class ReplicatedEngine : IRowEngine
 {
     private readonly MemoryLog _log = new();

@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What every engine promises about versions: which one is current, what a delete leaves, and what becomes garbage.</summary>
+/// <summary>The engine contract for versions: which one is current, what a delete leaves, and what becomes garbage.</summary>
 public abstract class VersionContract<TEngine> : StoreTest<TEngine>
     where TEngine : ITestEngine, new()
 {
@@ -54,7 +54,7 @@ public abstract class VersionContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_put_into_a_bucket_without_versions_replaces_and_tells_no_version_id()
+    public async Task An_unversioned_put_replaces_the_object_and_returns_no_version_id()
     {
         var first = await ExecuteAsync(Put("key", 10));
         var second = await ExecuteAsync(Put("key", 20));
@@ -86,7 +86,7 @@ public abstract class VersionContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task Version_ids_are_opaque_unique_and_tell_the_order_of_a_version_that_is_gone()
+    public async Task Version_ids_are_opaque_and_unique_and_encode_the_order_of_a_deleted_version()
     {
         await VersioningAsync(isEnabled: true);
         var put = Put("key") with { VersionSalt = unchecked((long)0xFEDCBA9876543210) };
@@ -103,7 +103,7 @@ public abstract class VersionContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_delete_without_a_version_leaves_a_marker_over_everything()
+    public async Task A_delete_without_a_version_id_adds_a_delete_marker()
     {
         await VersioningAsync(isEnabled: true);
         var put = await ExecuteAsync(Put("key", 10));
@@ -125,7 +125,7 @@ public abstract class VersionContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task Removing_the_newest_brings_the_one_before_to_the_top_unless_that_is_a_marker()
+    public async Task Removing_the_newest_version_makes_the_previous_one_current_unless_it_is_a_marker()
     {
         await VersioningAsync(isEnabled: true);
         var first = await ExecuteAsync(Put("key", 10));
@@ -203,7 +203,7 @@ public abstract class VersionContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_delete_while_suspended_takes_the_null_version_from_behind_another_one()
+    public async Task A_delete_while_suspended_replaces_a_noncurrent_null_version()
     {
         await ExecuteAsync(Put("key", 10));
         await VersioningAsync(isEnabled: true);
@@ -234,7 +234,7 @@ public abstract class VersionContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task Conditions_take_a_marker_for_absent()
+    public async Task Conditions_treat_a_delete_marker_as_a_missing_object()
     {
         await VersioningAsync(isEnabled: true);
         await ExecuteAsync(Put("key", eTag: "one"));
@@ -272,7 +272,7 @@ public abstract class VersionContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_bucket_stays_while_it_has_a_version_or_a_marker()
+    public async Task A_bucket_with_a_version_or_marker_cannot_be_deleted()
     {
         await VersioningAsync(isEnabled: true);
         var marker = (await ExecuteAsync(Delete("key")))[0];
@@ -297,7 +297,7 @@ public abstract class VersionContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_completed_upload_is_a_version_and_its_repetition_tells_the_same_id()
+    public async Task A_completed_upload_is_a_version_and_a_retry_returns_the_same_id()
     {
         await VersioningAsync(isEnabled: true);
         await ExecuteAsync(Put("key", 10));
@@ -316,7 +316,7 @@ public abstract class VersionContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task Owner_rows_follow_a_version_wherever_it_lies_and_can_be_restored()
+    public async Task Owner_rows_track_current_and_noncurrent_versions_and_can_be_restored()
     {
         await VersioningAsync(isEnabled: true);
         var blob = NewBlob();
@@ -346,7 +346,7 @@ public abstract class VersionContract<TEngine> : StoreTest<TEngine>
         (await FindAsync("key"))!.VersionId.ShouldBe(newest.VersionId);
         await CountersShouldBeAsync(1, 32 * 33 / 2);
 
-        // Each removes its own, while others do: whatever is on top in between, nothing is left.
+        // Each writer concurrently removes its own version. No version remains, regardless of the order.
         await Task.WhenAll(outcomes.Select(outcome => Task.Run(async () => await RemoveAsync("key", outcome.VersionId!))));
         (await VersionsAsync()).ShouldBeEmpty();
         (await GarbageAsync()).Length.ShouldBe(32);

@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>What every engine promises about listings of versions.</summary>
+/// <summary>The engine contract for version listings.</summary>
 public abstract class VersionListingContract<TEngine> : StoreTest<TEngine>
     where TEngine : ITestEngine, new()
 {
@@ -46,7 +46,7 @@ public abstract class VersionListingContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_page_goes_on_where_the_last_one_ended_although_that_version_is_gone()
+    public async Task Paging_resumes_after_a_marker_version_that_was_deleted()
     {
         await FillAsync();
         var second = _names.Single(pair => pair.Value == "a2").Key;
@@ -54,13 +54,13 @@ public abstract class VersionListingContract<TEngine> : StoreTest<TEngine>
 
         (await PageAsync("", "", "a", "a2", 1)).ShouldBe("a:a1 | | True a a1");
 
-        // Now the newest goes too, and the first of the next page is the latest of its key.
+        // Delete the newest version too, so the next page starts with the key's latest version.
         await RemoveAsync("a", _names.Single(pair => pair.Value == "a3").Key);
         (await PageAsync("", "", "a", "a2", 1)).ShouldBe("a:a1+ | | True a a1");
         await RemoveAsync("a", _names.Single(pair => pair.Value == "a1").Key);
         (await PageAsync("", "", "a", "a2", 1)).ShouldBe("b/x:b2+ | | True b/x b2");
 
-        // The null version's id says nothing of its age: its key begins anew.
+        // The null version's ID does not encode its order, so the listing restarts at its key.
         await ExecuteAsync(Put("d", 9));
         (await PageAsync("", "", "d", "null", 9)).ShouldBe(" | | False  ");
         await RemoveAsync("d", "null");

@@ -8,7 +8,7 @@ namespace BleepStore.Tests.Metadata;
 /// <summary>What must hold of the versions of a bucket after any sequence of commands.</summary>
 internal static class VersionRules
 {
-    /// <summary>A row of a listing in a few words.</summary>
+    /// <summary>Formats a listing row as a short string.</summary>
     public static string Describe(ListedVersion row)
         => string.Create(
             CultureInfo.InvariantCulture,

@@ -4,7 +4,7 @@ using BleepStore.Metadata.Listing;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>A page of versions costs what it holds: also where one key has thousands, and wherever among them it starts.</summary>
+/// <summary>The cost of a page of versions depends only on its size, wherever it starts among a key's thousands of versions.</summary>
 public sealed class VersionScaleTests(ITestOutputHelper output)
 {
     private const int Page = 100;
@@ -33,7 +33,7 @@ public sealed class VersionScaleTests(ITestOutputHelper output)
         var ids = new List<string>();
         foreach (var chunk in Enumerable.Range(0, count).Chunk(500))
         {
-            // Half of them delete markers, and beside them two keys and a prefix full of markers alone.
+            // Half of the versions are delete markers. Two adjacent keys and a prefix with only markers are also added.
             var outcomes = await Task.WhenAll(chunk.Select(number => number % 2 == 0
                 ? bed.PutAsync("many")
                 : FirstAsync(bed.Store.ExecuteAsync(bed.Delete(["many"]), Cancellation).AsTask())));

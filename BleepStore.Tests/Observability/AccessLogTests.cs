@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Tests.Observability;
 
-/// <summary>The access log tells all of a request in one line that no stranger can bend.</summary>
+/// <summary>The access log records each request on one line and resists log injection.</summary>
 public sealed class AccessLogTests : IDisposable
 {
     private readonly LineCollector _lines = new();
@@ -11,7 +11,7 @@ public sealed class AccessLogTests : IDisposable
     public void Dispose() => _lines.Dispose();
 
     [Fact]
-    public void A_request_is_one_line_with_everything_an_operator_looks_for()
+    public void A_request_is_logged_on_one_line_with_all_fields()
     {
         Log().Completed(Summaries.Of(status: 404, error: "NoSuchKey", received: 12, sent: 345, milliseconds: 6.789));
         _lines.Lines.ShouldHaveSingleItem().ShouldBe(
@@ -44,7 +44,7 @@ public sealed class AccessLogTests : IDisposable
     }
 
     [Fact]
-    public void A_long_user_agent_is_cut()
+    public void A_long_user_agent_is_truncated()
     {
         Log().Completed(Summaries.Of(userAgent: new string('x', 10_000)));
         _lines.Lines.ShouldHaveSingleItem().Length.ShouldBeLessThan(700);

@@ -104,7 +104,7 @@ public sealed class MetricsTests : IDisposable
     }
 
     [Fact]
-    public void A_label_without_bounds_ends_in_one_overflow_series()
+    public void An_unbounded_label_is_capped_by_one_overflow_series()
     {
         for (var i = 0; i < MetricFamily.MaxSeries + 10; i++)
         {
@@ -123,7 +123,7 @@ public sealed class MetricsTests : IDisposable
     }
 
     [Fact]
-    public async Task The_store_is_counted_when_somebody_scrapes()
+    public async Task Store_metrics_are_collected_on_scrape()
     {
         var counters = new StoreCounters(Buckets: 3, Objects: 42, Bytes: 1000);
         var gauges = new StoreGauges(
@@ -137,7 +137,7 @@ public sealed class MetricsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_store_that_cannot_count_shows_no_number()
+    public async Task A_store_that_fails_to_count_reports_no_value()
     {
         var gauges = new StoreGauges(
             _instruments,
@@ -173,7 +173,7 @@ public sealed class MetricsTests : IDisposable
     }
 
     [Fact]
-    public void Metrics_of_another_host_in_the_process_are_not_ours()
+    public void Metrics_of_another_host_in_the_process_are_excluded()
     {
         using var others = new ServiceCollection().AddMetrics().BuildServiceProvider();
         new RequestMetrics(new StoreInstruments(others.GetRequiredService<IMeterFactory>())).Completed(Summaries.Of());
@@ -181,7 +181,7 @@ public sealed class MetricsTests : IDisposable
     }
 
     [Fact]
-    public void OpenMetrics_names_a_counter_without_its_suffix_and_has_an_end()
+    public void OpenMetrics_omits_the_counter_suffix_and_ends_with_EOF()
     {
         _metrics.Completed(Summaries.Of());
         var lines = Lines(isOpenMetrics: true);
@@ -201,11 +201,11 @@ public sealed class MetricsTests : IDisposable
     [InlineData("text/html,*/*;q=0.8", false)]
     [InlineData("", false)]
     [InlineData(";;;", false)]
-    public void The_format_is_what_the_scraper_likes_best(string accept, bool isOpenMetrics)
+    public void The_format_follows_the_preference_of_the_scraper(string accept, bool isOpenMetrics)
         => MetricsEndpoint.PrefersOpenMetrics(accept).ShouldBe(isOpenMetrics);
 
     [Fact]
-    public async Task Names_types_and_labels_are_an_interface()
+    public async Task Metric_names_types_and_labels_are_stable()
     {
         _ = new ProcessInstruments(_services.GetRequiredService<IMeterFactory>());
         var gauges = new StoreGauges(

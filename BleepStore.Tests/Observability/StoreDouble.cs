@@ -4,7 +4,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Tests.Observability;
 
-/// <summary>A store or storage of which only some members answer, as the test says; every other call is a mistake of the test.</summary>
+/// <summary>A stub store or storage backend that implements only the members a test configures. Any other call is a test error.</summary>
 #pragma warning disable CA1852 // The proxy is a subclass made at run time.
 internal class StoreDouble : DispatchProxy
 #pragma warning restore CA1852

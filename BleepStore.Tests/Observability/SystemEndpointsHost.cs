@@ -20,7 +20,7 @@ using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Tests.Observability;
 
-/// <summary>A real Kestrel that answers what is beside S3 and says "this is S3" to everything else.</summary>
+/// <summary>A real Kestrel server that serves the system endpoints and responds "this is S3" to all other requests.</summary>
 internal sealed class SystemEndpointsHost : IAsyncDisposable
 {
     public const string S3 = "this is S3";
@@ -37,7 +37,7 @@ internal sealed class SystemEndpointsHost : IAsyncDisposable
 
     public HttpClient Client { get; }
 
-    /// <summary>Address the next requests seem to come from; null for the real one.</summary>
+    /// <summary>The simulated remote address of subsequent requests, or null for the real one.</summary>
     public IPAddress? SeemsToComeFrom { get; set; }
 
     public bool IsReady { get; set; } = true;
@@ -87,7 +87,7 @@ internal sealed class SystemEndpointsHost : IAsyncDisposable
         return (response.StatusCode, await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken), response);
     }
 
-    /// <summary>Sends a request line as it stands: no client normalises it.</summary>
+    /// <summary>Sends a request line verbatim, without client normalization.</summary>
     public async Task<string> SendRawAsync(string target)
     {
         using var client = new TcpClient();

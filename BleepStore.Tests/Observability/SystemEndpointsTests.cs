@@ -5,7 +5,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Tests.Observability;
 
-/// <summary>Which requests are ours beside S3, and what they are answered.</summary>
+/// <summary>Tests routing and responses of the system endpoints.</summary>
 public sealed class SystemEndpointsTests
 {
     private static readonly IPAddress Elsewhere = IPAddress.Parse("192.0.2.7");
@@ -22,7 +22,7 @@ public sealed class SystemEndpointsTests
     [InlineData("/docs/start.js")]
     [InlineData("/openapi.json")]
     [InlineData("/health?t=1")]
-    public async Task Exact_paths_are_answered(string path)
+    public async Task Exact_system_paths_are_served(string path)
     {
         await using var host = await SystemEndpointsHost.StartAsync();
         var (status, body, _) = await host.SendAsync(path);
@@ -45,7 +45,7 @@ public sealed class SystemEndpointsTests
     [InlineData("/health?versions")]
     [InlineData("/health?X-Amz-Signature=abc")]
     [InlineData("/health?AWSAccessKeyId=abc")]
-    public async Task Everything_else_is_S3(string path)
+    public async Task Other_paths_are_routed_to_S3(string path)
     {
         await using var host = await SystemEndpointsHost.StartAsync();
         (await host.SendAsync(path)).Body.ShouldBe(SystemEndpointsHost.S3);
@@ -56,7 +56,7 @@ public sealed class SystemEndpointsTests
     [InlineData("/%68ealth")]
     [InlineData("//health")]
     [InlineData("/./health")]
-    public async Task A_path_that_only_means_one_of_ours_is_S3(string target)
+    public async Task A_path_that_only_normalizes_to_a_system_path_is_routed_to_S3(string target)
     {
         await using var host = await SystemEndpointsHost.StartAsync();
         (await host.SendRawAsync(target)).ShouldContain(SystemEndpointsHost.S3);
@@ -66,7 +66,7 @@ public sealed class SystemEndpointsTests
     [InlineData("PUT")]
     [InlineData("POST")]
     [InlineData("DELETE")]
-    public async Task Only_reads_are_ours(string method)
+    public async Task System_endpoints_handle_only_read_methods(string method)
     {
         await using var host = await SystemEndpointsHost.StartAsync();
         (await host.SendAsync("/health", method)).Body.ShouldBe(SystemEndpointsHost.S3);
@@ -103,7 +103,7 @@ public sealed class SystemEndpointsTests
     }
 
     [Fact]
-    public async Task A_failing_store_is_503_and_strangers_do_not_learn_why()
+    public async Task A_failing_store_returns_503_and_hides_the_cause_from_untrusted_callers()
     {
         var storage = StoreDouble.Storage(
             (nameof(IObjectStorage.CheckHealthAsync), _ => throw new IOException("/secret/path is broken")),
@@ -128,7 +128,7 @@ public sealed class SystemEndpointsTests
     }
 
     [Fact]
-    public async Task Health_checks_that_are_off_leave_one_word()
+    public async Task Disabled_health_checks_leave_only_a_minimal_status_response()
     {
         await using var host = await SystemEndpointsHost.StartAsync(new ObservabilitySettings(HealthCheck: false));
         (await host.SendAsync("/health")).Body.ShouldBe("""{"status":"ok"}""");
@@ -137,7 +137,7 @@ public sealed class SystemEndpointsTests
     }
 
     [Fact]
-    public async Task Metrics_that_are_off_are_not_found()
+    public async Task Disabled_metrics_return_404()
     {
         await using var host = await SystemEndpointsHost.StartAsync(new ObservabilitySettings(Metrics: false));
         (await host.SendAsync("/metrics")).ShouldSatisfyAllConditions(
@@ -145,7 +145,7 @@ public sealed class SystemEndpointsTests
     }
 
     [Fact]
-    public async Task Metrics_come_in_the_format_asked_for()
+    public async Task Metrics_use_the_requested_format()
     {
         await using var host = await SystemEndpointsHost.StartAsync();
         var plain = await host.SendAsync("/metrics");
@@ -158,7 +158,7 @@ public sealed class SystemEndpointsTests
     }
 
     [Fact]
-    public async Task Metrics_are_for_this_machine_and_for_holders_of_the_token()
+    public async Task Metrics_require_a_local_client_or_the_token()
     {
         await using var host = await SystemEndpointsHost.StartAsync(new ObservabilitySettings(AdminToken: "s3cret"));
         (await host.SendAsync("/metrics", headers: ("X-Forwarded-For", "192.0.2.7"))).Status.ShouldBe(HttpStatusCode.Unauthorized);
@@ -170,7 +170,7 @@ public sealed class SystemEndpointsTests
     }
 
     [Fact]
-    public async Task Without_a_token_nobody_from_elsewhere_reads_metrics_unless_they_are_public()
+    public async Task Without_a_token_remote_clients_can_read_metrics_only_if_they_are_public()
     {
         await using var host = await SystemEndpointsHost.StartAsync();
         host.SeemsToComeFrom = Elsewhere;
@@ -181,7 +181,7 @@ public sealed class SystemEndpointsTests
     }
 
     [Fact]
-    public async Task The_page_of_the_API_loads_nothing_from_elsewhere()
+    public async Task The_API_page_loads_no_external_resources()
     {
         await using var host = await SystemEndpointsHost.StartAsync();
         var (_, html, response) = await host.SendAsync("/docs");
@@ -194,7 +194,7 @@ public sealed class SystemEndpointsTests
     }
 
     [Fact]
-    public async Task The_API_document_names_the_address_it_was_asked_at()
+    public async Task The_API_document_uses_the_request_address()
     {
         await using var host = await SystemEndpointsHost.StartAsync();
         var json = JsonNode.Parse((await host.SendAsync("/openapi.json")).Body)!;

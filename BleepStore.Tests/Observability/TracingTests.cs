@@ -7,7 +7,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Tests.Observability;
 
-/// <summary>A request is a span, and what it asks of stores are spans below it.</summary>
+/// <summary>Each request is a span, and its store calls are child spans.</summary>
 public sealed class TracingTests : IDisposable
 {
     private readonly List<Activity> _ended = [];
@@ -34,7 +34,7 @@ public sealed class TracingTests : IDisposable
     public void Dispose() => _listener.Dispose();
 
     [Fact]
-    public void The_span_of_a_request_bears_operation_bucket_and_outcome()
+    public void The_request_span_records_operation_bucket_and_outcome()
     {
         var span = RequestTracing.Start("PutObject", _requestId, "bucket");
         RequestTracing.Finish(span, Summaries.Of(status: 412, error: "PreconditionFailed"));
@@ -47,7 +47,7 @@ public sealed class TracingTests : IDisposable
     }
 
     [Fact]
-    public void The_web_servers_span_bears_the_operations_name()
+    public void The_web_server_span_is_named_after_the_operation()
     {
         using var server = new ActivitySource(RequestTracing.SourceName);
         using var request = server.StartActivity("HttpRequestIn", ActivityKind.Server);
@@ -56,7 +56,7 @@ public sealed class TracingTests : IDisposable
     }
 
     [Fact]
-    public async Task A_probe_leaves_no_trace_and_neither_does_what_it_asks()
+    public async Task Probes_and_their_store_calls_are_not_traced()
     {
         using var server = new ActivitySource(RequestTracing.SourceName);
         var request = server.StartActivity("HttpRequestIn", ActivityKind.Server)!;
@@ -84,7 +84,7 @@ public sealed class TracingTests : IDisposable
     }
 
     [Fact]
-    public async Task Queries_of_a_request_are_spans_below_it_and_leave_it_current()
+    public async Task Queries_are_child_spans_and_keep_the_request_span_current()
     {
         var gate = new TaskCompletionSource();
         var metadata = new TracedMetadataStore(StoreDouble.Metadata((nameof(IMetadataStore.FindBucketAsync), _ => FindAsync(gate.Task))));

@@ -8,7 +8,7 @@ using BleepStore.Tests.Golden;
 
 namespace BleepStore.Tests.OpenApi;
 
-/// <summary>The API document tells of every operation, and tools can read it.</summary>
+/// <summary>The OpenAPI document describes every operation and is valid for tools.</summary>
 public sealed class OpenApiDocumentTests
 {
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true, NewLine = "\n", Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -16,11 +16,11 @@ public sealed class OpenApiDocumentTests
     private readonly JsonNode _document = Generate("http://127.0.0.1:9000");
 
     [Fact]
-    public void The_document_is_the_golden_one()
+    public void The_document_matches_the_golden_file()
         => GoldenFile.ShouldMatch("openapi.json", _document.ToJsonString(Indented) + "\n");
 
     [Fact]
-    public void It_says_what_it_is()
+    public void The_document_declares_its_version_title_security_scheme_and_tags()
     {
         Text("openapi").ShouldBe("3.1.0");
         Text("info", "title").ShouldBe("BleepStore S3-Compatible API");
@@ -33,11 +33,11 @@ public sealed class OpenApiDocumentTests
     }
 
     [Fact]
-    public void The_server_is_where_the_request_came_to()
+    public void The_server_URL_is_the_request_address()
         => Generate("https://s3.example.com")["servers"]![0]!["url"]!.GetValue<string>().ShouldBe("https://s3.example.com");
 
     [Fact]
-    public void Every_operation_stands_in_it_once()
+    public void Every_operation_appears_once()
         => Operations().Select(operation => operation.Body["operationId"]!.GetValue<string>())
             .ShouldBe(S3Operations.All.Select(route => route.Definition.Name), ignoreOrder: true);
 
@@ -84,7 +84,7 @@ public sealed class OpenApiDocumentTests
     }
 
     [Fact]
-    public void Every_operation_tells_its_errors()
+    public void Every_operation_documents_its_errors()
     {
         foreach (var definition in S3Operations.All.Select(route => route.Definition))
         {

@@ -3,7 +3,7 @@ using BleepStore.Tests.Hosting;
 
 namespace BleepStore.Tests.OpenApi;
 
-/// <summary>Who opens the endpoint in a browser reads what it is; programs get S3's answer.</summary>
+/// <summary>Browsers get a welcome page at the endpoint; other clients get the S3 response.</summary>
 public sealed class WelcomePageTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>
 {
     private const string Browser = "text/html,application/xhtml+xml,application/xml;q=0.9,image/avif,image/webp,*/*;q=0.8";
@@ -23,7 +23,7 @@ public sealed class WelcomePageTests(TestServerFixture fixture) : IClassFixture<
             (await SendAsync(link)).Answer.StatusCode.ShouldBe(HttpStatusCode.OK);
         }
 
-        // Nothing that the policy would keep from working.
+        // The content security policy would block inline content.
         body.ShouldNotContain("<style");
         body.ShouldNotContain("style=");
         body.ShouldNotContain("<script");
@@ -39,7 +39,7 @@ public sealed class WelcomePageTests(TestServerFixture fixture) : IClassFixture<
     [InlineData("/", Browser, "Authorization", "AWS somebody:signature")]
     [InlineData("/?X-Amz-Signature=abc", Browser)]
     [InlineData("/a-bucket", Browser)]
-    public async Task Programs_and_requests_for_S3_get_its_answer(string path, string accept, string? name = null, string? value = null)
+    public async Task Other_clients_and_S3_requests_get_the_S3_response(string path, string accept, string? name = null, string? value = null)
     {
         var (answer, body) = await SendAsync(path, ("Accept", accept), (name ?? "X-Nothing", value ?? "1"));
         ((int)answer.StatusCode).ShouldBeGreaterThanOrEqualTo(400);
@@ -47,7 +47,7 @@ public sealed class WelcomePageTests(TestServerFixture fixture) : IClassFixture<
     }
 
     [Fact]
-    public async Task What_the_request_says_stays_text()
+    public async Task Request_values_are_HTML_escaped()
     {
         var (_, body) = await SendAsync("/", ("Accept", Browser), ("Host", "a$(id)'b"));
         body.ShouldNotContain("$(id)");

@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Tests.Packaging;
 
 /// <summary>
-/// A registry with one image of a single file, for builds of images where the usual base image cannot be pulled. It answers what a pull asks for.
+/// A pull-only registry with one single-file image, for building images where the usual base image cannot be pulled.
 /// </summary>
 internal sealed class BaseImageRegistry : IAsyncDisposable
 {
@@ -32,7 +32,7 @@ internal sealed class BaseImageRegistry : IAsyncDisposable
         Fill();
     }
 
-    /// <summary>Host and port, as they stand before an image's name.</summary>
+    /// <summary>The host and port that prefix an image name.</summary>
     public string Authority => new Uri(_application.Urls.Single()).Authority;
 
     /// <summary>The image, for <c>ContainerBaseImage</c>.</summary>

@@ -4,13 +4,13 @@ using System.Text.Json;
 
 namespace BleepStore.Tests.Packaging;
 
-/// <summary>What <c>dotnet publish /t:PublishContainer</c> puts into the image, over a base image of the test's own.</summary>
+/// <summary>Tests the image that <c>dotnet publish /t:PublishContainer</c> builds on a test base image.</summary>
 public sealed class ContainerImageTests
 {
     private const int User = 1654;
 
     [Fact]
-    public async Task The_image_runs_the_store_as_a_user_who_may_write_into_its_data_folder_alone()
+    public async Task The_image_runs_as_a_user_who_can_write_only_to_the_data_directory()
     {
         using var home = new TemporaryDirectory();
         var archive = Path.Combine(home.Path, "image.tar");

@@ -2,13 +2,13 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Packaging;
 
-/// <summary>Runs the .NET SDK on what this build made. Its outputs go where the test says, so that nothing of the working copy changes.</summary>
+/// <summary>Runs the .NET SDK on this build's output. It writes to a test directory, so the working copy is unchanged.</summary>
 internal static class DotnetCommand
 {
-    /// <summary>Runs <c>dotnet</c> with these arguments, and fails with its output unless it ends well.</summary>
-    /// <param name="home">Folder for what the SDK keeps of a user.</param>
-    /// <param name="registry">Host and port of a registry of this machine; null for none.</param>
-    /// <param name="arguments">What stands behind <c>dotnet</c>.</param>
+    /// <summary>Runs <c>dotnet</c> and fails with its output unless it exits 0.</summary>
+    /// <param name="home">The home directory for the SDK's per-user files.</param>
+    /// <param name="registry">The host and port of a local registry, or null.</param>
+    /// <param name="arguments">The arguments to <c>dotnet</c>.</param>
     public static async Task<string> RunAsync(string home, string? registry, params IEnumerable<string> arguments)
     {
         var command = new ToolCommand("dotnet", [.. arguments])
@@ -19,7 +19,7 @@ internal static class DotnetCommand
                 ["PATH"] = Environment.GetEnvironmentVariable("PATH") ?? "",
                 ["HOME"] = home,
                 ["DOTNET_CLI_HOME"] = home,
-                // Images of registries on this machine come over plain HTTP.
+                // Local registries use plain HTTP.
                 ["DOTNET_CONTAINER_INSECURE_REGISTRIES"] = registry ?? "",
                 ["DOTNET_CLI_TELEMETRY_OPTOUT"] = "1",
                 ["DOTNET_GENERATE_ASPNET_CERTIFICATE"] = "false",
@@ -34,8 +34,8 @@ internal static class DotnetCommand
 
     /// <summary>Packs or publishes the server as it was built for these tests.</summary>
     /// <param name="verb"><c>pack</c> or <c>publish</c>.</param>
-    /// <param name="home">Folder for everything that comes of it.</param>
-    /// <param name="registry">As above.</param>
+    /// <param name="home">The directory for all output.</param>
+    /// <param name="registry">The host and port of a local registry, or null.</param>
     /// <param name="arguments">Further arguments.</param>
     public static Task<string> OfServerAsync(string verb, string home, string? registry, params IEnumerable<string> arguments)
         => RunAsync(

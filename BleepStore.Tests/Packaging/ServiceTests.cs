@@ -7,13 +7,13 @@ using YamlDotNet.Serialization;
 
 namespace BleepStore.Tests.Packaging;
 
-/// <summary>What the files of the folder <c>deploy</c> rely on.</summary>
+/// <summary>Tests the behavior that the files in <c>deploy</c> rely on.</summary>
 public sealed class ServiceTests
 {
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Systemd_hears_when_the_server_is_ready_and_when_it_stops()
+    public async Task Systemd_is_notified_when_the_server_is_ready_and_when_it_stops()
     {
         using var directory = new TemporaryDirectory();
         var path = Path.Combine(directory.Path, "notify");
@@ -35,7 +35,7 @@ public sealed class ServiceTests
     }
 
     [Fact]
-    public async Task The_compose_file_sets_keys_that_there_are_and_checks_by_a_command_that_there_is()
+    public async Task The_compose_file_uses_valid_settings_and_a_valid_health_check_command()
     {
         var yaml = await File.ReadAllTextAsync(Path.Combine(RepositoryPaths.Root, "deploy", "compose.yaml"), Cancelled);
         var service = new DeserializerBuilder().IgnoreUnmatchedProperties().Build().Deserialize<ComposeFile>(yaml).services["bleepstore"];

@@ -6,7 +6,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Packaging;
 
-/// <summary>What <c>dotnet tool install bleepstore</c> brings, from the package to an object that outlives a restart.</summary>
+/// <summary>Tests <c>dotnet tool install bleepstore</c>, from packing to an object that survives a restart.</summary>
 public sealed class ToolTests
 {
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
@@ -61,7 +61,7 @@ public sealed class ToolTests
     }
 
     [Fact]
-    public void Every_package_says_what_it_is()
+    public void Every_package_has_descriptive_metadata()
     {
         var packable = Directory.GetDirectories(RepositoryPaths.Root, "BleepStore.*")
             .SelectMany(directory => Directory.GetFiles(directory, "*.csproj"))

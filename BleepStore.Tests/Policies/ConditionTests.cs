@@ -3,7 +3,7 @@ using BleepStore.Api.Rules.Policies;
 
 namespace BleepStore.Tests.Policies;
 
-/// <summary>Every documented operator, with values that fulfil it, values that do not, and no value at all.</summary>
+/// <summary>Tests every documented operator with matching, nonmatching and missing values.</summary>
 public sealed class ConditionTests
 {
     private const string Arn = "arn:aws:iam::111122223333:user/team/ann";
@@ -82,11 +82,11 @@ public sealed class ConditionTests
     [InlineData("DateLessThan", "2026-01-01", "yesterday", false)]
     [InlineData("ArnLike", "urn:aws:iam::111122223333:user/*", Arn, false)]
     [InlineData("ArnLike", "*:aws:iam::1:x", ":aws:iam::1:x", true)]
-    public void A_value_fulfils_or_fails_its_operator(string op, string policy, string request, bool isExpected)
+    public void Each_operator_matches_the_expected_values(string op, string policy, string request, bool isExpected)
     {
         Holds(op, [policy], "k:k=" + request).ShouldBe(isExpected);
 
-        // IfExists changes nothing where the key is there, and no operator's name depends on letter case.
+        // IfExists has no effect when the key is present, and operator names are case-insensitive.
         Holds(op + "IfExists", [policy], "k:k=" + request).ShouldBe(isExpected);
         Holds(op.ToUpperInvariant(), [policy], "k:k=" + request).ShouldBe(isExpected);
         Holds("ForAllValues:" + op, [policy], "k:k=" + request).ShouldBe(isExpected);
@@ -108,7 +108,7 @@ public sealed class ConditionTests
     [InlineData("ForAnyValue:StringEquals", false)]
     [InlineData("ForAnyValue:StringNotEquals", false)]
     [InlineData("ForAnyValue:StringEqualsIfExists", true)]
-    public void An_absent_key_fulfils_only_what_says_so(string op, bool isExpected)
+    public void A_missing_key_matches_only_negated_IfExists_and_ForAllValues_operators(string op, bool isExpected)
     {
         var value = op.Contains("Ip", StringComparison.Ordinal) ? "10.0.0.0/8" : op.Contains("Numeric", StringComparison.Ordinal) ? "1" : op.StartsWith("Bool", StringComparison.Ordinal) ? "true" : "a";
         Holds(op, [value]).ShouldBe(isExpected);
@@ -117,7 +117,7 @@ public sealed class ConditionTests
     [Theory]
     [InlineData("true", false)]
     [InlineData("false", true)]
-    public void Null_asks_whether_a_key_is_there(string policy, bool isExpectedWithKey)
+    public void Null_tests_whether_a_key_is_present(string policy, bool isExpectedWithKey)
     {
         Holds("Null", [policy], "k:k=anything").ShouldBe(isExpectedWithKey);
         Holds("Null", [policy]).ShouldBe(!isExpectedWithKey);
@@ -134,7 +134,7 @@ public sealed class ConditionTests
     [InlineData("ForAnyValue:StringNotEquals", "a,b", false)]
     [InlineData("StringEquals", "x,a", true)]
     [InlineData("StringNotEquals", "x,a", false)]
-    public void Several_values_are_held_against_several(string op, string request, bool isExpected)
+    public void Multiple_request_values_are_compared_with_multiple_policy_values(string op, string request, bool isExpected)
         => Holds(op, ["a", "b"], [.. request.Split(',').Select(value => "k:k=" + value)]).ShouldBe(isExpected);
 
     [Theory]
@@ -170,7 +170,7 @@ public sealed class ConditionTests
     [InlineData("NumericEquals", "${k:absent}", "5", false)]
     [InlineData("ArnLike", "arn:aws:iam::${k:number}:user/x", "arn:aws:iam::5:user/x", true)]
     [InlineData("ArnLike", "arn:aws:iam::${k:number}:user/x", "arn:aws:iam::6:user/x", false)]
-    public void A_variable_stands_for_the_requests_one_value_and_never_for_a_wildcard(string op, string policy, string request, bool isExpected)
+    public void A_variable_expands_to_a_single_request_value_and_never_to_a_wildcard(string op, string policy, string request, bool isExpected)
         => Holds(op, [policy], "k:k=" + request, "aws:username=ann", "k:star=*", "k:several=1", "k:several=2", "k:number=5").ShouldBe(isExpected);
 
     [Fact]
@@ -197,7 +197,7 @@ public sealed class ConditionTests
     [InlineData("DateLessThan", " 1767225600")]
     [InlineData("IpAddress", "fe80::1%eth0")]
     [InlineData("BinaryEquals", "no-base64!")]
-    public void A_value_that_an_operator_cannot_compare_is_refused(string op, string value)
+    public void A_value_that_an_operator_cannot_compare_is_rejected(string op, string value)
         => Should.Throw<PolicyException>(() => Holds(op, [value])).Message.ShouldBe("Syntax errors in policy.");
 
     [Theory]
@@ -207,7 +207,7 @@ public sealed class ConditionTests
     [InlineData("ForSomeValues:StringEquals")]
     [InlineData("IfExists")]
     [InlineData("")]
-    public void An_unknown_operator_is_refused(string op) => Should.Throw<PolicyException>(() => Holds(op, ["true"]));
+    public void An_unknown_operator_is_rejected(string op) => Should.Throw<PolicyException>(() => Holds(op, ["true"]));
 
     private static bool Holds(string op, string[] values, params string[] keys) => Holds("2012-10-17", op, values, keys);
 

@@ -2,7 +2,7 @@ using BleepStore.Api.Rules.Policies;
 
 namespace BleepStore.Tests.Policies;
 
-/// <summary>What a policy says to a question: effects, actions, resources and principals, plain and negated.</summary>
+/// <summary>Tests evaluation of effects, actions, resources and principals, including their negated forms.</summary>
 public sealed class PolicyDocumentTests
 {
     private const string Number = "111122223333";
@@ -29,7 +29,7 @@ public sealed class PolicyDocumentTests
     [InlineData("'NotAction':'s3:Delete*'", "s3:GetObject", true)]
     [InlineData("'NotAction':'s3:Delete*'", "s3:DeleteObject", false)]
     [InlineData("'NotAction':['s3:GetObject','s3:Delete*']", "s3:GetObject", false)]
-    public void An_action_fits_its_patterns(string actions, string action, bool isExpected)
+    public void Actions_are_matched_against_patterns(string actions, string action, bool isExpected)
         => Decide($"{{'Effect':'Allow','Principal':'*',{actions},'Resource':'*'}}", Ann, action: action).ShouldBe(isExpected ? PolicyDecision.Allow : PolicyDecision.None);
 
     [Theory]
@@ -44,11 +44,11 @@ public sealed class PolicyDocumentTests
     [InlineData("'Resource':'arn:aws:s3:::b/${aws:username}/*'", "arn:aws:s3:::b/bob/x", false)]
     [InlineData("'NotResource':'arn:aws:s3:::b/secret/*'", "arn:aws:s3:::b/open", true)]
     [InlineData("'NotResource':'arn:aws:s3:::b/secret/*'", "arn:aws:s3:::b/secret/x", false)]
-    public void A_resource_fits_its_patterns(string resources, string resource, bool isExpected)
+    public void Resources_are_matched_against_patterns(string resources, string resource, bool isExpected)
         => Decide($"{{'Effect':'Allow','Principal':'*','Action':'s3:GetObject',{resources}}}", Ann, resource: resource).ShouldBe(isExpected ? PolicyDecision.Allow : PolicyDecision.None);
 
     [Fact]
-    public void A_username_that_looks_like_a_wildcard_opens_no_other_home()
+    public void A_wildcard_in_a_username_grants_no_access_to_other_home_folders()
     {
         var statement = "{'Effect':'Allow','Principal':'*','Action':'s3:GetObject','Resource':'arn:aws:s3:::b/home/${aws:username}/*'}";
         Decide(statement, Ann, resource: "arn:aws:s3:::b/home/bob/x", keys: new TestKeys("aws:username=*")).ShouldBe(PolicyDecision.None);
@@ -56,7 +56,7 @@ public sealed class PolicyDocumentTests
     }
 
     [Fact]
-    public void A_denial_wins_wherever_it_stands()
+    public void A_deny_wins_regardless_of_statement_order()
     {
         const string allow = "{'Effect':'Allow','Principal':'*','Action':'s3:*','Resource':'*'}";
         const string deny = "{'Effect':'Deny','Principal':{'AWS':'111122223333'},'Action':'s3:GetObject','Resource':'*'}";
@@ -84,7 +84,7 @@ public sealed class PolicyDocumentTests
     [InlineData("{'Service':'logging.s3.amazonaws.com'}", "")]
     [InlineData("{'Federated':'cognito-identity.amazonaws.com'}", "")]
     [InlineData("{'AWS':'444455556666','CanonicalUser':'canonical'}", "root, ann through account, session through account, stranger through account")]
-    public void A_principal_names_whom_it_names(string principal, string expected)
+    public void A_principal_matches_only_the_callers_it_names(string principal, string expected)
     {
         var statement = $"{{'Effect':'Allow','Principal':{principal},'Action':'s3:*','Resource':'*'}}";
         var found = new (string Name, PolicyCaller Caller)[]
@@ -121,7 +121,7 @@ public sealed class PolicyDocumentTests
     }
 
     [Fact]
-    public void A_long_pattern_of_asterisks_is_answered_soon()
+    public void A_long_pattern_of_asterisks_is_evaluated_quickly()
     {
         var pattern = "arn:aws:s3:::b/" + string.Concat(Enumerable.Repeat("*a", 5000)) + "b";
         var watch = TimeProvider.System.GetTimestamp();

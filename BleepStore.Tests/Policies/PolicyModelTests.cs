@@ -5,7 +5,7 @@ using BleepStore.Api.Rules.Policies;
 
 namespace BleepStore.Tests.Policies;
 
-/// <summary>Random policies and questions, answered by the engine and by a second one that was written to be obvious, not fast.</summary>
+/// <summary>Evaluates random policies and requests with the real engine and a simple reference implementation.</summary>
 [Slow]
 public sealed class PolicyModelTests
 {
@@ -30,7 +30,7 @@ public sealed class PolicyModelTests
     [InlineData(20121017)]
     [InlineData(20081017)]
     [InlineData(3)]
-    public void Both_engines_say_the_same(int seed)
+    public void The_engine_agrees_with_the_reference_implementation(int seed)
     {
         var random = new Random(seed);
         TestContext.Current.TestOutputHelper?.WriteLine(string.Create(CultureInfo.InvariantCulture, $"seed {seed}"));
@@ -49,7 +49,7 @@ public sealed class PolicyModelTests
             seen[decision] = seen.GetValueOrDefault(decision) + 1;
         }
 
-        // A table of one answer would prove nothing.
+        // The test proves nothing unless the decisions vary.
         seen.Keys.Order().ShouldBe([PolicyDecision.None, PolicyDecision.AllowAccount, PolicyDecision.Allow, PolicyDecision.Deny]);
         seen.Values.Min().ShouldBeGreaterThan(200);
     }

@@ -2,7 +2,7 @@ using BleepStore.Api.Rules.Policies;
 
 namespace BleepStore.Tests.Policies;
 
-/// <summary>What is no policy, and the sentence it is refused with.</summary>
+/// <summary>Tests invalid policies and their error messages.</summary>
 public sealed class PolicyParserTests
 {
     private const string Rest = "'Effect':'Allow','Principal':'*','Action':'s3:GetObject','Resource':'arn:aws:s3:::bucket/*'";
@@ -80,7 +80,7 @@ public sealed class PolicyParserTests
 
     [Theory]
     [MemberData(nameof(BucketRefusals))]
-    public void A_bucket_policy_that_is_none_is_refused_in_the_words_of_S3(string json, string message)
+    public void An_invalid_bucket_policy_is_rejected_with_the_S3_error_message(string json, string message)
         => Should.Throw<PolicyException>(() => PolicyDocument.Parse(json.Replace('\'', '"').Replace("\"{\"", "'{'", StringComparison.Ordinal), PolicyKind.Bucket, "bucket")).Message.ShouldBe(message);
 
     [Theory]
@@ -103,7 +103,7 @@ public sealed class PolicyParserTests
     [InlineData("'Principal':'*'", "'Principal':{'Federated':'x'}")]
     [InlineData("'Action':'s3:GetObject','Resource':'arn:aws:s3:::bucket/*'", "'Action':'s3:ListBucket','Resource':'arn:aws:s3:::bucket','Condition':{'StringEquals':{'s3:prefix':'a'}}")]
     [InlineData("'Action':'s3:GetObject','Resource':'arn:aws:s3:::bucket/*'", "'Action':'s3:ListBucketVersions','Resource':'arn:aws:s3:::bucket','Condition':{'StringEquals':{'s3:prefix':'a'}}")]
-    public void What_S3_takes_is_taken(string text, string instead)
+    public void Policies_that_S3_accepts_are_accepted(string text, string instead)
         => PolicyDocument.Parse(With(text, instead).Replace('\'', '"'), PolicyKind.Bucket, "bucket").Statements.Length.ShouldBe(1);
 
     [Theory]
@@ -123,11 +123,11 @@ public sealed class PolicyParserTests
     [InlineData("{'Statement':{'Effect':'Allow','Action':'s3:*','Resource':'*','More':1}}", "Syntax errors in policy.")]
     [InlineData("{", "Syntax errors in policy.")]
     [InlineData("no", "Syntax errors in policy.")]
-    public void An_identity_policy_that_is_none_is_refused_in_the_words_of_IAM(string json, string message)
+    public void An_invalid_identity_policy_is_rejected_with_the_IAM_error_message(string json, string message)
         => Should.Throw<PolicyException>(() => PolicyDocument.Parse(json.Replace('\'', '"'), PolicyKind.Identity)).Message.ShouldBe(message);
 
     [Fact]
-    public void The_policy_of_a_session_is_as_an_identitys()
+    public void A_session_policy_is_validated_like_an_identity_policy()
     {
         const string statement = "{'Statement':{'Effect':'Allow','Action':'s3:*','Resource':'*'PRINCIPAL}}";
         PolicyDocument.Parse(statement.Replace("PRINCIPAL", "", StringComparison.Ordinal).Replace('\'', '"'), PolicyKind.Session).Statements.Length.ShouldBe(1);
@@ -141,7 +141,7 @@ public sealed class PolicyParserTests
     [InlineData("Bucket", "Twice Twice", true)]
     [InlineData("Identity", "a b", true)]
     [InlineData("Identity", "a a", false)]
-    public void Statement_ids_of_an_identity_are_each_there_once(string kindName, string sids, bool isTaken)
+    public void Statement_ids_in_an_identity_policy_must_be_unique(string kindName, string sids, bool isTaken)
     {
         var kind = Enum.Parse<PolicyKind>(kindName);
         var principal = kind == PolicyKind.Bucket ? ",\"Principal\":\"*\"" : "";
@@ -166,7 +166,7 @@ public sealed class PolicyParserTests
         => PolicyDocument.Parse(With("'*'", principal).Replace('\'', '"'), PolicyKind.Bucket).Statements[0].Principals!.Entries.ShouldHaveSingleItem().IsCanonicalId.ShouldBe(isCanonicalId);
 
     [Fact]
-    public void A_variable_in_an_action_stands_for_nothing()
+    public void A_variable_in_an_action_is_not_expanded()
     {
         const string json = """{"Version":"2012-10-17","Statement":{"Effect":"Allow","Action":"s3:${aws:username}","Resource":"*"}}""";
         PolicyDocument.Parse(json, PolicyKind.Identity).Evaluate(new PolicyRequest("s3:GetObject", "arn:aws:s3:::b/k", PolicyCaller.Anonymous, new TestKeys("aws:username=GetObject")))
@@ -174,7 +174,7 @@ public sealed class PolicyParserTests
     }
 
     [Fact]
-    public void The_ARN_of_a_bucket_has_no_slash_and_that_of_an_object_its_whole_key()
+    public void A_bucket_ARN_has_no_slash_and_an_object_ARN_has_the_whole_key()
     {
         BucketPolicyRules.Arn("bucket", key: null).ShouldBe("arn:aws:s3:::bucket");
         BucketPolicyRules.Arn("bucket", "a/é").ShouldBe("arn:aws:s3:::bucket/a/é");
@@ -210,9 +210,9 @@ public sealed class PolicyParserTests
     [InlineData(1, 0, false)]
     [InlineData(0, 9000, true)]
     [InlineData(1, 9000, false)]
-    public void The_size_of_a_policy_is_that_without_the_white_space_between_its_elements(int over, int spaces, bool isTaken)
+    public void Policy_size_excludes_whitespace_between_elements(int over, int spaces, bool isTaken)
     {
-        // Within a text white space counts, also behind an escaped quote.
+        // Whitespace inside a string counts, even after an escaped quote.
         var text = "{\"Id\":\"a \\\" b\\\\\"," + new string(' ', spaces) + "\"Statement\":\"";
         var size = text.Length - spaces + 2;
         var whole = text + new string(' ', BucketPolicyRules.MaxBytes - size + over) + "\"}";
@@ -227,7 +227,7 @@ public sealed class PolicyParserTests
     }
 
     [Fact]
-    public void Every_name_of_an_action_is_there_once_and_applies_to_something_or_to_accounts()
+    public void More_than_90_known_actions_have_a_target()
         => S3Actions.All.Count(action => action.Value != ActionTarget.None).ShouldBeGreaterThan(90);
 
     private static string With(string text, string instead) => "{'Version':'2012-10-17','Statement':[{" + Rest.Replace(text, instead, StringComparison.Ordinal) + "}]}";

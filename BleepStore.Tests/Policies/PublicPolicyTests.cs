@@ -57,11 +57,11 @@ public sealed class PublicPolicyTests
     [InlineData("'Principal':'*','Condition':{'IpAddress':{'aws:SourceIp':'${aws:SourceIp}'}}", true)]
     [InlineData("'Principal':'*','Condition':{'ArnLike':{'aws:PrincipalArn':'arn:aws:iam::1:user/ann'}}", false)]
     [InlineData("'Principal':'*','Condition':{'StringLike':{'aws:userid':'*:*'}}", true)]
-    public void A_statement_is_public_unless_it_is_bound(string statement, bool isExpected)
+    public void A_statement_is_public_unless_it_is_restricted(string statement, bool isExpected)
     {
         IsPublic($"{{{statement},'Effect':'Allow','Action':'s3:GetObject','Resource':'*'}}").ShouldBe(isExpected);
 
-        // What denies opens nothing, and one open door is enough.
+        // A Deny statement is never public, and one public statement makes the policy public.
         IsPublic($"{{{statement},'Effect':'Deny','Action':'s3:GetObject','Resource':'*'}}").ShouldBeFalse();
         IsPublic($"[{{'Principal':{{'AWS':'1'}},'Effect':'Allow','Action':'s3:*','Resource':'*'}},{{{statement},'Effect':'Allow','Action':'s3:GetObject','Resource':'*'}}]").ShouldBe(isExpected);
     }

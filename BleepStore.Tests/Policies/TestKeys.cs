@@ -3,7 +3,7 @@ using BleepStore.Api.Rules.Policies;
 
 namespace BleepStore.Tests.Policies;
 
-/// <summary>Condition keys of a test's choice, written <c>aws:SourceIp=10.0.0.1</c>; a key can come several times.</summary>
+/// <summary>Condition keys for tests, written as <c>aws:SourceIp=10.0.0.1</c>. A key can be repeated.</summary>
 internal sealed class TestKeys(params string[] pairs) : IConditionKeys
 {
     public ImmutableArray<string> Find(string key)

@@ -1,6 +1,6 @@
 namespace BleepStore.Tests.Processes;
 
-/// <summary>Compiles the C libraries that tests load into a server before all others.</summary>
+/// <summary>Compiles the C libraries that tests preload into a server.</summary>
 internal static class PreloadedLibrary
 {
     /// <summary>Compiles one source file; ends the running test where there is no C compiler.</summary>

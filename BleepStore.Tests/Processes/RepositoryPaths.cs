@@ -2,7 +2,7 @@ using System.Reflection;
 
 namespace BleepStore.Tests.Processes;
 
-/// <summary>Where the working copy, its scripts and the server's executable lie, seen from the running test assembly.</summary>
+/// <summary>Locates the working copy, its scripts and the server executable from the running test assembly.</summary>
 internal static class RepositoryPaths
 {
     /// <summary>The directory that holds BleepStore.sln.</summary>

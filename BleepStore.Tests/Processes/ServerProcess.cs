@@ -6,7 +6,7 @@ using System.Text.Json;
 namespace BleepStore.Tests.Processes;
 
 /// <summary>
-/// The real server as a process of its own, with a data directory that outlives it: start, stop, kill and start again.
+/// Runs the real server as a separate process that can be stopped, killed and restarted on the same data directory.
 /// One caller at a time; the log is kept over restarts. Servers still running when the test process exits are killed.
 /// </summary>
 internal sealed class ServerProcess : IAsyncDisposable
@@ -57,7 +57,7 @@ internal sealed class ServerProcess : IAsyncDisposable
     /// <summary>Where the admin listener is, or null when it is off.</summary>
     public Uri? AdminUrl { get; private set; }
 
-    /// <summary>From the start of the process to the ready file being seen, in the last start.</summary>
+    /// <summary>The time from process start until the ready file appeared, for the latest start.</summary>
     public TimeSpan ReadyAfter { get; private set; }
 
     /// <summary>Starts a server and waits until it is ready; on failure nothing is left running and the message shows the log.</summary>
@@ -107,7 +107,7 @@ internal sealed class ServerProcess : IAsyncDisposable
         ReadyAfter = Stopwatch.GetElapsedTime(started);
     }
 
-    /// <summary>SIGTERM, then waits for the orderly end; returns the exit code.</summary>
+    /// <summary>Sends SIGTERM, waits for a graceful shutdown and returns the exit code.</summary>
     public async Task<int> StopAsync(CancellationToken cancellationToken)
     {
         ProcessSignal.Send(_process.Id, ProcessSignal.Terminate);
@@ -205,7 +205,7 @@ internal sealed class ServerProcess : IAsyncDisposable
         var foreign = environment.Keys.Where(name => ForeignVariables.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal)));
         foreach (var name in foreign.ToList())
             environment.Remove(name);
-        // It lives for seconds: code that is compiled a second time costs more than it saves.
+        // The process runs for only seconds, so tiered recompilation costs more than it saves.
         environment.TryAdd("DOTNET_TC_CallCounting", "0");
         environment["BLEEPSTORE__SERVER__ADMIN_PORT"] = "off";
         environment["BLEEPSTORE__METADATA__SQLITE__PATH"] = Path.Combine(DataDirectory, "metadata.db");

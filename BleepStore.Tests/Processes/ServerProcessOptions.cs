@@ -1,24 +1,24 @@
 namespace BleepStore.Tests.Processes;
 
-/// <summary>What a server under test is started with; the defaults give a store of its own on free loopback ports.</summary>
+/// <summary>Startup options for a server under test. The defaults give an isolated store on free loopback ports.</summary>
 internal sealed record ServerProcessOptions
 {
-    /// <summary>Where metadata and blobs lie. Null takes a fresh temporary directory, removed when the server is disposed.</summary>
+    /// <summary>The directory for metadata and blobs. Null uses a new temporary directory, which is removed when the server is disposed.</summary>
     public string? DataDirectory { get; init; }
 
     /// <summary>Flags after the ones every server gets (<c>--host --port --ready-file</c>).</summary>
     public IReadOnlyList<string> Arguments { get; init; } = [];
 
-    /// <summary>Added to the environment, over everything that is set by default; a null value removes the variable.</summary>
+    /// <summary>Environment variables that override the defaults. A null value removes the variable.</summary>
     public IReadOnlyDictionary<string, string?> Environment { get; init; } = new Dictionary<string, string?>();
 
-    /// <summary>0 takes a free port, another one at each start.</summary>
+    /// <summary>0 selects a new free port at each start.</summary>
     public int Port { get; init; }
 
     /// <summary>The address to listen on.</summary>
     public string Host { get; init; } = "127.0.0.1";
 
-    /// <summary>A command that becomes the server, such as one that enters a network; empty for none.</summary>
+    /// <summary>A wrapper command that execs the server, for example in a network namespace. Empty for none.</summary>
     public IReadOnlyList<string> Launcher { get; init; } = [];
 
     public string Executable { get; init; } = RepositoryPaths.ServerExecutable;

@@ -2,13 +2,13 @@ using System.Net;
 
 namespace BleepStore.Tests.Processes;
 
-/// <summary>What the tests of whole processes stand on: a server that starts, ends by each signal and starts again on its data.</summary>
+/// <summary>Tests the process harness: starting a server, stopping it with each signal and restarting it on its data.</summary>
 public sealed class ServerProcessTests
 {
     private static CancellationToken CancellationToken => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_server_is_ready_when_its_ready_file_says_so_and_stops_in_order_on_SIGTERM()
+    public async Task A_server_is_ready_when_its_ready_file_appears_and_stops_gracefully_on_SIGTERM()
     {
         await using var server = await ServerProcess.StartAsync(CancellationToken);
         using var client = new HttpClient();
@@ -35,7 +35,7 @@ public sealed class ServerProcessTests
     }
 
     [Fact]
-    public async Task Two_servers_on_one_data_directory_are_refused_and_the_message_shows_the_log()
+    public async Task A_second_server_on_one_data_directory_fails_and_the_message_shows_the_log()
     {
         await using var first = await ServerProcess.StartAsync(CancellationToken);
 

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace BleepStore.Tests.Processes;
 
-/// <summary>A command to run to its end: program, arguments, surroundings and the time it may take.</summary>
+/// <summary>A command to run to completion: program, arguments, environment and timeout.</summary>
 internal sealed record ToolCommand(string FileName, params IReadOnlyList<string> Arguments)
 {
     public string? WorkingDirectory { get; init; }
@@ -27,7 +27,7 @@ internal sealed record ToolCommand(string FileName, params IReadOnlyList<string>
 /// <summary>How a command ended and what it wrote.</summary>
 internal sealed record ToolResult(ToolCommand Command, int ExitCode, string StandardOutput, string StandardError, TimeSpan Elapsed)
 {
-    /// <summary>Command line, exit code and output, cut to what a person reads.</summary>
+    /// <summary>The command line, exit code and output, truncated for readability.</summary>
     public string Describe() => string.Create(
         CultureInfo.InvariantCulture,
         $"""
@@ -42,7 +42,7 @@ internal sealed record ToolResult(ToolCommand Command, int ExitCode, string Stan
     private static string Cut(string text) => text.Length <= 6000 ? text : $"{text[..2000]}\n…\n{text[^4000..]}";
 }
 
-/// <summary>Runs client programs of others and keeps what they say.</summary>
+/// <summary>Runs third-party client programs and captures their output.</summary>
 internal static class ToolProcess
 {
     /// <summary>Runs the command and fails, showing its command line and output, unless it exits with 0.</summary>
@@ -52,7 +52,7 @@ internal static class ToolProcess
         return result.ExitCode == 0 ? result : throw new ToolFailedException(result.Describe());
     }
 
-    /// <summary>Runs the command to its end; one that outlasts its time-out is killed with its children, which is a failure.</summary>
+    /// <summary>Runs the command to completion. On timeout, kills it with its children and fails.</summary>
     public static async Task<ToolResult> RunAsync(ToolCommand command, CancellationToken cancellationToken)
     {
         var start = new ProcessStartInfo(command.FileName, command.Arguments)
@@ -74,7 +74,7 @@ internal static class ToolProcess
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(command.Timeout);
 
-        // Streams are read to their end even after a kill, so that the message shows how far the command came.
+        // Drain the streams even after a kill, so that the message shows how far the command got.
         var output = process.StandardOutput.ReadToEndAsync(CancellationToken.None);
         var error = process.StandardError.ReadToEndAsync(CancellationToken.None);
         try

@@ -4,7 +4,7 @@ namespace BleepStore.Tests.Progress;
 public sealed class AreaProgressTests
 {
     [Fact]
-    public void A_line_has_the_counts_the_areas_done_since_the_last_one_and_those_at_work()
+    public void A_line_shows_the_counts_the_newly_finished_areas_and_the_running_areas()
     {
         var progress = new AreaProgress(new Dictionary<string, int> { ["Auth"] = 2, ["Crash"] = 3 });
         progress.Start("Auth");

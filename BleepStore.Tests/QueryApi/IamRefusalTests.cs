@@ -2,13 +2,13 @@ using BleepStore.Tests.Hosting;
 
 namespace BleepStore.Tests.QueryApi;
 
-/// <summary>What IAM refuses, with the sentences that AWS refuses it with.</summary>
+/// <summary>IAM rejects invalid requests with the same messages as AWS.</summary>
 public sealed class IamRefusalTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>
 {
     private readonly QueryClient _root = new(fixture.Server);
 
     [Fact]
-    public async Task A_user_that_cannot_be_deleted_is_told_one_reason_after_the_other()
+    public async Task Deleting_a_user_reports_one_conflict_at_a_time()
     {
         var (accessKey, _) = await _root.CreateUserWithKeyAsync("loaded");
         var policy = ("PolicyArn", "arn:aws:iam::aws:policy/AmazonS3FullAccess");
@@ -104,7 +104,7 @@ public sealed class IamRefusalTests(TestServerFixture fixture) : IClassFixture<T
     [InlineData("""{"Version""", "This policy contains invalid Json")]
     [InlineData("anybody", "This policy contains invalid Json")]
     [InlineData("""{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":"*","Action":"*"}]}""", "AssumeRole policy may only specify STS AssumeRole actions.")]
-    public async Task A_trust_that_says_more_than_who_may_take_a_role_on_is_refused(string trust, string sentence)
+    public async Task An_invalid_trust_policy_is_rejected(string trust, string sentence)
     {
         var refused = await _root.IamAsync("CreateRole", ("RoleName", "too-wide"), ("AssumeRolePolicyDocument", trust));
         refused.ShouldRefuse(400, "MalformedPolicyDocument");
@@ -112,14 +112,14 @@ public sealed class IamRefusalTests(TestServerFixture fixture) : IClassFixture<T
     }
 
     [Fact]
-    public async Task A_tag_of_the_system_is_nobodys_to_set()
+    public async Task Tags_with_the_reserved_aws_prefix_are_rejected()
     {
         (await _root.IamAsync("CreateUser", ("UserName", "tagged"), ("Tags.member.1.Key", "AWS:x"), ("Tags.member.1.Value", "v"))).ShouldRefuse(400, "InvalidInput");
         (await _root.IamAsync("GetUser", ("UserName", "tagged"))).ShouldRefuse(404, "NoSuchEntity");
     }
 
     [Fact]
-    public async Task A_managed_policy_shows_its_description_and_tags_to_who_asks_for_it_alone()
+    public async Task Only_GetPolicy_returns_the_description_and_tags_of_a_managed_policy()
     {
         var arn = (await _root.IamAsync("CreatePolicy", ("PolicyName", "told"), ("PolicyDocument", QueryClient.Allow("s3:*")), ("Description", "d"))).Ok()["Arn"]!;
         var told = (await _root.IamAsync("GetPolicy", ("PolicyArn", arn))).Ok();
@@ -132,7 +132,7 @@ public sealed class IamRefusalTests(TestServerFixture fixture) : IClassFixture<T
     }
 
     [Fact]
-    public async Task A_policy_and_a_version_that_are_not_there_are_named()
+    public async Task Errors_name_the_missing_policy_or_version()
     {
         var arn = (await _root.IamAsync("CreatePolicy", ("PolicyName", "of-one-version"), ("PolicyDocument", QueryClient.Allow("s3:*")))).Ok()["Arn"]!;
         await ShouldSayAsync(404, "NoSuchEntity", $"Policy {arn} version v9 does not exist or is not attachable.", "GetPolicyVersion", ("PolicyArn", arn), ("VersionId", "v9"));
@@ -159,7 +159,7 @@ public sealed class IamRefusalTests(TestServerFixture fixture) : IClassFixture<T
     [InlineData("TagUser", "Tags.member.1.Value", 257, "tags.1.member.value", "Member must have length less than or equal to 256")]
     [InlineData("UntagUser", "TagKeys.member.1", 129, "tagKeys.1.member", "Member must have length less than or equal to 128")]
     [InlineData("UntagUser", "TagKeys.member.1", 0, "tagKeys.1.member", @"Member must satisfy regular expression pattern: [\p{L}\p{Z}\p{N}_.:/=+\-@]+")]
-    public async Task Texts_that_no_tag_has_are_refused_where_they_stand(string action, string parameter, int length, string at, string constraint)
+    public async Task Invalid_tags_are_rejected_with_the_parameter_path(string action, string parameter, int length, string at, string constraint)
     {
         var text = length == 0 ? "a!" : new string('a', length);
         var tag = new Dictionary<string, string> { ["UserName"] = "of-no-such-tags", ["Tags.member.1.Key"] = "k", ["Tags.member.1.Value"] = "v", [parameter] = text };

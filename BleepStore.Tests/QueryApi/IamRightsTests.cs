@@ -2,7 +2,7 @@ using BleepStore.Tests.Hosting;
 
 namespace BleepStore.Tests.QueryApi;
 
-/// <summary>Actions on identities that take more than one right: renaming, and making with tags.</summary>
+/// <summary>IAM actions that require several permissions: renaming and creating with tags.</summary>
 public sealed class IamRightsTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>
 {
     private readonly QueryClient _root = new(fixture.Server);
@@ -10,7 +10,7 @@ public sealed class IamRightsTests(TestServerFixture fixture) : IClassFixture<Te
     [Theory]
     [InlineData("User")]
     [InlineData("Group")]
-    public async Task Nobody_renames_into_a_name_or_path_that_it_has_no_right_to(string kind)
+    public async Task Renaming_requires_permission_for_the_new_name_and_path(string kind)
     {
         var prefix = $"rename-{kind}-";
         (await _root.IamAsync($"Create{kind}", ($"{kind}Name", prefix + "mine"))).Ok();
@@ -25,7 +25,7 @@ public sealed class IamRightsTests(TestServerFixture fixture) : IClassFixture<Te
     [InlineData("User", "UserName", "iam:CreateUser", "iam:TagUser")]
     [InlineData("Role", "RoleName", "iam:CreateRole", "iam:TagRole")]
     [InlineData("Policy", "PolicyName", "iam:CreatePolicy", "iam:TagPolicy")]
-    public async Task Tags_of_what_is_made_take_the_right_to_tag(string kind, string parameter, string create, string tag)
+    public async Task Creating_with_tags_requires_the_tagging_permission(string kind, string parameter, string create, string tag)
     {
         (string, string)[] Parameters(string name, bool isTagged)
             =>

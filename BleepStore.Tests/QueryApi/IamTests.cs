@@ -45,7 +45,7 @@ public sealed class IamTests(TestServerFixture fixture) : IClassFixture<TestServ
     [InlineData("GetGroup", "GroupName", "*")]
     [InlineData("GetRole", "RoleName", "a:b")]
     [InlineData("DeleteUser", "UserName", "\U0001F600")]
-    public async Task A_name_that_none_can_have_is_refused(string action, string parameter, string name)
+    public async Task An_invalid_name_is_rejected(string action, string parameter, string name)
         => (await _root.IamAsync(action, (parameter, name))).ShouldRefuse(400, "ValidationError");
 
     [Theory]
@@ -53,11 +53,11 @@ public sealed class IamTests(TestServerFixture fixture) : IClassFixture<TestServ
     [InlineData("/open")]
     [InlineData("open/")]
     [InlineData("/a b/")]
-    public async Task A_path_that_none_can_have_is_refused(string path)
+    public async Task An_invalid_path_is_rejected(string path)
         => (await _root.IamAsync("CreateUser", ("UserName", "path-user"), ("Path", path))).ShouldRefuse(400, "ValidationError");
 
     [Fact]
-    public async Task A_thousand_users_come_in_pages_that_lose_none()
+    public async Task Paging_returns_all_of_a_thousand_users()
     {
         const int Users = 1000;
         await Parallel.ForAsync(0, Users, TestContext.Current.CancellationToken, async (number, _) =>
@@ -91,7 +91,7 @@ public sealed class IamTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task Access_keys_work_at_once_are_two_at_most_and_end_at_once()
+    public async Task Access_keys_are_limited_to_two_and_take_effect_and_are_revoked_immediately()
     {
         var (accessKey, secret) = await _root.CreateUserWithKeyAsync("keys");
         var user = new QueryClient(fixture.Server, accessKey, secret);
@@ -112,7 +112,7 @@ public sealed class IamTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task A_secret_is_shown_once_and_stands_in_no_log()
+    public async Task A_secret_is_shown_once_and_never_logged()
     {
         var (accessKey, secret) = await _root.CreateUserWithKeyAsync("secretive");
         (await _root.IamAsync("ListAccessKeys", ("UserName", "secretive"))).Ok().Text.ShouldNotContain(secret);
@@ -129,7 +129,7 @@ public sealed class IamTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task The_key_of_one_user_is_not_another_s_to_change()
+    public async Task A_user_cannot_change_the_key_of_another_user()
     {
         var (accessKey, _) = await _root.CreateUserWithKeyAsync("owner-of-key");
         (await _root.IamAsync("CreateUser", ("UserName", "thief"))).Ok();
@@ -179,7 +179,7 @@ public sealed class IamTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task Groups_have_members_and_their_policies_reach_them()
+    public async Task Group_policies_apply_to_group_members()
     {
         var (accessKey, secret) = await _root.CreateUserWithKeyAsync("member");
         var user = new QueryClient(fixture.Server, accessKey, secret);
@@ -221,7 +221,7 @@ public sealed class IamTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task A_role_shows_what_it_was_made_with()
+    public async Task A_role_returns_the_attributes_it_was_created_with()
     {
         (await _root.IamAsync("CreateRole", ("RoleName", "shown"), ("AssumeRolePolicyDocument", "{}"))).ShouldRefuse(400, "MalformedPolicyDocument");
         (await _root.IamAsync("CreateRole", ("RoleName", "shown"))).ShouldRefuse(400, "ValidationError");
@@ -245,7 +245,7 @@ public sealed class IamTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task The_summary_of_an_account_counts_what_it_has()
+    public async Task The_account_summary_counts_its_entities()
     {
         var other = new QueryClient(fixture.Server, (await _root.CreateUserWithKeyAsync("summarizer")).AccessKey, "wrong");
         (await other.IamAsync("GetAccountSummary")).ShouldRefuse(403, "SignatureDoesNotMatch");
@@ -275,7 +275,7 @@ public sealed class IamTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task Requests_that_are_not_ones_of_the_service_are_told_so()
+    public async Task Invalid_service_requests_return_descriptive_errors()
     {
         (await _root.IamAsync("NoSuchAction")).ShouldRefuse(400, "InvalidAction");
         (await _root.SendAsync("iam", "2011-06-15", "ListUsers")).ShouldRefuse(400, "InvalidAction");
@@ -292,7 +292,7 @@ public sealed class IamTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 }
 
-/// <summary>A question that nobody may ask without a policy, for tests of keys.</summary>
+/// <summary>A request that is denied without a policy, for testing access keys.</summary>
 internal static class DeniedRequest
 {
     public static async Task<string?> ListUsersAsync(this QueryClient client) => (await client.IamAsync("ListUsers")).Code;

@@ -2,7 +2,7 @@ using BleepStore.Tests.Hosting;
 
 namespace BleepStore.Tests.QueryApi;
 
-/// <summary>A policy that names a user means that user: not who gets the name later, and still the one who gets another name.</summary>
+/// <summary>A principal is bound to the user, not the name. It follows a rename and does not match a new user with the same name.</summary>
 public sealed class PrincipalBindingTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>
 {
     private const string Bucket = "/binding";
@@ -10,7 +10,7 @@ public sealed class PrincipalBindingTests(TestServerFixture fixture) : IClassFix
     private readonly QueryClient _root = new(fixture.Server);
 
     [Fact]
-    public async Task A_bucket_gives_nothing_to_a_user_made_anew_under_the_name_of_another()
+    public async Task A_bucket_policy_grants_nothing_to_a_recreated_user()
     {
         await _root.S3Async("PUT", Bucket);
         var (accessKey, secret) = await _root.CreateUserWithKeyAsync("bound");
@@ -34,7 +34,7 @@ public sealed class PrincipalBindingTests(TestServerFixture fixture) : IClassFix
     }
 
     [Fact]
-    public async Task A_denial_goes_along_with_a_user_who_is_renamed()
+    public async Task A_deny_still_applies_to_a_renamed_user()
     {
         const string bucket = "/binding-renamed";
         await _root.S3Async("PUT", bucket);
@@ -55,7 +55,7 @@ public sealed class PrincipalBindingTests(TestServerFixture fixture) : IClassFix
     }
 
     [Fact]
-    public async Task A_role_trusts_nobody_made_anew_under_the_name_of_another()
+    public async Task A_role_does_not_trust_a_recreated_principal()
     {
         var (accessKey, secret) = await _root.CreateUserWithKeyAsync("trusted");
         var first = (await _root.IamAsync("GetUser", ("UserName", "trusted"))).Ok();
@@ -83,7 +83,7 @@ public sealed class PrincipalBindingTests(TestServerFixture fixture) : IClassFix
     [InlineData("AIDAAAAAAAAAAAAAAAAAA|ARN")]
     [InlineData("ARN-case")]
     [InlineData("AIDAAAAAAAAAAAAAAAAAA")]
-    public async Task Who_is_not_there_is_no_principal(string name)
+    public async Task A_nonexistent_principal_is_rejected(string name)
     {
         await _root.S3Async("PUT", Bucket);
         await _root.IamAsync("CreateUser", ("UserName", "There"));

@@ -4,7 +4,7 @@ using BleepStore.Tests.Hosting;
 
 namespace BleepStore.Tests.QueryApi;
 
-/// <summary>Forms for IAM and STS that are none, and such that are not for them.</summary>
+/// <summary>Tests malformed IAM and STS forms, and forms intended for other endpoints.</summary>
 public sealed class QueryBodyTests
 {
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
@@ -12,7 +12,7 @@ public sealed class QueryBodyTests
     [Theory]
     [InlineData("Transfer-Encoding: chunked", "zz\r\nAction=ListUsers\r\n0\r\n\r\n")]
     [InlineData("Transfer-Encoding: chunked", "5\r\nAction=ListUsers")]
-    public async Task A_body_whose_framing_is_broken_is_the_clients_fault(string header, string body)
+    public async Task Broken_body_framing_is_a_client_error(string header, string body)
     {
         await using var server = await TestServer.StartAsync();
         using var client = new TcpClient();
@@ -27,7 +27,7 @@ public sealed class QueryBodyTests
     }
 
     [Fact]
-    public async Task A_form_posted_to_a_website_is_not_taken_for_one_of_theirs()
+    public async Task A_form_posted_to_a_website_is_not_treated_as_an_IAM_or_STS_request()
     {
         await using var server = await TestServer.StartAsync(options => options.Set("server.website_domains.0", "web.test"));
         using var message = new HttpRequestMessage(HttpMethod.Post, "/") { Content = new FormUrlEncodedContent([KeyValuePair.Create("Action", "GetCallerIdentity")]) };

@@ -6,7 +6,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.QueryApi;
 
-/// <summary>What a query service answered.</summary>
+/// <summary>A response from IAM or STS.</summary>
 /// <param name="Status">HTTP status code.</param>
 /// <param name="Xml">The document.</param>
 /// <param name="Text">The document as sent.</param>
@@ -21,14 +21,14 @@ internal sealed record QueryResult(int Status, XElement Xml, string Text)
     /// <summary>Texts of all elements of that name.</summary>
     public IReadOnlyList<string> All(string name) => [.. Xml.Descendants().Where(element => element.Name.LocalName == name).Select(element => element.Value)];
 
-    /// <summary>This answer, which must be a success.</summary>
+    /// <summary>Asserts success and returns this response.</summary>
     public QueryResult Ok()
     {
         Status.ShouldBe(200, Text);
         return this;
     }
 
-    /// <summary>Checks that it refuses in that way.</summary>
+    /// <summary>Asserts that the response is the given error.</summary>
     public void ShouldRefuse(int status, string code)
     {
         Code.ShouldBe(code, Text);
@@ -36,7 +36,7 @@ internal sealed record QueryResult(int Status, XElement Xml, string Text)
     }
 }
 
-/// <summary>Speaks to IAM or STS as SDKs do: a form, signed for the service, without the hash header that S3 alone knows.</summary>
+/// <summary>Calls IAM or STS as SDKs do, with a signed form and without the S3-only content hash header.</summary>
 internal sealed class QueryClient(TestServer server, string accessKey, string secretKey, string? token = null)
 {
     private readonly HttpClient _http = server.CreateHttpClient();
@@ -54,14 +54,14 @@ internal sealed class QueryClient(TestServer server, string accessKey, string se
     /// <summary>The clock that signatures are dated by.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
-    /// <summary>Sends a request to S3, signed in its header; the answer is its status and error code.</summary>
+    /// <summary>Sends a header-signed S3 request and returns its status and error code.</summary>
     public async Task<(int Status, string? Code)> S3Async(string method, string target, string body = "", params (string Name, string Value)[] headers)
     {
         var (status, text) = await S3AnswerAsync(method, target, body, headers);
         return (status, text.Split("<Code>") is [_, var rest] ? rest.Split('<')[0] : null);
     }
 
-    /// <summary>The body of a successful answer of S3.</summary>
+    /// <summary>Returns the body of a successful S3 response.</summary>
     public async Task<string> S3TextAsync(string method, string target)
     {
         var (status, text) = await S3AnswerAsync(method, target, "");
@@ -145,7 +145,7 @@ internal sealed class QueryClient(TestServer server, string accessKey, string se
     /// <summary>A policy document that allows actions on everything.</summary>
     public static string Allow(params string[] actions) => Policy("Allow", actions);
 
-    /// <summary>A document that lets a principal take a role on.</summary>
+    /// <summary>A trust policy that lets a principal assume a role.</summary>
     public static string Trust(string principal)
         => $$"""{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"AWS":"{{principal}}"},"Action":"sts:AssumeRole"}]}""";
 

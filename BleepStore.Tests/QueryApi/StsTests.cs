@@ -3,7 +3,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.QueryApi;
 
-/// <summary>STS as clients see it: who gets temporary credentials, what they may do, and when they end.</summary>
+/// <summary>Tests who gets temporary credentials, what they permit and when they expire.</summary>
 public sealed class StsTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>
 {
     private const string Bucket = "/sts-bucket";
@@ -11,7 +11,7 @@ public sealed class StsTests(TestServerFixture fixture) : IClassFixture<TestServ
     private readonly QueryClient _root = new(fixture.Server);
 
     [Fact]
-    public async Task A_session_of_a_user_has_its_rights_and_ends_with_its_key_and_with_itself()
+    public async Task A_user_session_has_the_user_permissions_and_ends_with_the_key_or_user()
     {
         var (accessKey, secret) = await CreateUserAsync("own-session", QueryClient.Allow("s3:ListBucket"));
         var user = new QueryClient(fixture.Server, accessKey, secret);
@@ -34,7 +34,7 @@ public sealed class StsTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task A_token_works_for_its_own_key_alone_and_to_the_last_bit()
+    public async Task A_token_works_only_unmodified_and_with_its_own_key()
     {
         var (accessKey, secret) = await CreateUserAsync("token-user", QueryClient.Allow("s3:*"));
         var user = new QueryClient(fixture.Server, accessKey, secret);
@@ -67,7 +67,7 @@ public sealed class StsTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task A_token_of_another_store_is_foreign()
+    public async Task A_token_from_another_store_is_rejected()
     {
         await using var other = await TestServer.StartAsync(_ => { });
         var foreign = (await new QueryClient(other).StsAsync("GetSessionToken")).Ok();
@@ -77,7 +77,7 @@ public sealed class StsTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task Temporary_credentials_sign_urls_and_forget_no_token()
+    public async Task A_URL_presigned_with_temporary_credentials_requires_exactly_one_token()
     {
         await _root.S3Async("PUT", Bucket);
         var (accessKey, secret) = await CreateUserAsync("presigner", QueryClient.Allow("s3:*"));
@@ -99,7 +99,7 @@ public sealed class StsTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task A_role_is_taken_on_by_whom_its_trust_names_and_ends_when_it_is_deleted()
+    public async Task Only_trusted_principals_assume_a_role_and_its_sessions_end_when_it_is_deleted()
     {
         var (accessKey, secret) = await CreateUserAsync("actor", policy: null);
         var user = new QueryClient(fixture.Server, accessKey, secret);
@@ -166,7 +166,7 @@ public sealed class StsTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task Tags_and_external_ids_are_what_the_trust_says()
+    public async Task Session_tags_and_external_ids_are_checked_against_the_trust_policy()
     {
         var (accessKey, secret) = await CreateUserAsync("tagger", policy: null);
         var user = new QueryClient(fixture.Server, accessKey, secret);
@@ -209,7 +209,7 @@ public sealed class StsTests(TestServerFixture fixture) : IClassFixture<TestServ
     [InlineData("DurationSeconds", "899")]
     [InlineData("DurationSeconds", "43201")]
     [InlineData("DurationSeconds", "3601")]
-    public async Task What_no_session_can_be_asked_for_with_is_refused(string parameter, string value)
+    public async Task Invalid_session_parameters_are_rejected(string parameter, string value)
     {
         await _root.IamAsync("CreateRole", ("RoleName", "bounds"), ("AssumeRolePolicyDocument", QueryClient.Trust("*")));
         var arn = (await _root.IamAsync("GetRole", ("RoleName", "bounds"))).Ok()["Arn"]!;
@@ -219,7 +219,7 @@ public sealed class StsTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task A_role_that_is_not_there_is_refused_like_one_that_is_not_allowed()
+    public async Task A_missing_role_is_rejected_like_a_forbidden_role()
     {
         var account = (await _root.StsAsync("GetCallerIdentity")).Ok()["Account"];
         foreach (var arn in new[] { $"arn:aws:iam::{account}:role/none", "arn:aws:iam::999999999999:role/none", "arn:aws:iam::nobody:role/none" })
@@ -229,7 +229,7 @@ public sealed class StsTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task Federated_users_have_what_their_policy_lets_through()
+    public async Task Federated_users_get_only_what_their_policy_allows()
     {
         var (accessKey, secret) = await CreateUserAsync("federator", QueryClient.Allow("sts:GetFederationToken", "s3:ListBucket"));
         var user = new QueryClient(fixture.Server, accessKey, secret);
@@ -246,7 +246,7 @@ public sealed class StsTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task Nobody_gives_tags_to_its_own_federated_sessions_without_the_right_to()
+    public async Task Tagging_a_federated_session_requires_permission()
     {
         var (accessKey, secret) = await CreateUserAsync("tagging-federator", QueryClient.Allow("sts:GetFederationToken"));
         var user = new QueryClient(fixture.Server, accessKey, secret);
@@ -260,7 +260,7 @@ public sealed class StsTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task What_a_bucket_says_of_a_user_or_role_it_says_of_their_sessions()
+    public async Task A_bucket_policy_for_a_user_or_role_applies_to_its_sessions()
     {
         var (accessKey, secret) = await CreateUserAsync("said-of", QueryClient.Allow("sts:*", "s3:*"));
         var user = new QueryClient(fixture.Server, accessKey, secret);
@@ -293,7 +293,7 @@ public sealed class StsTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task Credentials_end_at_their_time()
+    public async Task Credentials_expire_on_time()
     {
         var time = new FakeTimeProvider(new DateTimeOffset(2026, 1, 2, 3, 4, 5, TimeSpan.Zero));
         await using var server = await TestServer.StartAsync(options => options.Time = time);
@@ -312,7 +312,7 @@ public sealed class StsTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task Who_has_no_signature_is_told_what_there_is_not()
+    public async Task Unsigned_requests_get_the_error_for_their_action()
     {
         var anonymous = new QueryClient(fixture.Server) { Spoil = request => request.Remove("Authorization") };
 
@@ -322,7 +322,7 @@ public sealed class StsTests(TestServerFixture fixture) : IClassFixture<TestServ
     }
 
     [Fact]
-    public async Task A_malformed_list_of_signed_headers_is_called_one_of_the_header()
+    public async Task Malformed_SignedHeaders_is_reported_as_a_malformed_authorization_header()
     {
         var spoilt = new QueryClient(fixture.Server)
         {

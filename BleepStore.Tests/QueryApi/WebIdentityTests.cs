@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace BleepStore.Tests.QueryApi;
 
-/// <summary>AssumeRoleWithWebIdentity with a provider on this machine: who gets a session, what it may do, and who gets none.</summary>
+/// <summary>Tests AssumeRoleWithWebIdentity with a local identity provider.</summary>
 public sealed class WebIdentityTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>, IAsyncLifetime
 {
     private readonly QueryClient _root = new(fixture.Server);
@@ -27,7 +27,7 @@ public sealed class WebIdentityTests(TestServerFixture fixture) : IClassFixture<
     public ValueTask DisposeAsync() => _provider.DisposeAsync();
 
     [Fact]
-    public async Task Whom_a_provider_vouches_for_gets_a_session_of_a_role_that_trusts_it()
+    public async Task A_valid_token_gets_a_session_for_a_role_that_trusts_its_provider()
     {
         var name = _role.Split('/')[^1];
         (await _root.IamAsync("PutRolePolicy", ("RoleName", name), ("PolicyName", "own-folder"), ("PolicyDocument", """
@@ -55,7 +55,7 @@ public sealed class WebIdentityTests(TestServerFixture fixture) : IClassFixture<
     [InlineData("ES256")]
     [InlineData("ES384")]
     [InlineData("ES512")]
-    public async Task Tokens_are_signed_by_each_algorithm_of_AWS(string algorithm)
+    public async Task Every_signing_algorithm_that_AWS_supports_is_accepted(string algorithm)
     {
         _provider.Key = new TestProviderKey("of-" + algorithm, algorithm);
         (await AssumeAsync(_provider.Token())).Ok();
@@ -69,11 +69,11 @@ public sealed class WebIdentityTests(TestServerFixture fixture) : IClassFixture<
     [InlineData("nbf", 600, "InvalidIdentityToken")]
     [InlineData("nbf", 200, null)]
     [InlineData("iat", 600, "InvalidIdentityToken")]
-    public async Task A_token_is_of_its_time_give_or_take_five_minutes(string claim, int seconds, string? code)
+    public async Task Token_lifetime_allows_five_minutes_of_clock_skew(string claim, int seconds, string? code)
         => (await AssumeAsync(_provider.Token((claim, TimeProvider.System.GetUtcNow().ToUnixTimeSeconds() + seconds)))).Code.ShouldBe(code);
 
     [Fact]
-    public async Task Tokens_that_prove_nothing_are_refused()
+    public async Task Invalid_tokens_are_rejected()
     {
         var (claims, key) = (_provider.Claims(), _provider.Key);
         using var stranger = new TestProviderKey(key.Id);
@@ -110,7 +110,7 @@ public sealed class WebIdentityTests(TestServerFixture fixture) : IClassFixture<
     [InlineData("StringEquals", ":absent", "blue", false)]
     [InlineData("StringEquals", "sts:RoleSessionName", "session", true)]
     [InlineData("StringEquals", "sts:RoleSessionName", "another", false)]
-    public async Task The_trust_of_a_role_speaks_of_what_the_token_says(string comparison, string key, string value, bool isTrusted)
+    public async Task Trust_policy_conditions_use_token_claims(string comparison, string key, string value, bool isTrusted)
     {
         var condition = new JsonObject { [comparison] = new JsonObject { [key[0] == ':' ? _provider.Name + key : key] = value } };
         var role = await CreateRoleAsync(Trust(condition));
@@ -126,7 +126,7 @@ public sealed class WebIdentityTests(TestServerFixture fixture) : IClassFixture<
     }
 
     [Fact]
-    public async Task Roles_that_trust_others_or_are_not_there_are_denied_alike()
+    public async Task Missing_roles_and_roles_that_trust_other_providers_are_denied_alike()
     {
         var others = await CreateRoleAsync(QueryClient.Trust("*").Replace("\"AWS\":\"*\"", "\"Federated\":\"arn:aws:iam::000000000000:oidc-provider/idp.example.com\"", StringComparison.Ordinal));
         var one = await AssumeAsync(_provider.Token(), ("RoleArn", others));
@@ -139,7 +139,7 @@ public sealed class WebIdentityTests(TestServerFixture fixture) : IClassFixture<
     }
 
     [Fact]
-    public async Task Tags_and_source_of_a_session_come_from_the_token_and_need_the_trust_of_the_role()
+    public async Task Session_tags_and_source_identity_come_from_the_token_and_require_trust_policy_permission()
     {
         var tags = new JsonObject { ["principal_tags"] = new JsonObject { ["team"] = new JsonArray("blue") } };
         (await AssumeAsync(_provider.Token(("https://aws.amazon.com/tags", tags.DeepClone())))).ShouldRefuse(403, "AccessDenied");
@@ -163,7 +163,7 @@ public sealed class WebIdentityTests(TestServerFixture fixture) : IClassFixture<
     }
 
     [Fact]
-    public async Task A_new_key_is_fetched_when_a_token_names_it_and_made_up_ones_cause_few_fetches()
+    public async Task A_new_signing_key_is_fetched_on_demand_and_unknown_key_ids_cause_few_fetches()
     {
         (await AssumeAsync(_provider.Token())).Ok();
         (await AssumeAsync(_provider.Token())).Ok();
@@ -181,7 +181,7 @@ public sealed class WebIdentityTests(TestServerFixture fixture) : IClassFixture<
     }
 
     [Fact]
-    public async Task A_provider_that_does_not_answer_rightly_vouches_for_nobody()
+    public async Task Tokens_are_rejected_when_the_provider_response_is_invalid()
     {
         _provider.Instead = static context =>
         {

@@ -6,7 +6,7 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Tests.Repository;
 
-/// <summary>The rules of the repository that a compiler does not know.</summary>
+/// <summary>Repository conventions that the compiler does not enforce.</summary>
 public sealed class ConventionTests
 {
     private const int MaxLines = 400;
@@ -30,9 +30,9 @@ public sealed class ConventionTests
         references.Except(allowed).ShouldBeEmpty($"{project} must not know them");
     }
 
-    /// <summary>The server's own package is a tool, which brings nothing to those who refer to it.</summary>
+    /// <summary>The server package is a tool, so it provides no transitive dependencies.</summary>
     [Fact]
-    public void The_package_for_tests_names_all_that_the_server_in_it_needs()
+    public void The_testing_package_references_every_dependency_of_the_server()
     {
         string[] kinds = ["ProjectReference", "PackageReference"];
         string[] ReferencesOf(string project) => [.. XDocument.Load(RepositoryFiles.Absolute($"{project}/{project}.csproj"))
@@ -43,32 +43,32 @@ public sealed class ConventionTests
     }
 
     [Fact]
-    public void No_source_file_is_too_long_to_be_read_at_a_sitting()
+    public void No_source_file_exceeds_the_line_limit()
         => RepositoryFiles.Find(".cs")
             .Select(path => (Path: RepositoryFiles.Relative(path), Lines: File.ReadLines(path).Count()))
             .Where(file => file.Lines > MaxLines)
             .ShouldBeEmpty();
 
     [Fact]
-    public void Nothing_is_left_for_later()
+    public void No_file_contains_an_unfinished_work_marker()
     {
-        // Put together, so that this file does not find itself.
+        // Concatenated so that this file does not match.
         string[] marks = ["TO" + "DO", "FIX" + "ME", "HA" + "CK", "XX" + "X:", "NotImplemented" + "Exception"];
         var pattern = new Regex($@"\b({string.Join('|', marks)})", RegexOptions.None, TimeSpan.FromSeconds(10));
         FindLines(pattern, ".cs", ".csproj", ".props", ".md", ".sh").ShouldBeEmpty();
     }
 
     [Fact]
-    public void The_repository_names_no_path_of_the_machine_it_was_written_on()
+    public void The_repository_contains_no_developer_machine_paths()
     {
-        // A container's user is called app; its home is no place on anybody's machine.
+        // The container user is named app, so its home directory is not a developer path.
         string[] places = ["/" + "work/", "/" + "root/", "/" + "home/(?!app/)[a-z]+/", @"C:\\" + "Users"];
         var pattern = new Regex($@"(?<![\w.}}])({string.Join('|', places)})", RegexOptions.None, TimeSpan.FromSeconds(10));
         FindLines(pattern, ".cs", ".csproj", ".props", ".targets", ".md", ".sh", ".json", ".yaml", ".yml", ".py", ".js").ShouldBeEmpty();
     }
 
     [Fact]
-    public void Every_operation_has_a_file_of_its_name()
+    public void Every_operation_has_a_file_named_after_it()
     {
         var files = RepositoryFiles.Find(".cs", "BleepStore.Api/Operations").Select(Path.GetFileNameWithoutExtension).ToHashSet();
         S3Operations.All.Select(route => route.Definition.Name).Where(name => !files.Contains(name)).ShouldBeEmpty();

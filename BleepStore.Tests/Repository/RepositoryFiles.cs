@@ -16,7 +16,7 @@ internal static class RepositoryFiles
     /// <summary>Path relative to the root, with slashes.</summary>
     public static string Relative(string path) => Path.GetRelativePath(Root, path).Replace('\\', '/');
 
-    /// <summary>All files below a directory of the repository whose names end so.</summary>
+    /// <summary>Lists all files with the given suffix under a repository directory.</summary>
     public static IEnumerable<string> Find(string extension, string below = "") => Walk(Absolute(below)).Where(path => path.EndsWith(extension, StringComparison.Ordinal));
 
     private static IEnumerable<string> Walk(string directory)

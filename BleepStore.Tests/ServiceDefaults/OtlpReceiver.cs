@@ -10,7 +10,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.ServiceDefaults;
 
-/// <summary>A collector that takes OTLP over HTTP and keeps what it got; protobuf writes text as it is, so it can be looked for.</summary>
+/// <summary>An OTLP/HTTP collector that records its input. Protobuf stores strings verbatim, so tests can search for them.</summary>
 internal sealed class OtlpReceiver : IAsyncDisposable
 {
     private readonly WebApplication _web;
@@ -36,7 +36,7 @@ internal sealed class OtlpReceiver : IAsyncDisposable
     /// <summary>The paths that were sent to, each with the last value of the header <c>x-key</c>.</summary>
     public IReadOnlyDictionary<string, string> Keys => _keys;
 
-    /// <summary>Everything that came for a signal, as one text.</summary>
+    /// <summary>All data received for a signal, as one string.</summary>
     public string this[string signal] =>
         string.Concat(_received
             .Where(request => request == ($"/v1/{signal}", "application/x-protobuf", request.Body))
@@ -51,7 +51,7 @@ internal sealed class OtlpReceiver : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        // A request that is never answered would hold up the polite way.
+        // A hanging request would block a graceful shutdown.
         await _web.StopAsync(new CancellationToken(canceled: true));
         await _web.DisposeAsync();
     }

@@ -14,7 +14,7 @@ using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Tests.ServiceDefaults;
 
-/// <summary>That telemetry leaves the process when a collector is named, and costs nothing when none is or when it is ill.</summary>
+/// <summary>Telemetry is exported when a collector is configured, and costs nothing when the collector is absent or failing.</summary>
 [Collection(nameof(Api.NonParallel))]
 public sealed class TelemetryTests
 {
@@ -41,7 +41,7 @@ public sealed class TelemetryTests
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
         builder.Logging.SetMinimumLevel(LogLevel.Information);
 
-        // As in the server: lines of the framework's own about each request read the host as a name, too.
+        // Disabled as in the server, because the framework's request logging also parses the host name.
         builder.Logging.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None);
         builder.AddServiceDefaults();
         var application = builder.Build();
@@ -91,7 +91,7 @@ public sealed class TelemetryTests
     }
 
     [Fact]
-    public async Task A_traced_request_has_its_tags_whatever_its_host_means_as_a_name()
+    public async Task A_traced_request_has_its_tags_even_with_an_invalid_international_host_name()
     {
         await using var receiver = await OtlpReceiver.StartAsync();
         await using var application = Application(receiver.Url);
@@ -108,7 +108,7 @@ public sealed class TelemetryTests
     [InlineData("traces")]
     [InlineData("metrics")]
     [InlineData("logs")]
-    public async Task A_signal_goes_where_its_own_variables_say_and_the_others_nowhere(string signal)
+    public async Task A_signal_specific_endpoint_exports_only_that_signal(string signal)
     {
         await using var receiver = await OtlpReceiver.StartAsync();
         var prefix = $"OTEL_EXPORTER_OTLP_{signal.ToUpperInvariant()}_";
@@ -126,7 +126,7 @@ public sealed class TelemetryTests
     }
 
     [Fact]
-    public async Task Signals_with_and_without_variables_of_their_own_go_to_two_collectors()
+    public async Task Signal_specific_and_default_endpoints_export_to_separate_collectors()
     {
         await using var common = await OtlpReceiver.StartAsync();
         await using var own = await OtlpReceiver.StartAsync();
@@ -147,7 +147,7 @@ public sealed class TelemetryTests
     }
 
     [Fact]
-    public async Task A_collector_that_never_answers_holds_up_neither_requests_nor_the_end()
+    public async Task An_unresponsive_collector_delays_neither_requests_nor_shutdown()
     {
         await using var receiver = await OtlpReceiver.StartAsync(answers: false);
         await using var application = Application(receiver.Url);
@@ -156,13 +156,13 @@ public sealed class TelemetryTests
         await receiver.Asked.WaitAsync(TestTimeout.Limit, TestContext.Current.CancellationToken);
         await RequestAsync(application);
 
-        // Far below the time that the exporter itself gives the collector.
+        // Well below the exporter's own timeout.
         var cancellationToken = TestContext.Current.CancellationToken;
         await application.StopAsync(cancellationToken).WaitAsync(TestTimeout.Limit, cancellationToken);
     }
 
     [Fact]
-    public async Task A_collector_that_is_not_there_is_nobodys_problem()
+    public async Task An_unreachable_collector_causes_no_errors()
     {
         await using var application = Application("http://127.0.0.1:1");
         await application.StartAsync(TestContext.Current.CancellationToken);

@@ -3,7 +3,7 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Tests.Storage;
 
-/// <summary>Remembers what would have ended the process.</summary>
+/// <summary>Records fatal errors instead of terminating the process.</summary>
 internal sealed class RecordingFatalErrors : IFatalErrors
 {
     private readonly List<Exception> _errors = [];
@@ -43,10 +43,10 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
     private readonly Dictionary<FileOperation, int> _counts = [];
     private readonly List<(FileOperation Operation, int Number, Func<Exception> Fault)> _faults = [];
 
-    /// <summary>True to be a file system without holes.</summary>
+    /// <summary>True to simulate a file system without sparse files.</summary>
     public bool CannotPunch { get; set; }
 
-    /// <summary>Stretches of files that cannot be read, as on a disk with bad sectors.</summary>
+    /// <summary>File ranges that cannot be read, as on a disk with bad sectors.</summary>
     public List<(string Path, long Offset, long Length)> BadStretches { get; } = [];
 
     /// <summary>Runs before every counted call. It may block, and returns the error that the call throws, if any.</summary>
@@ -222,7 +222,7 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
     }
 }
 
-/// <summary>The errors that disks give.</summary>
+/// <summary>Disk errors to inject.</summary>
 internal static class DiskErrors
 {
     public static Exception Full() => new StorageFullException("No space left on device");

@@ -2,7 +2,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Tests.Storage;
 
-/// <summary>What every storage backend promises; one small subclass each.</summary>
+/// <summary>The storage backend contract. Each backend has a small subclass.</summary>
 public abstract class ObjectStorageContract : IAsyncLifetime
 {
     private const int Frame = 64 * 1024;
@@ -38,7 +38,7 @@ public abstract class ObjectStorageContract : IAsyncLifetime
     [InlineData(4 * Frame)]
     [InlineData((4 * Frame) + 1)]
     [InlineData((17 * Frame) + 12_345)]
-    public async Task What_was_written_is_read_back(int length)
+    public async Task A_blob_round_trips(int length)
     {
         foreach (long? announced in new long?[] { length, null })
         {
@@ -95,7 +95,7 @@ public abstract class ObjectStorageContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_blob_can_be_seen_only_when_whole()
+    public async Task A_blob_is_visible_only_when_complete()
     {
         const int length = 5 * Frame;
         var address = Address();
@@ -194,7 +194,7 @@ public abstract class ObjectStorageContract : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Ranges_beyond_the_blob_are_the_callers_mistake()
+    public async Task Ranges_beyond_the_blob_are_a_caller_error()
     {
         var blob = await Storage.WriteAsync(Address(), new TestSource(10), 10, Token);
 
@@ -284,7 +284,7 @@ public abstract class ObjectStorageContract : IAsyncLifetime
     [InlineData(1, 70_000)]
     [InlineData(Frame, Frame)]
     [InlineData(199_999, 1)]
-    public async Task A_copy_holds_the_range_asked_for(int offset, int length)
+    public async Task A_copy_contains_the_requested_range(int offset, int length)
     {
         var source = await Storage.WriteAsync(Address(), new TestSource(200_000), 200_000, Token);
 

@@ -49,10 +49,10 @@ internal enum StorageCall
 /// <summary>Throws what <see cref="Fault"/> returns for a call, before it reaches the storage; null lets the call pass.</summary>
 internal sealed class FaultyObjectStorage(IObjectStorage inner) : ForwardingObjectStorage(inner)
 {
-    /// <summary>Asked before every call. May be changed while calls run.</summary>
+    /// <summary>Invoked before every call. May be changed while calls run.</summary>
     public Func<StorageCall, Exception?> Fault { get; set; } = static _ => null;
 
-    /// <summary>What <see cref="IObjectStorage.FreeBytes"/> says; null for the storage's own.</summary>
+    /// <summary>Overrides <see cref="IObjectStorage.FreeBytes"/> unless null.</summary>
     public long? PretendedFreeBytes { get; set; }
 
     public override long? FreeBytes => PretendedFreeBytes ?? base.FreeBytes;
@@ -103,7 +103,7 @@ internal sealed class FaultyObjectStorage(IObjectStorage inner) : ForwardingObje
     }
 }
 
-/// <summary>Holds every call back until <see cref="Gate"/> lets it go: a slow disk without a clock.</summary>
+/// <summary>Blocks every call on <see cref="Gate"/>, which simulates a slow disk without timers.</summary>
 internal sealed class SlowObjectStorage(IObjectStorage inner) : ForwardingObjectStorage(inner)
 {
     /// <summary>Awaited before every call but listing; completed by default.</summary>

@@ -2,7 +2,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Tests.Storage;
 
-/// <summary>Bytes that are the same on every run, differ from frame to frame and need no memory of their own.</summary>
+/// <summary>Deterministic test data that differs between frames and is generated without buffering.</summary>
 internal static class TestBytes
 {
     // A prime period: no two frames or pages of a blob are alike.
@@ -37,7 +37,7 @@ internal static class TestBytes
     }
 }
 
-/// <summary>A request body as the network delivers it: in pieces, of unknown end, and able to throw or do something at any byte.</summary>
+/// <summary>Simulates a network request body: it arrives in chunks, has an unknown length, and can throw or run a callback at any byte.</summary>
 internal sealed class TestSource(long length, int pieceSize = int.MaxValue, long startAt = 0) : ReadOnlyStream
 {
     private long _position;

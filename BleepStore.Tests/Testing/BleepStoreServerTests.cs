@@ -4,13 +4,13 @@ using BleepStore.Testing;
 
 namespace BleepStore.Tests.Testing;
 
-/// <summary>What a .NET test relies on that brings its own server, written as such a test is.</summary>
+/// <summary>Tests the embedded server as a consumer's .NET test would use it.</summary>
 public sealed class BleepStoreServerTests
 {
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task An_object_comes_back_as_it_was_put()
+    public async Task An_object_round_trips()
     {
         await using var s3 = await BleepStoreServer.StartAsync(cancellationToken: Cancelled);
         await s3.Client.PutBucketAsync("photos", Cancelled);
@@ -19,7 +19,7 @@ public sealed class BleepStoreServerTests
     }
 
     [Fact]
-    public async Task Servers_side_by_side_know_nothing_of_each_other()
+    public async Task Concurrent_servers_are_isolated()
     {
         var servers = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => BleepStoreServer.StartAsync(cancellationToken: Cancelled)));
         try
@@ -39,7 +39,7 @@ public sealed class BleepStoreServerTests
     }
 
     [Fact]
-    public async Task Keys_region_buckets_and_settings_are_those_that_were_asked_for()
+    public async Task Keys_region_buckets_and_settings_match_the_options()
     {
         var options = new BleepStoreServerOptions
         {
@@ -60,7 +60,7 @@ public sealed class BleepStoreServerTests
     }
 
     [Fact]
-    public async Task A_wrong_setting_is_named_with_the_property_it_stands_in()
+    public async Task The_error_for_an_invalid_setting_names_its_property()
     {
         var options = new BleepStoreServerOptions { Buckets = ["Not A Bucket"], Settings = new Dictionary<string, string> { ["lifecycle.dya"] = "1s" } };
         var fault = await Should.ThrowAsync<ArgumentException>(() => BleepStoreServer.StartAsync(options, Cancelled));
@@ -69,7 +69,7 @@ public sealed class BleepStoreServerTests
     }
 
     [Fact]
-    public async Task A_data_directory_is_found_again_by_the_next_server_and_held_by_one_at_a_time()
+    public async Task A_data_directory_is_reusable_by_one_server_at_a_time()
     {
         var directory = Directory.CreateTempSubdirectory("bleepstore-testing-");
         try

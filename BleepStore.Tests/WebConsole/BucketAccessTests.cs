@@ -3,11 +3,11 @@ using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;
 
-/// <summary>Who may use a bucket: policies, public access, other websites.</summary>
+/// <summary>Tests bucket policies, public access, CORS and website hosting.</summary>
 public sealed class BucketAccessTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]
-    public async Task A_policy_is_explained_and_checked_before_it_is_saved_and_nothing_becomes_public_unasked()
+    public async Task A_policy_is_explained_and_validated_before_saving_and_public_access_needs_confirmation()
     {
         await PutAsync("a.txt", "for all");
         await SignInAsync($"#/buckets/{Bucket}/access");
@@ -31,7 +31,7 @@ public sealed class BucketAccessTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task Other_websites_are_let_in_and_a_bucket_becomes_one()
+    public async Task CORS_and_website_hosting_can_be_configured()
     {
         await SignInAsync($"#/buckets/{Bucket}/access");
         await Button("Add rule: Cross-origin access (CORS)").ClickAsync();

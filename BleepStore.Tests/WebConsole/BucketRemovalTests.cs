@@ -5,7 +5,7 @@ using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;
 
-/// <summary>Buckets come with what they are to be set to, and go with everything in them.</summary>
+/// <summary>Tests creating buckets with options and deleting them with their contents.</summary>
 public sealed class BucketRemovalTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]
@@ -27,7 +27,7 @@ public sealed class BucketRemovalTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task A_bucket_goes_with_versions_and_uploads_once_its_name_is_written()
+    public async Task A_bucket_is_deleted_with_its_versions_and_uploads_after_its_name_is_typed()
     {
         await S3.PutBucketVersioningAsync(new() { BucketName = Bucket, VersioningConfig = new() { Status = VersionStatus.Enabled } }, Cancelled);
         await PutAsync("a.txt");
@@ -50,7 +50,7 @@ public sealed class BucketRemovalTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task What_is_locked_stays_and_is_named()
+    public async Task Locked_objects_are_kept_and_reported()
     {
         var name = Bucket + "-lock";
         await S3.PutBucketAsync(new PutBucketRequest { BucketName = name, ObjectLockEnabledForBucket = true }, Cancelled);

@@ -4,11 +4,11 @@ using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;
 
-/// <summary>The settings of a bucket: what is set is told in words, and what is changed there other clients see.</summary>
+/// <summary>The console describes bucket settings, and its changes are visible to other clients.</summary>
 public sealed class BucketSettingsTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]
-    public async Task Versions_tags_and_encryption_are_told_in_words_and_set()
+    public async Task Versioning_tags_and_encryption_are_described_and_editable()
     {
         await PutAsync("a.txt");
         await OpenSettingsAsync();
@@ -53,7 +53,7 @@ public sealed class BucketSettingsTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task Locks_are_allowed_for_good_and_protect_new_files()
+    public async Task Object_lock_is_enabled_permanently_and_protects_new_files()
     {
         await OpenSettingsAsync();
         await Button("Turn on: Object Lock").ClickAsync();
@@ -68,7 +68,7 @@ public sealed class BucketSettingsTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task Access_log_and_notifications_say_who_is_told()
+    public async Task Access_log_and_notification_settings_show_their_targets()
     {
         await OpenSettingsAsync();
         await Button("Turn on: Access log").ClickAsync();
@@ -90,7 +90,7 @@ public sealed class BucketSettingsTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task Rules_of_the_lifecycle_are_made_in_a_form_and_as_a_document()
+    public async Task Lifecycle_rules_are_edited_in_a_form_and_as_a_document()
     {
         await SignInAsync($"#/buckets/{Bucket}/lifecycle");
         await Button("Add a rule: Rules").ClickAsync();

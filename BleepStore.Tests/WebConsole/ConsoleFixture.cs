@@ -8,18 +8,18 @@ using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;
 
-/// <summary>One server and one browser for all tests of the console, started by the first that asks.</summary>
+/// <summary>One server and one browser for all console tests, started on first use.</summary>
 public sealed class ConsoleFixture : IAsyncDisposable
 {
     private const string Chromium = "/usr/bin/chromium-headless-shell";
 
-    /// <summary>A user who may read the buckets of tests and do nothing else, not even list them.</summary>
+    /// <summary>A user who can only read the test buckets and cannot list buckets.</summary>
     public const string Reader = "reader";
 
     /// <summary>Its secret.</summary>
     public const string ReaderSecret = "secret-of-reader";
 
-    /// <summary>A target of notifications that refuses every event.</summary>
+    /// <summary>A notification target that rejects every event.</summary>
     public const string Closed = "closed";
 
     private ServerProcessOptions Options => new()
@@ -80,7 +80,7 @@ public sealed class ConsoleFixture : IAsyncDisposable
             return _browser ??= await _playwright.Chromium.LaunchAsync(new()
             {
                 ExecutablePath = Chromium,
-                // The superuser has no sandbox of Chromium.
+                // Chromium's sandbox is unavailable to root.
                 ChromiumSandbox = !Environment.IsPrivilegedProcess,
                 Args = ["--disable-gpu", "--disable-quic", "--disable-dev-shm-usage"],
             });
@@ -91,7 +91,7 @@ public sealed class ConsoleFixture : IAsyncDisposable
         }
     }
 
-    /// <summary>A client for what a test finds or leaves beside the console.</summary>
+    /// <summary>A client for setting up and verifying state outside the console.</summary>
     public async Task<AmazonS3Client> CreateClientAsync() => new(
         ServerProcess.AccessKey,
         ServerProcess.SecretKey,

@@ -4,7 +4,7 @@ using BleepStore.Tests.Hosting;
 
 namespace BleepStore.Tests.WebConsole;
 
-/// <summary>What the server does for the console: its files, its origin, and the addresses that it names.</summary>
+/// <summary>Tests how the server serves the console: static files, origin and public addresses.</summary>
 public sealed class ConsoleServingTests
 {
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
@@ -20,7 +20,7 @@ public sealed class ConsoleServingTests
     }
 
     [Fact]
-    public async Task Files_allow_no_script_but_their_own_and_are_sent_once()
+    public async Task Static_files_allow_only_their_own_scripts_and_are_cacheable()
     {
         await using var server = await TestServer.StartAsync(_ => { });
         using var http = server.CreateAdminClient();
@@ -36,7 +36,7 @@ public sealed class ConsoleServingTests
     }
 
     [Fact]
-    public async Task Public_addresses_stand_in_the_settings_and_on_the_page_of_the_endpoint()
+    public async Task Public_addresses_appear_in_the_settings_and_on_the_welcome_page()
     {
         await using var server = await TestServer.StartAsync(options => options.Set("console.url", "https://console.example.com/").Set("console.s3_url", "https://s3.example.com"));
         using var admin = server.CreateAdminClient();
@@ -50,7 +50,7 @@ public sealed class ConsoleServingTests
     [Theory]
     [InlineData("console.enabled")]
     [InlineData("console")]
-    public async Task Switched_off_there_is_the_admin_API_alone(string key)
+    public async Task Disabling_the_console_leaves_only_the_admin_API(string key)
     {
         await using var server = await TestServer.StartAsync(options => options.Set(key, "off"));
         using var admin = server.CreateAdminClient();

@@ -8,8 +8,8 @@ using Microsoft.Playwright;
 namespace BleepStore.Tests.WebConsole;
 
 /// <summary>
-/// A test in a browser of its own kind of person: a fresh context, and a bucket that no other test knows. At its end the page must have reported no error,
-/// so that whatever the content security policy stops fails the test that caused it.
+/// A browser test with a fresh context and its own bucket. The test fails if the page reports an error,
+/// so content security policy violations fail the test that caused them.
 /// </summary>
 /// <param name="bed">Server and browser.</param>
 public abstract class ConsoleTest(ConsoleFixture bed) : IAsyncLifetime
@@ -20,18 +20,18 @@ public abstract class ConsoleTest(ConsoleFixture bed) : IAsyncLifetime
     /// <summary>The tab that the test looks at.</summary>
     protected IPage Page { get; private set; } = null!;
 
-    /// <summary>A client of the root credential.</summary>
+    /// <summary>A client with the root credential.</summary>
     protected AmazonS3Client S3 { get; private set; } = null!;
 
-    /// <summary>A bucket that is there.</summary>
+    /// <summary>The test's existing bucket.</summary>
     protected string Bucket { get; } = "test-" + TestContext.Current.Test!.UniqueID[..15];
 
-    /// <summary>Where the console is.</summary>
+    /// <summary>The console's address.</summary>
     protected Uri Console { get; set; } = null!;
 
     protected static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
-    /// <summary>Errors of the page that a test expects: part of their text.</summary>
+    /// <summary>Substrings of the page errors that the test expects.</summary>
     protected ISet<string> Expected { get; } = new HashSet<string>(StringComparer.Ordinal);
 
     public async ValueTask InitializeAsync()
@@ -46,7 +46,7 @@ public abstract class ConsoleTest(ConsoleFixture bed) : IAsyncLifetime
         Page.PageError += (_, error) => _errors.Enqueue(error);
         Page.Console += (_, message) =>
         {
-            // A refusal that the page shows is one that the browser reports, too.
+            // The browser also logs failed requests that the page handles.
             if (message.Type == "error" && !message.Text.StartsWith("Failed to load resource", StringComparison.Ordinal))
                 _errors.Enqueue(message.Text);
         };
@@ -64,7 +64,7 @@ public abstract class ConsoleTest(ConsoleFixture bed) : IAsyncLifetime
         errors.ShouldBeEmpty();
     }
 
-    /// <summary>The kind of browser: a desktop in English.</summary>
+    /// <summary>The browser context options: an English desktop browser.</summary>
     protected virtual BrowserNewContextOptions ContextOptions => new() { Locale = "en-GB", TimezoneId = "UTC", ViewportSize = new() { Width = 1280, Height = 800 } };
 
     /// <summary>Signs in as the root credential, or with another key, and goes to a page of the console.</summary>
@@ -100,7 +100,7 @@ public abstract class ConsoleTest(ConsoleFixture bed) : IAsyncLifetime
     /// <summary>The row of a list that holds this text.</summary>
     protected ILocator Row(string text) => Page.GetByRole(AriaRole.Row).Filter(new() { HasText = text });
 
-    /// <summary>The test's bucket in the list of all, which is as long as there are tests.</summary>
+    /// <summary>The test's bucket in the bucket list, which also contains those of all other tests.</summary>
     protected async Task<ILocator> FindBucketAsync()
     {
         await Page.SetViewportSizeAsync(1280, 8000);
@@ -109,7 +109,7 @@ public abstract class ConsoleTest(ConsoleFixture bed) : IAsyncLifetime
         return link;
     }
 
-    /// <summary>What is in somebody's way on the page: every rule of axe in light colours, that of contrast in dark ones, and a page wider than the screen.</summary>
+    /// <summary>Finds accessibility problems: all axe rules in the light theme, contrast in the dark theme, and horizontal overflow.</summary>
     protected async Task<IReadOnlyCollection<string>> FindBarriersAsync(string page)
     {
         if (!await Page.EvaluateAsync<bool>("'axe' in window"))
@@ -127,6 +127,6 @@ public abstract class ConsoleTest(ConsoleFixture bed) : IAsyncLifetime
         return barriers;
     }
 
-    /// <summary>Keeps a picture of the page.</summary>
+    /// <summary>Saves a screenshot of the page.</summary>
     protected Task ShowAsync(string folder, string name) => Page.ScreenshotAsync(new() { Path = Path.Combine(folder, name + ".png") });
 }

@@ -6,13 +6,13 @@ using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;
 
-/// <summary>One file: what is shown of it, what can be changed, and how it gets to others.</summary>
+/// <summary>Tests previewing, editing and sharing a file.</summary>
 public sealed class FileTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     private const string Picture = """<svg xmlns="http://www.w3.org/2000/svg" width="40" height="30"><script>parent.hacked = top.hacked = 1</script><rect width="40" height="30"/></svg>""";
 
     [Fact]
-    public async Task Previews_show_what_is_in_a_file_and_run_none_of_it()
+    public async Task Previews_show_file_content_without_executing_it()
     {
         await PutAsync("drawing.svg", Picture, "image/svg+xml");
         await PutAsync("page.html", "<script>top.hacked = 1</script><h1>Hello</h1>", "text/html");
@@ -37,7 +37,7 @@ public sealed class FileTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task Names_tags_and_metadata_of_others_stay_text()
+    public async Task Untrusted_names_tags_and_metadata_are_rendered_as_text()
     {
         const string Markup = "<img src=x onerror=top.hacked=1>";
         await S3.PutObjectAsync(
@@ -79,7 +79,7 @@ public sealed class FileTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task An_older_version_becomes_the_current_one_or_goes_for_good()
+    public async Task An_older_version_can_be_restored_or_permanently_deleted()
     {
         await S3.PutBucketVersioningAsync(new PutBucketVersioningRequest { BucketName = Bucket, VersioningConfig = new() { Status = VersionStatus.Enabled } }, Cancelled);
         await PutAsync("letter.txt", "first");
@@ -97,7 +97,7 @@ public sealed class FileTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task A_version_is_held_and_kept_until_a_day()
+    public async Task A_version_can_get_a_legal_hold_and_a_retention_date()
     {
         var bucket = Bucket + "-lock";
         await S3.PutBucketAsync(new PutBucketRequest { BucketName = bucket, ObjectLockEnabledForBucket = true }, Cancelled);
@@ -118,7 +118,7 @@ public sealed class FileTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task A_shared_link_works_without_a_key_for_its_time()
+    public async Task A_share_link_works_without_credentials_until_it_expires()
     {
         await PutAsync("photo & co.txt", "shared");
         await OpenBucketAsync();

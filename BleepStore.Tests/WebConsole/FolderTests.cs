@@ -4,11 +4,11 @@ using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;
 
-/// <summary>Looking through folders, and what is done with many files at once.</summary>
+/// <summary>Tests folder browsing and bulk actions.</summary>
 public sealed class FolderTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]
-    public async Task A_long_folder_comes_page_by_page_and_is_searched()
+    public async Task A_large_folder_is_paged_and_searchable()
     {
         await Parallel.ForEachAsync(Enumerable.Range(0, 1100), Cancelled, async (i, _) => await PutAsync($"long/{i:D4}.txt"));
         await PutAsync("long/inner/file");
@@ -48,7 +48,7 @@ public sealed class FolderTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task A_million_rows_are_reached_though_browsers_have_no_room_for_them()
+    public async Task A_million_rows_are_reachable_despite_browser_height_limits()
     {
         await SignInAsync();
         await Page.GetByRole(AriaRole.Heading, new() { Name = "Buckets", Exact = true }).WaitForAsync();
@@ -79,7 +79,7 @@ public sealed class FolderTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task Chosen_files_and_folders_are_deleted_after_a_question()
+    public async Task Selected_files_and_folders_are_deleted_after_confirmation()
     {
         foreach (var key in (string[])["keep.txt", "one.txt", "folder/a", "folder/inner/b"])
             await PutAsync(key);
@@ -128,7 +128,7 @@ public sealed class FolderTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task Who_looks_for_deleted_files_where_none_are_kept_is_told_so()
+    public async Task Showing_deleted_files_explains_that_an_unversioned_bucket_keeps_none()
     {
         await OpenBucketAsync();
         await Button("Deleted files").ClickAsync();
@@ -194,7 +194,7 @@ public sealed class FolderTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task The_keyboard_does_all_of_it()
+    public async Task Folder_actions_work_with_the_keyboard()
     {
         foreach (var key in (string[])["a.txt", "b.txt", "c.txt", "folder/d.txt"])
             await PutAsync(key);

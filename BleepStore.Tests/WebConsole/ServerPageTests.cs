@@ -25,7 +25,7 @@ public sealed class ServerPageTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task Checks_run_and_tell_what_they_found()
+    public async Task Checks_run_and_report_their_findings()
     {
         await PutAsync("a.txt");
         await SignInAsync("#/server/checks");
@@ -38,7 +38,7 @@ public sealed class ServerPageTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task Events_that_nobody_took_are_shown_and_dropped()
+    public async Task Undelivered_events_are_shown_and_can_be_discarded()
     {
         await S3.PutBucketNotificationAsync(
             new PutBucketNotificationRequest
@@ -66,7 +66,7 @@ public sealed class ServerPageTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task A_backup_is_made_from_here()
+    public async Task A_backup_can_be_started_from_the_server_page()
     {
         var folder = Directory.CreateTempSubdirectory("bleepstore-console-backup-");
         try

@@ -3,7 +3,7 @@ using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;
 
-/// <summary>Sessions that end while somebody works, and keys that may do little.</summary>
+/// <summary>Tests session expiration and keys with limited permissions.</summary>
 public sealed class SessionTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     [Fact]
@@ -18,7 +18,7 @@ public sealed class SessionTests(ConsoleFixture bed) : ConsoleTest(bed)
                 return;
             }
 
-            // The first one seems to end in a moment.
+            // Make the first session appear to expire soon.
             var answer = await route.FetchAsync();
             var body = await answer.TextAsync();
             if (Interlocked.Increment(ref renewals) == 1)
@@ -32,7 +32,7 @@ public sealed class SessionTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task After_a_reload_an_ended_session_asks_for_the_secret_and_the_page_goes_on()
+    public async Task An_expired_session_prompts_for_the_secret_after_a_reload_and_then_resumes()
     {
         await PutAsync("letter.txt");
         await OpenBucketAsync();
@@ -52,7 +52,7 @@ public sealed class SessionTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task A_page_that_found_no_server_comes_when_there_is_one()
+    public async Task A_page_that_failed_to_reach_the_server_loads_when_it_returns()
     {
         await PutAsync("letter.txt");
         await SignInAsync();
@@ -65,7 +65,7 @@ public sealed class SessionTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task Who_may_only_read_sees_the_buckets_that_are_open_and_is_offered_nothing_else()
+    public async Task A_read_only_user_sees_only_accessible_buckets_and_no_other_actions()
     {
         await PutAsync("letter.txt", "for you");
         await S3.PutBucketAsync(Bucket[5..], Cancelled);

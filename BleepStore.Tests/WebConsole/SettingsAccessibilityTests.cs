@@ -2,7 +2,7 @@ using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;
 
-/// <summary>Pages of settings and administration for everybody: labels, roles, contrast and order as axe finds them, on a phone.</summary>
+/// <summary>Checks the settings and administration pages with axe on a phone screen: labels, roles, contrast and order.</summary>
 public sealed class SettingsAccessibilityTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     protected override BrowserNewContextOptions ContextOptions

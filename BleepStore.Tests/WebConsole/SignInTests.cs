@@ -24,7 +24,7 @@ public sealed class SignInTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task A_wrong_secret_is_told_in_words_and_can_be_corrected()
+    public async Task A_wrong_secret_shows_an_error_and_can_be_corrected()
     {
         await Page.GotoAsync(Console.ToString());
         await Page.GetByLabel("Access key").FillAsync(ServerProcess.AccessKey);

@@ -3,7 +3,7 @@ using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;
 
-/// <summary>Files on their way from somebody's disk to a bucket.</summary>
+/// <summary>Tests uploading local files to a bucket.</summary>
 public sealed class UploadTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     private const int Part = 8 << 20;
@@ -44,7 +44,7 @@ public sealed class UploadTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task A_file_that_is_there_is_replaced_only_when_somebody_says_so()
+    public async Task An_existing_file_is_replaced_only_after_confirmation()
     {
         await PutAsync("notes.txt", "old");
         await OpenBucketAsync();
@@ -58,7 +58,7 @@ public sealed class UploadTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task A_large_file_that_was_interrupted_goes_on_with_the_parts_that_are_missing()
+    public async Task An_interrupted_large_upload_resumes_with_the_missing_parts()
     {
         var file = WriteLarge(2 * Part + 5);
         var sent = new List<string>();
@@ -94,7 +94,7 @@ public sealed class UploadTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task An_upload_waits_for_a_server_that_is_away()
+    public async Task An_upload_waits_for_an_unavailable_server()
     {
         var isAway = true;
         await Page.RouteAsync("**/note.txt*", route => isAway ? route.AbortAsync() : route.ContinueAsync());

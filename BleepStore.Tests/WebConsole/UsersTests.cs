@@ -3,13 +3,13 @@ using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;
 
-/// <summary>Users, groups and policies are made in the console, and whoever gets a key sees what it may use and no button that would be refused.</summary>
+/// <summary>Tests managing users, groups and policies, and that users see only the resources and actions they are permitted.</summary>
 public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
 {
     private string Name => "ann-" + Bucket[5..13];
 
     [Fact]
-    public async Task A_user_is_made_with_a_key_and_rights_and_may_just_that()
+    public async Task A_new_user_gets_a_key_and_only_the_selected_permissions()
     {
         await PutAsync("a.txt");
         await SignInAsync("#/users/");
@@ -42,7 +42,7 @@ public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task Who_may_change_files_but_remove_no_versions_takes_a_deletion_back()
+    public async Task A_user_who_cannot_delete_versions_can_undo_a_deletion()
     {
         await S3.PutBucketVersioningAsync(new() { BucketName = Bucket, VersioningConfig = new() { Status = VersionStatus.Enabled } }, Cancelled);
         await PutAsync("a.txt", "kept");
@@ -114,7 +114,7 @@ public sealed class UsersTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
-    public async Task An_account_is_made_with_a_key_that_can_be_turned_off()
+    public async Task An_account_is_created_with_a_key_that_can_be_disabled()
     {
         await SignInAsync("#/users/accounts");
         await Button("New account").ClickAsync();

@@ -6,7 +6,7 @@ using BleepStore.Api.Wire.Xml;
 
 namespace BleepStore.Tests.Xml;
 
-/// <summary>The writer of answers writes, after its declaration, byte for byte what the framework's writer would, for every character that a key can hold.</summary>
+/// <summary>After the XML declaration, the response writer's output is identical to the framework's for every character that a key can contain.</summary>
 public sealed class S3XmlWriterTests
 {
     private static readonly XmlWriterSettings Settings = new()
@@ -101,7 +101,7 @@ public sealed class S3XmlWriterTests
     }
 
     [Fact]
-    public void A_document_of_many_pieces_is_whole_wherever_they_are_cut()
+    public void A_multi_chunk_document_is_intact_at_any_chunk_boundary()
     {
         var values = Enumerable.Range(0, 4000).Select(number => new string((char)('a' + (number % 26)), number % 97)).ToArray();
         void WriteOurs(S3XmlWriter writer)
@@ -154,7 +154,7 @@ public sealed class S3XmlWriterTests
         return Encoding.UTF8.GetString(writer.ToArray());
     }
 
-    // But for the declaration: S3's names the encoding in capitals and ends the line.
+    // Only the declaration differs: S3 uses an uppercase encoding name and a trailing newline.
     private static string Theirs(Action<XmlWriter> write)
     {
         using var bytes = new MemoryStream();

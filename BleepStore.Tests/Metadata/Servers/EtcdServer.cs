@@ -27,10 +27,10 @@ internal sealed class EtcdServer : IAsyncDisposable
     /// <summary>Starts etcd with its default limits. No test cuts its power, so it skips fsync.</summary>
     public static Task<EtcdServer> StartAsync() => StartAsync("http", ["--unsafe-no-fsync"]);
 
-    /// <summary>Starts one as clusters need it.</summary>
+    /// <summary>Starts etcd with the settings that clusters need.</summary>
     public static Task<EtcdServer> StartForClusterAsync() => StartAsync("http", ["--max-request-bytes", "16777216"]);
 
-    /// <summary>Starts one that answers nobody without a certificate.</summary>
+    /// <summary>Starts etcd with client certificates required.</summary>
     public static Task<EtcdServer> StartWithTlsAsync(string authority, string certificate, string key)
         => StartAsync("https", ["--client-cert-auth", "--trusted-ca-file", authority, "--cert-file", certificate, "--key-file", key]);
 
@@ -55,7 +55,7 @@ internal sealed class EtcdServer : IAsyncDisposable
         return server;
     }
 
-    /// <summary>Sends it a signal.</summary>
+    /// <summary>Sends a signal to the etcd process.</summary>
     public void Send(int signal) => _process.Send(signal);
 
     public async ValueTask DisposeAsync()

@@ -5,7 +5,7 @@ using Npgsql;
 
 namespace BleepStore.Tests.Metadata.Servers;
 
-/// <summary>Debian's PostgreSQL, with a database that goes away with it.</summary>
+/// <summary>Debian's PostgreSQL with a temporary database.</summary>
 internal sealed class PostgresServer : IAsyncDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("bleepstore-postgres-").FullName;
@@ -25,9 +25,9 @@ internal sealed class PostgresServer : IAsyncDisposable
 
     public string ConnectionString => string.Create(CultureInfo.InvariantCulture, $"Host=127.0.0.1;Port={Port};Username=bleep;Database=postgres");
 
-    /// <summary>Makes a database and starts its server.</summary>
-    /// <param name="isDurable">False for tests that kill no database.</param>
-    /// <param name="cancellationToken">Ends the attempt.</param>
+    /// <summary>Creates a database and starts its server.</summary>
+    /// <param name="isDurable">False for tests that never kill the database.</param>
+    /// <param name="cancellationToken">Cancels the startup.</param>
     public static async Task<PostgresServer> StartAsync(bool isDurable, CancellationToken cancellationToken)
     {
         var programs = Directory.Exists("/usr/lib/postgresql") ? Directory.GetDirectories("/usr/lib/postgresql").Select(version => Path.Combine(version, "bin")).LastOrDefault() : null;
@@ -106,7 +106,7 @@ internal sealed class PostgresServer : IAsyncDisposable
     {
         await KillAsync();
         var port = Port.ToString(CultureInfo.InvariantCulture);
-        // What is left of a killed server has to end first.
+        // The remaining processes of a killed server must exit first.
         for (var attempt = 0; ; attempt++)
         {
             _process = new DaemonProcess(Command(

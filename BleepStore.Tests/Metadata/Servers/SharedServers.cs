@@ -6,7 +6,7 @@ using BleepStore.Tests.Storage.Gateways;
 
 namespace BleepStore.Tests.Metadata.Servers;
 
-/// <summary>One server of each kind for all tests that do not stop it: started by the first that asks, and stopped when all have ended.</summary>
+/// <summary>One server of each kind, shared by tests that do not stop it. Each starts on first use and stops after the test run.</summary>
 public sealed class SharedServers : IAsyncDisposable
 {
     private static readonly StartedOnce<PostgresServer> Postgres = new(() => PostgresServer.StartAsync(isDurable: false, CancellationToken.None));
@@ -17,19 +17,19 @@ public sealed class SharedServers : IAsyncDisposable
     private static readonly StartedOnce<NodeEmulator> Azurite = new(() => NodeEmulator.StartAzuriteAsync());
     private static readonly StartedOnce<MinioServer> Minio = new(MinioServer.StartAsync);
 
-    /// <summary>PostgreSQL; each store takes a schema of its own.</summary>
+    /// <summary>PostgreSQL. Each store uses its own schema.</summary>
     internal static Task<PostgresServer> GetPostgresAsync() => Postgres.GetAsync();
 
-    /// <summary>DynamoDB's API; each store takes a table of its own.</summary>
+    /// <summary>The DynamoDB emulator. Each store uses its own table.</summary>
     internal static Task<DynamoServer> GetDynamoAsync() => Dynamo.GetAsync();
 
-    /// <summary>etcd; each store takes a prefix of its own.</summary>
+    /// <summary>etcd. Each store uses its own prefix.</summary>
     internal static Task<EtcdServer> GetEtcdAsync() => Etcd.GetAsync();
 
-    /// <summary>Cosmos DB's API; each store takes a container of its own.</summary>
+    /// <summary>The Cosmos DB emulator. Each store uses its own container.</summary>
     internal static Task<NodeEmulator> GetCosmosAsync() => Cosmos.GetAsync();
 
-    /// <summary>Firestore's API; each store takes a collection of its own.</summary>
+    /// <summary>The Firestore emulator. Each store uses its own collection.</summary>
     internal static Task<NodeEmulator> GetFirestoreAsync() => Firestore.GetAsync();
 
     /// <summary>The Azure Blob Storage emulator. Each fixture creates its own container.</summary>

@@ -4,7 +4,7 @@ using BleepStore.Storage.Checksums;
 
 namespace BleepStore.Tests.Storage.Checksums;
 
-/// <summary>CRC-32C as its standard defines it, however the bytes are cut and wherever they lie.</summary>
+/// <summary>CRC-32C matches its standard for any chunking and alignment.</summary>
 public sealed class Crc32CTests
 {
     [Theory]
@@ -44,7 +44,7 @@ public sealed class Crc32CTests
     }
 
     [Fact]
-    public void Bytes_may_come_in_any_pieces()
+    public void Chunking_does_not_change_the_checksum()
     {
         byte[] bytes = TestBytes.Make(65_536);
         uint whole = Crc32C.Append(0, bytes);
@@ -55,7 +55,7 @@ public sealed class Crc32CTests
     }
 
     [Fact]
-    public void Checksums_of_neighbours_combine_to_that_of_the_whole()
+    public void Checksums_of_adjacent_ranges_combine_into_the_checksum_of_the_whole()
     {
         byte[] bytes = TestBytes.Make(65_536);
         uint whole = Crc32C.Append(0, bytes);

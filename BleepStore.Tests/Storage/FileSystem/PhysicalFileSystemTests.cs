@@ -39,7 +39,7 @@ public sealed class PhysicalFileSystemTests : IDisposable
     }
 
     [Fact]
-    public void Room_is_reserved_when_asked_for()
+    public void Space_is_preallocated_on_request()
     {
         using var file = _files.CreateFile(_directory.Join("f"), 1_000_000);
         file.Length.ShouldBe(1_000_000);
@@ -56,7 +56,7 @@ public sealed class PhysicalFileSystemTests : IDisposable
     }
 
     [Fact]
-    public void A_full_disk_is_told_from_other_errors()
+    public void A_full_disk_is_distinguished_from_other_errors()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "Requires the Linux /dev/full device.");
         using var full = _files.OpenFile("/dev/full", writable: true);
@@ -76,7 +76,7 @@ public sealed class PhysicalFileSystemTests : IDisposable
     }
 
     [Fact]
-    public void Absent_files_are_told_from_other_errors()
+    public void Missing_files_are_distinguished_from_other_errors()
     {
         _files.OpenFile(_directory.Join("absent"), writable: false).ShouldBeNull();
         _files.OpenFile(_directory.Join("absent", "below"), writable: false).ShouldBeNull();
@@ -102,7 +102,7 @@ public sealed class PhysicalFileSystemTests : IDisposable
     }
 
     [Fact]
-    public void Directories_are_made_with_those_above_them()
+    public void Directories_are_created_with_their_parents()
     {
         _files.CreateDirectory(_directory.Join("x", "y", "z")).ShouldBeTrue();
         _files.CreateDirectory(_directory.Join("x", "y", "z")).ShouldBeFalse();
@@ -138,7 +138,7 @@ public sealed class PhysicalFileSystemTests : IDisposable
     }
 }
 
-/// <summary>Blocking work runs in parallel up to its bound, and its errors reach whoever awaits it.</summary>
+/// <summary>Blocking work runs in parallel up to a limit, and its errors propagate to the caller.</summary>
 public sealed class SyncThreadsTests
 {
     [Fact]
@@ -162,7 +162,7 @@ public sealed class SyncThreadsTests
     }
 
     [Fact]
-    public async Task An_error_reaches_whoever_awaits_and_harms_no_later_job()
+    public async Task An_error_propagates_to_the_caller_and_does_not_affect_later_jobs()
     {
         using var threads = new SyncThreads(maximum: 1);
 

@@ -6,7 +6,7 @@ using BleepStore.Tests.Encryption;
 
 namespace BleepStore.Tests.Storage.Gateways;
 
-/// <summary>A server whose bytes lie at another one.</summary>
+/// <summary>A server that uses another server as its storage backend.</summary>
 public sealed class AwsApiHost() : ApiHost(TestEngines.Memory)
 {
     private S3TestHost _upstream = null!;
@@ -28,7 +28,7 @@ public sealed class AwsApiHost() : ApiHost(TestEngines.Memory)
     }
 }
 
-/// <summary>What the API promises of objects, over blobs at an S3 server.</summary>
+/// <summary>The object API tests on the S3 storage backend.</summary>
 public sealed class AwsObjectReadTests(AwsApiHost fixture) : ObjectReadHandlerTests(fixture), IClassFixture<AwsApiHost>;
 
 /// <inheritdoc cref="AwsObjectReadTests"/>

@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Storage.Gateways;
 
-/// <summary>docs/storage.md says what requests cost at the provider.</summary>
+/// <summary>Verifies the provider request counts in docs/storage.md.</summary>
 public sealed class AwsCostTests
 {
     private const string Bucket = "bucket";
@@ -17,7 +17,7 @@ public sealed class AwsCostTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Requests_ask_the_provider_for_what_the_document_says()
+    public async Task Provider_request_counts_match_the_documentation()
     {
         await using var upstream = await S3TestHost.StartAsync();
         var provider = upstream.Client();
@@ -49,7 +49,7 @@ public sealed class AwsCostTests
                 await client.DeleteObjectAsync(Bucket, "a", Token);
                 while (await host.Collector.CollectBatchAsync(Token))
                 {
-                    // Until all is gone.
+                    // Wait until everything is deleted.
                 }
             }),
         ];

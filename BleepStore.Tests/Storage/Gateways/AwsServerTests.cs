@@ -7,7 +7,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Storage.Gateways;
 
-/// <summary>The real process whose bytes lie at an S3 server: killed, checked, and refused where it has to be.</summary>
+/// <summary>Tests crashes, integrity checks and startup failures of a server process on the S3 storage backend.</summary>
 public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<TestServerFixture>
 {
     private const string Blobs = "blobs";
@@ -25,7 +25,7 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
             await client.PutBucketAsync(ProcessClient.Bucket, Token);
             await Task.WhenAll(Enumerable.Range(0, 8).Select(number => ProcessClient.PutAsync(client, $"kept-{number}", (number * 1_000_000) + 5000)));
 
-            // Bodies that never end: each has sent parts to the provider when the server dies.
+            // These bodies never end, so each has uploaded parts to the provider when the server is killed.
             using var stop = new CancellationTokenSource();
             var uploads = Enumerable.Range(0, 3).Select(number => PutEndlessAsync(server, number, stop.Token)).ToArray();
             while ((await OpenUploadsAsync(prefix)).Count < uploads.Length)
@@ -38,7 +38,7 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
             await Task.WhenAll(uploads).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
 
-        // What a kill between blob and command leaves: a copy that no row names.
+        // A crash between the blob write and the commit leaves an unreferenced copy.
         var some = (await BlobsAsync(prefix))[0];
         await upstream.Server.Client.CopyObjectAsync(Blobs, some, Blobs, $"{prefix}{UnusedIdNear(some[prefix.Length..])}", Token);
         await server.RestartAsync(Token);
@@ -57,7 +57,7 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
     }
 
     [Fact]
-    public async Task Objects_that_keys_name_are_read_past_the_store_and_what_a_kill_left_of_them_is_swept()
+    public async Task Key_named_objects_are_readable_at_the_provider_and_crash_orphans_are_swept()
     {
         const string bucket = "named";
         var provider = upstream.Server.Client;
@@ -82,7 +82,7 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
             bytes.ToArray().AsSpan().SequenceEqual(TestBytes.Make(length)).ShouldBeTrue();
         }
 
-        // What a kill between blob and command leaves: a version that no row names, which other programs would read.
+        // A crash between the blob write and the commit leaves an unreferenced version, which other programs would read.
         await server.KillAsync(Token);
         var orphan = new PutObjectRequest { BucketName = bucket, Key = $"{ProcessClient.Bucket}/small.txt", ContentBody = "lost" };
         orphan.Metadata["bleepstore_blob"] = UnusedIdNear((await provider.GetObjectMetadataAsync(bucket, orphan.Key, Token)).Metadata["bleepstore_blob"]);
@@ -100,7 +100,7 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
     }
 
     [Fact]
-    public async Task Checks_see_what_is_missing_and_damaged_at_the_provider()
+    public async Task Checks_detect_missing_and_corrupt_blobs_at_the_provider()
     {
         const string prefix = "checked/";
         await upstream.Server.Client.PutBucketAsync(Blobs, Token);
@@ -128,7 +128,7 @@ public sealed class AwsServerTests(TestServerFixture upstream) : IClassFixture<T
     [Theory]
     [InlineData("none-such", null, "NoSuchBucket")]
     [InlineData(Blobs, "wrong-secret", "SignatureDoesNotMatch")]
-    public async Task A_place_that_cannot_be_used_stops_the_start_with_a_line(string bucket, string? secret, string reason)
+    public async Task An_unusable_storage_location_fails_startup_with_a_one_line_error(string bucket, string? secret, string reason)
     {
         await upstream.Server.Client.PutBucketAsync(Blobs, Token);
         var options = OptionsFor("refused/");

@@ -4,7 +4,7 @@ using BleepStore.Tests.Hosting;
 
 namespace BleepStore.Tests.Storage.Gateways;
 
-/// <summary>Blobs at an S3 server, which is a BleepStore of its own.</summary>
+/// <summary>Blobs on an S3 server, which is a separate BleepStore instance.</summary>
 [Slow]
 public sealed class AwsStorageTests(TestServerFixture upstream) : ProviderContract, IClassFixture<TestServerFixture>
 {

@@ -1,10 +1,10 @@
 namespace BleepStore.Tests.Storage.Gateways;
 
-/// <summary>The real process over Azure, with keys as people have them.</summary>
+/// <summary>Tests a server process on Azure with realistic credentials.</summary>
 public sealed class AzureServerTests(Azurite azurite) : IClassFixture<Azurite>
 {
     [Fact]
-    public async Task Azure_keeps_the_bytes_of_a_server()
+    public async Task A_server_stores_object_data_in_Azure()
     {
         azurite.Require();
         await ProcessClient.ShouldServeAsync(new Dictionary<string, string?>

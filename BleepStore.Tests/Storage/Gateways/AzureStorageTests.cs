@@ -8,7 +8,7 @@ namespace BleepStore.Tests.Storage.Gateways;
 public sealed class AzureStorageTests(Azurite azurite) : ProviderContract, IClassFixture<Azurite>
 {
     /// <summary>Azure expires uncommitted blocks itself. Until then, they must not appear as blobs.</summary>
-    public override async Task Uploads_of_dead_boots_are_removed_and_those_of_this_one_stay()
+    public override async Task Uploads_of_earlier_boots_are_removed_and_those_of_the_current_boot_are_kept()
     {
         await using var provider = await ConnectAsync(NewPrefix());
         var upload = await provider.BeginUploadAsync(new NewObject(new BlobId(0, 1, 5000).ToString()), Token);

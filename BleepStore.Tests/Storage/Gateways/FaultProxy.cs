@@ -11,17 +11,17 @@ internal enum ProviderFaultMode
     /// <summary>Nothing.</summary>
     None,
 
-    /// <summary>Requests are answered with 503 SlowDown and reach nobody.</summary>
+    /// <summary>Requests get 503 SlowDown and are not forwarded.</summary>
     Busy,
 
-    /// <summary>Requests are taken and never answered.</summary>
+    /// <summary>Requests are accepted but get no response.</summary>
     Silent,
 
     /// <summary>Connections are reset at once.</summary>
     Away,
 }
 
-/// <summary>A TCP proxy on loopback that lies between a store and the provider of its test, and fails as networks and providers do.</summary>
+/// <summary>A loopback TCP proxy between a store and its test provider that injects network and provider faults.</summary>
 internal sealed class FaultProxy : IAsyncDisposable
 {
     private const string SlowDown = "<Error><Code>SlowDown</Code><Message>Please reduce your request rate.</Message></Error>";
@@ -45,19 +45,19 @@ internal sealed class FaultProxy : IAsyncDisposable
 
     public Uri Endpoint { get; }
 
-    /// <summary>For all connections, also those that are there.</summary>
+    /// <summary>The fault for all connections, including open ones.</summary>
     public ProviderFaultMode Mode { get; set; }
 
-    /// <summary>Resets that happened.</summary>
+    /// <summary>The number of connection resets so far.</summary>
     public int Cuts { get; private set; }
 
-    /// <summary>The next requests are answered with 503, as many as said.</summary>
+    /// <summary>Responds with 503 to the given number of requests.</summary>
     public void BeBusy(int times) => Interlocked.Exchange(ref _busyLeft, times);
 
-    /// <summary>Resets one connection when it has brought this many bytes to the provider.</summary>
+    /// <summary>Resets one connection after it has forwarded this many bytes to the provider.</summary>
     public void CutRequestAfter(long bytes) => Interlocked.Exchange(ref _requestLimit, bytes);
 
-    /// <summary>Resets one connection when it has brought this many bytes back.</summary>
+    /// <summary>Resets one connection after it has returned this many bytes to the client.</summary>
     public void CutResponseAfter(long bytes) => Interlocked.Exchange(ref _responseLimit, bytes);
 
     public async ValueTask DisposeAsync()
@@ -109,13 +109,13 @@ internal sealed class FaultProxy : IAsyncDisposable
         {
             if (Mode == ProviderFaultMode.Busy || Interlocked.Decrement(ref _busyLeft) >= 0)
             {
-                // A HEAD has no document.
+                // A HEAD response has no body.
                 var answer = buffer.AsSpan().StartsWith("HEAD "u8)
                     ? "HTTP/1.1 503 Slow Down\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
                     : $"HTTP/1.1 503 Slow Down\r\nContent-Type: application/xml\r\nContent-Length: {SlowDown.Length}\r\nConnection: close\r\n\r\n{SlowDown}";
                 await client.SendAsync(Encoding.ASCII.GetBytes(answer), _end.Token);
                 client.Shutdown(SocketShutdown.Send);
-                // A reset would take the answer away from who still sends.
+                // A reset would discard the response for a client that is still sending.
                 while (await client.ReceiveAsync(buffer, _end.Token) > 0)
                 {
                 }
@@ -172,7 +172,7 @@ internal sealed class FaultProxy : IAsyncDisposable
         }
         catch (Exception e) when (e is ObjectDisposedException or SocketException)
         {
-            // It has ended by itself.
+            // The connection has already closed.
         }
 
         socket.Dispose();

@@ -4,13 +4,13 @@ using BleepStore.Emulators;
 
 namespace BleepStore.Tests.Storage.Gateways;
 
-/// <summary>The real process over Google Cloud Storage, with keys as people have them.</summary>
+/// <summary>Tests a server process on Google Cloud Storage with realistic credentials.</summary>
 public sealed class GcpServerTests(GcsFixture google) : IClassFixture<GcsFixture>
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Google_keeps_the_bytes_of_a_server_that_has_the_key_of_a_service_account()
+    public async Task A_server_stores_object_data_in_GCS_with_a_service_account_key()
     {
         using var directory = new TemporaryDirectory();
         using var key = RSA.Create(2048);

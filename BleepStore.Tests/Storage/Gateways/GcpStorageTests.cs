@@ -9,8 +9,8 @@ namespace BleepStore.Tests.Storage.Gateways;
 [Slow]
 public sealed class GcpStorageTests(GcsFixture server) : ProviderContract, IClassFixture<GcsFixture>
 {
-    /// <summary>Nobody can list them there.</summary>
-    public override async Task Uploads_of_dead_boots_are_removed_and_those_of_this_one_stay()
+    /// <summary>Google Cloud Storage cannot list unfinished uploads.</summary>
+    public override async Task Uploads_of_earlier_boots_are_removed_and_those_of_the_current_boot_are_kept()
     {
         await using var provider = await ConnectAsync("unfinished/");
         var upload = await provider.BeginUploadAsync(new NewObject(new BlobId(0, 1, 5000).ToString()), Token);

@@ -2,14 +2,14 @@ using BleepStore.Emulators;
 
 namespace BleepStore.Tests.Storage.Gateways;
 
-/// <summary>An imitation of Google Cloud Storage for all tests of a class.</summary>
+/// <summary>A Google Cloud Storage emulator shared by the tests of a class.</summary>
 public sealed class GcsFixture : IAsyncLifetime
 {
     private GcsServer _server = null!;
 
     public Uri Endpoint => _server.Endpoint;
 
-    /// <summary>Tokens that it gave out.</summary>
+    /// <summary>The tokens that the emulator has issued.</summary>
     public int Tokens => _server.Tokens;
 
     public async ValueTask InitializeAsync() => _server = await GcsServer.StartAsync();

@@ -10,7 +10,7 @@ using BleepStore.Tests.Hosting;
 
 namespace BleepStore.Tests.Storage.Gateways;
 
-/// <summary>Blobs that lie at a provider under the names of their objects, so that other programs can read them.</summary>
+/// <summary>Blobs stored at a provider under their object keys, so that other programs can read them.</summary>
 public abstract class KeyNamingTests : ObjectStorageContract
 {
     private protected const int MultipartLength = BlobUpload.DefaultPartSize + 200_000;
@@ -31,7 +31,7 @@ public abstract class KeyNamingTests : ObjectStorageContract
     }
 
     [Fact]
-    public async Task An_overwritten_object_is_there_until_it_is_deleted()
+    public async Task An_overwritten_blob_stays_readable_until_it_is_deleted()
     {
         var first = await WriteAsync("a", 1000);
         var second = await WriteAsync("a", 2000);
@@ -56,7 +56,7 @@ public abstract class KeyNamingTests : ObjectStorageContract
     [InlineData("folder/")]
     [InlineData("line\nbreak")]
     [InlineData("too-long")]
-    public async Task Keys_that_not_every_provider_takes_are_named_by_id(string key)
+    public async Task Keys_that_some_providers_reject_are_named_by_id(string key)
     {
         var blob = await WriteAsync(key == "too-long" ? new string('k', 1000) : key, 3000);
         await ShouldReadAsync(blob, 0, 3000, 3000);
@@ -86,7 +86,7 @@ public abstract class KeyNamingTests : ObjectStorageContract
             await ShouldReadAsync(blob, 0, 1000, 1000);
         }
 
-        // As the sweep does with what no row names.
+        // Delete as the sweep does for unreferenced blobs.
         foreach (var blob in listed)
         {
             await Storage.DeleteAsync(blob, Token);
@@ -96,7 +96,7 @@ public abstract class KeyNamingTests : ObjectStorageContract
     }
 
     [Fact]
-    public async Task Bytes_that_another_program_changed_are_not_the_store_s()
+    public async Task Data_written_by_another_program_is_not_treated_as_store_data()
     {
         var blob = await WriteAsync("changed", 3_000_000);
         await _provider.PutAsync(new NewObject("docs/changed", MustBeNew: false), ProviderContract.PartOf(TestBytes.Make(10)), Token);
@@ -138,7 +138,7 @@ public abstract class KeyNamingTests : ObjectStorageContract
         (await ListAsync()).Count.ShouldBe(otherFails ? 1 : 2, "no staging object is left behind");
     }
 
-    /// <summary>Whether the version before is the object again when the latest is deleted.</summary>
+    /// <summary>Whether deleting the latest version makes the previous one current.</summary>
     private protected abstract bool ShowsEarlierVersions { get; }
 
     private protected abstract ValueTask<IBlobProvider> ConnectAsync(string prefix);
@@ -170,14 +170,14 @@ public abstract class KeyNamingTests : ObjectStorageContract
     }
 }
 
-/// <summary>At an S3 server, which is a BleepStore of its own.</summary>
+/// <summary>Key-based naming on an S3 server, which is a separate BleepStore instance.</summary>
 [Slow]
 public sealed class AwsKeyNamingTests(TestServerFixture upstream) : KeyNamingTests, IClassFixture<TestServerFixture>
 {
     private protected override bool ShowsEarlierVersions => true;
 
     [Fact]
-    public async Task A_bucket_without_versions_is_refused()
+    public async Task An_unversioned_bucket_is_rejected()
     {
         var client = upstream.Server.Client;
         await client.PutBucketAsync("plain", Token);

@@ -5,7 +5,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Storage.Gateways;
 
-/// <summary>An S3 client of a server process, with one bucket and objects whose bytes follow from their length.</summary>
+/// <summary>An S3 client for a server process, with one bucket and objects whose content is derived from their length.</summary>
 internal static class ProcessClient
 {
     public const string Bucket = "bucket";
@@ -30,7 +30,7 @@ internal static class ProcessClient
         bytes.AsSpan().SequenceEqual(TestBytes.Make(length)).ShouldBeTrue();
     }
 
-    /// <summary>Starts a server, which stores, copies, deletes, is killed, goes on and sweeps.</summary>
+    /// <summary>Starts a server and tests writes, copies, deletes, a kill, a restart and the sweep.</summary>
     public static async Task ShouldServeAsync(Dictionary<string, string?> environment)
     {
         await using var server = await ServerProcess.StartAsync(new ServerProcessOptions { Environment = environment }, Token);
@@ -49,7 +49,7 @@ internal static class ProcessClient
         await ShouldHaveAsync(again, "copy", Large);
         await ShouldHaveAsync(again, "small", 5000);
 
-        // The sweep lists what is there, which nothing else does.
+        // Only the sweep lists blobs at the provider.
         await TestTimeout.UntilAsync(() =>
         {
             server.HasExited.ShouldBeFalse();

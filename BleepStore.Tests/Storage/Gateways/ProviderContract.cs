@@ -4,7 +4,7 @@ using BleepStore.Storage.Local;
 
 namespace BleepStore.Tests.Storage.Gateways;
 
-/// <summary>What every provider must do beyond what every backend promises. Each test has a place of its own.</summary>
+/// <summary>The provider contract, which extends the storage backend contract. Each test uses its own location.</summary>
 public abstract class ProviderContract : ObjectStorageContract
 {
     private const string Store = "0123456789abcdef0123456789abcdef";
@@ -14,7 +14,7 @@ public abstract class ProviderContract : ObjectStorageContract
     private GatewayObjectStorage Gateway => (GatewayObjectStorage)Storage;
 
     [Fact]
-    public async Task A_place_belongs_to_one_store_and_counts_its_boots()
+    public async Task A_location_belongs_to_one_store_and_records_its_boots()
     {
         await using (var again = await OpenAsync())
         {
@@ -39,7 +39,7 @@ public abstract class ProviderContract : ObjectStorageContract
     }
 
     [Fact]
-    public async Task Two_stores_that_begin_at_once_do_not_share_a_place()
+    public async Task Two_stores_that_start_concurrently_cannot_claim_the_same_location()
     {
         var prefix = NewPrefix();
         await using var first = await OpenAsync(prefix);
@@ -49,7 +49,7 @@ public abstract class ProviderContract : ObjectStorageContract
     }
 
     [Fact]
-    public virtual async Task Uploads_of_dead_boots_are_removed_and_those_of_this_one_stay()
+    public virtual async Task Uploads_of_earlier_boots_are_removed_and_those_of_the_current_boot_are_kept()
     {
         await using var provider = await ConnectAsync(_prefix);
         var (dead, alive) = (new BlobId(0, 1, 5000), new BlobId(0, 2, 5000));
@@ -90,7 +90,7 @@ public abstract class ProviderContract : ObjectStorageContract
     }
 
     [Fact]
-    public async Task A_copy_of_a_copy_is_read_after_both_are_gone()
+    public async Task A_copy_of_a_copy_is_readable_after_both_sources_are_deleted()
     {
         var first = await Storage.WriteAsync(Address(), new TestSource(100_000), 100_000, Token);
         var second = await Storage.CopyAsync(first, 0, first.Length, Address(), Token);
@@ -101,7 +101,7 @@ public abstract class ProviderContract : ObjectStorageContract
         await ShouldReadAsync(third, 0, third.Length, 30_000);
     }
 
-    /// <summary>A place that no test had before, also at servers that outlive a run.</summary>
+    /// <summary>Returns an unused location, even on servers that outlive a test run.</summary>
     internal static string NewPrefix() => Path.GetRandomFileName() + "/";
 
     internal static Part PartOf(ReadOnlySpan<byte> bytes)
@@ -118,7 +118,7 @@ public abstract class ProviderContract : ObjectStorageContract
         return part;
     }
 
-    /// <summary>A client of the provider, for a place where all names begin with a prefix.</summary>
+    /// <summary>Creates a provider client for the location under a prefix.</summary>
     private protected abstract ValueTask<IBlobProvider> ConnectAsync(string prefix);
 
     private protected override async ValueTask<IObjectStorage> CreateAsync()

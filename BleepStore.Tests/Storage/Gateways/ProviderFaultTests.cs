@@ -3,7 +3,7 @@ using BleepStore.Storage.Gateways;
 
 namespace BleepStore.Tests.Storage.Gateways;
 
-/// <summary>A provider that is slow, busy, breaks off or goes away: every call ends, nothing is half-written, and it goes on without a restart.</summary>
+/// <summary>When a provider is slow, busy, interrupted or unavailable, every call ends, no partial blob remains, and no restart is needed.</summary>
 public abstract class ProviderFaultTests : IAsyncLifetime
 {
     private const int Large = (2 * BlobUpload.DefaultPartSize) + 12_345;
@@ -35,7 +35,7 @@ public abstract class ProviderFaultTests : IAsyncLifetime
     [Theory]
     [InlineData(1000)]
     [InlineData(Large)]
-    public async Task A_provider_that_is_busy_for_a_moment_is_asked_again(int length)
+    public async Task A_request_to_a_briefly_busy_provider_is_retried(int length)
     {
         _proxy.BeBusy(2);
         var blob = await WriteAsync(length);
@@ -46,7 +46,7 @@ public abstract class ProviderFaultTests : IAsyncLifetime
     [Theory]
     [InlineData(1000)]
     [InlineData(Large)]
-    public async Task A_broken_upload_is_repeated_from_the_part_that_broke(int length)
+    public async Task An_interrupted_upload_is_retried_from_the_failed_part(int length)
     {
         foreach (var after in new[] { 1, length / 2, length })
         {
@@ -61,9 +61,9 @@ public abstract class ProviderFaultTests : IAsyncLifetime
     [Theory]
     [InlineData(1000)]
     [InlineData(Large)]
-    public async Task A_write_whose_answer_was_lost_has_happened_once(int length)
+    public async Task A_write_whose_response_was_lost_is_applied_once(int length)
     {
-        // The first answers tell where an upload of parts begins, the last that the blob is there: each in turn gets lost.
+        // Lose each response in turn, from the start of the multipart upload to its completion.
         for (var after = 1; _proxy.Cuts < (length == Large ? 3 : 1); after += 150)
         {
             _proxy.CutResponseAfter(after);
@@ -72,7 +72,7 @@ public abstract class ProviderFaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_download_that_breaks_off_goes_on_where_it_was()
+    public async Task An_interrupted_download_resumes_at_its_offset()
     {
         var blob = await WriteAsync(Large);
         foreach (var after in new[] { 1, 70_000, Large / 2, Large - 10 })
@@ -87,7 +87,7 @@ public abstract class ProviderFaultTests : IAsyncLifetime
     [Theory]
     [InlineData(nameof(ProviderFaultMode.Busy), true)]
     [InlineData(nameof(ProviderFaultMode.Away), false)]
-    public async Task A_provider_that_does_not_serve_fails_every_call_and_then_serves_again(string mode, bool isThrottled)
+    public async Task Every_call_fails_during_a_provider_outage_and_succeeds_afterward(string mode, bool isThrottled)
     {
         _storage = await GatewayObjectStorage.OpenAsync(_provider, Token, Short with { Throttling = TimeSpan.FromMilliseconds(40) });
         var blob = await WriteAsync(100_000);
@@ -115,7 +115,7 @@ public abstract class ProviderFaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_provider_that_goes_away_in_the_middle_of_an_upload_has_nothing_of_it()
+    public async Task A_provider_outage_during_an_upload_leaves_no_blob()
     {
         var source = new TestSource(Large, 100_000)
         {
@@ -132,7 +132,7 @@ public abstract class ProviderFaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_provider_that_never_answers_is_not_waited_for()
+    public async Task Requests_to_an_unresponsive_provider_time_out()
     {
         var blob = await WriteAsync(100_000);
         var calls = new ProviderRetryPolicy(_provider, Short with { Attempts = 2, Idle = TimeSpan.FromMilliseconds(200) }, TimeProvider.System);
@@ -149,14 +149,14 @@ public abstract class ProviderFaultTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_caller_that_gives_up_is_let_go_at_once()
+    public async Task A_canceled_call_returns_immediately()
     {
         _proxy.Mode = ProviderFaultMode.Silent;
         using var cancellation = new CancellationTokenSource(TimeSpan.FromMilliseconds(50));
         await Should.ThrowAsync<OperationCanceledException>(async () => await _storage.DeleteAsync(new StoredBlob(_ids.Next(), _storage.Name, "", 1, 5), cancellation.Token));
     }
 
-    /// <summary>Makes sure that the provider is there; the answer is where.</summary>
+    /// <summary>Ensures that the provider is running and returns its address.</summary>
     private protected abstract ValueTask<Uri> StartAsync();
 
     private protected abstract IBlobProvider Connect(Uri endpoint, string prefix);

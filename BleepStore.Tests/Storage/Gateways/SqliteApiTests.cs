@@ -5,7 +5,7 @@ using BleepStore.Tests.Background;
 
 namespace BleepStore.Tests.Storage.Gateways;
 
-/// <summary>A server whose bytes lie in a database.</summary>
+/// <summary>A server that stores object data in SQLite.</summary>
 public sealed class SqliteApiHost() : ApiHost(TestEngines.Memory)
 {
     private readonly TemporaryDirectory _directory = new();
@@ -24,7 +24,7 @@ public sealed class SqliteApiHost() : ApiHost(TestEngines.Memory)
     }
 }
 
-/// <summary>What the API promises of objects, over blobs in a database.</summary>
+/// <summary>The object API tests on the SQLite storage backend.</summary>
 public sealed class SqliteObjectReadTests(SqliteApiHost fixture) : ObjectReadHandlerTests(fixture), IClassFixture<SqliteApiHost>;
 
 /// <inheritdoc cref="SqliteObjectReadTests"/>

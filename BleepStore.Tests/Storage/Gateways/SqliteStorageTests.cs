@@ -24,11 +24,11 @@ public sealed class SqliteStorageTests : ObjectStorageContract
     }
 
     [Fact]
-    public async Task A_database_has_one_holder()
+    public async Task A_database_cannot_be_opened_twice()
         => await Should.ThrowAsync<StoreLockedException>(async () => await OpenAsync());
 
     [Fact]
-    public async Task What_is_deleted_leaves_nothing_once_its_last_reader_has_gone()
+    public async Task A_deleted_blob_is_fully_removed_after_its_last_reader_closes()
     {
         var blob = await Storage.WriteAsync(Address(), new TestSource(Large), Large, Token);
         var copy = await Storage.CopyAsync(blob, 0, Large, Address(), Token);
@@ -47,7 +47,7 @@ public sealed class SqliteStorageTests : ObjectStorageContract
     }
 
     [Fact]
-    public async Task Frames_that_changed_or_went_are_an_error()
+    public async Task Changed_or_missing_frames_are_an_error()
     {
         var changed = await Storage.WriteAsync(Address(), new TestSource(200_000), 200_000, Token);
         var cut = await Storage.WriteAsync(Address(), new TestSource(200_000), 200_000, Token);

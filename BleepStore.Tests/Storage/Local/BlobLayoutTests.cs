@@ -4,7 +4,7 @@ using BleepStore.Storage.Local;
 
 namespace BleepStore.Tests.Storage.Local;
 
-/// <summary>The bytes of a blob's file are a promise to every later release.</summary>
+/// <summary>Pins the blob file format, which every later release must read.</summary>
 public sealed class BlobLayoutTests
 {
     private static readonly BlobId Id = new(0x01020304, 0x05060708, 0x090A0B0C0D0E0F10);

@@ -2,7 +2,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Tests.Storage.Local;
 
-/// <summary>Whatever happens to the bytes at rest, a reader gets an error or the bytes that were written, never others.</summary>
+/// <summary>After any corruption at rest, a reader gets either an error or the original data.</summary>
 public sealed class CorruptionTests
 {
     private const int Frame = 64 * 1024;
@@ -31,7 +31,7 @@ public sealed class CorruptionTests
     [InlineData(Frame - 1)]
     [InlineData(Frame)]
     [InlineData((3 * Frame) + 99)]
-    public async Task A_damaged_frame_spoils_only_what_it_holds(int at)
+    public async Task A_corrupt_frame_affects_only_its_own_data(int at)
     {
         const int length = (3 * Frame) + 100;
         await using var store = new LocalStore();
@@ -74,7 +74,7 @@ public sealed class CorruptionTests
     }
 
     [Fact]
-    public async Task A_damaged_page_spoils_only_the_frames_it_guards()
+    public async Task A_corrupt_checksum_page_affects_only_its_frames()
     {
         const int length = (1030 * Frame) + 5;
         const int border = 1024 * Frame;
@@ -156,7 +156,7 @@ public sealed class CorruptionTests
     }
 
     [Fact]
-    public async Task A_copy_never_blesses_rot()
+    public async Task Copying_a_corrupt_blob_fails()
     {
         await using var store = new LocalStore();
         var blob = await store.WriteAsync(200_000);

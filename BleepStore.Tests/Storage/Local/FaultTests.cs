@@ -3,7 +3,7 @@ using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Tests.Storage.Local;
 
-/// <summary>A disk that is full or dying fails requests, never the bytes; one that cannot sync ends the process.</summary>
+/// <summary>A full or failing disk fails requests without corrupting data. A failed sync terminates the process.</summary>
 public sealed class FaultTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -103,7 +103,7 @@ public sealed class FaultTests
     {
         var crash = new StopAt(point);
         await using var store = new LocalStore(crash);
-        // A process that dies removes nothing either.
+        // A crashed process does not clean up either.
         store.FileSystem.Fail(FileOperation.Delete, 1, DiskErrors.Input);
 
         await Should.ThrowAsync<StoppedException>(async () => await store.WriteAsync(100_000));

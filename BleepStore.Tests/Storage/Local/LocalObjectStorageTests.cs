@@ -4,7 +4,7 @@ using BleepStore.Storage.Local;
 
 namespace BleepStore.Tests.Storage.Local;
 
-/// <summary>The local backend keeps the contract, and what it costs: files where they belong, few system calls.</summary>
+/// <summary>Tests the local backend's contract, file layout and system call counts.</summary>
 public sealed class LocalObjectStorageTests : ObjectStorageContract
 {
     private LocalStore? _store;
@@ -18,7 +18,7 @@ public sealed class LocalObjectStorageTests : ObjectStorageContract
     }
 
     [Fact]
-    public async Task A_blob_lies_in_the_directory_of_its_last_two_digits()
+    public async Task A_blob_is_stored_in_the_directory_named_after_its_last_two_digits()
     {
         var blob = await Store.WriteAsync(10);
 
@@ -30,7 +30,7 @@ public sealed class LocalObjectStorageTests : ObjectStorageContract
     [Theory]
     [InlineData(false, ".tmp")]
     [InlineData(true, ".multipart")]
-    public async Task Arriving_bytes_lie_beside_the_blobs(bool isPart, string directory)
+    public async Task Incomplete_writes_are_stored_separately_from_blobs(bool isPart, string directory)
     {
         var address = Address(isPart);
         bool seen = false;
@@ -129,7 +129,7 @@ public sealed class LocalObjectStorageTests : ObjectStorageContract
     }
 
     [Fact]
-    public async Task Nothing_is_written_to_a_root_that_nobody_claimed()
+    public async Task Nothing_is_written_to_an_unclaimed_root()
     {
         using var directory = new TemporaryDirectory();
         await using var storage = new LocalObjectStorage(StorageRoot.Open(new PhysicalFileSystem(), directory.Path));
@@ -151,7 +151,7 @@ public sealed class LocalObjectStorageTests : ObjectStorageContract
     }
 
     [Fact]
-    public async Task A_symbolic_link_in_place_of_a_blob_is_refused()
+    public async Task A_symbolic_link_in_place_of_a_blob_is_rejected()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "Creating symbolic links requires elevated privileges on Windows.");
         var blob = await Store.WriteAsync(10);
@@ -178,7 +178,7 @@ public sealed class LocalObjectStorageTests : ObjectStorageContract
     }
 }
 
-/// <summary>A large blob costs no memory. Alone, because it watches the whole process.</summary>
+/// <summary>Memory use does not grow with blob size. Runs in isolation because it measures the whole process.</summary>
 [Collection(nameof(NonParallelStorage))]
 public sealed class LocalMemoryTests
 {
@@ -200,6 +200,6 @@ public sealed class LocalMemoryTests
     }
 }
 
-/// <summary>Tests that nothing else may run beside.</summary>
+/// <summary>Tests that must not run in parallel with any others.</summary>
 [CollectionDefinition(nameof(NonParallelStorage), DisableParallelization = true)]
 public sealed class NonParallelStorage;

@@ -41,7 +41,7 @@ internal sealed class LocalStore : IAsyncDisposable
 
     public ValueTask<StoredBlob> WriteAsync(int length) => Storage.WriteAsync(Address(), new TestSource(length), length, Token);
 
-    /// <summary>The pack that a blob lies in, and the offset of its entry there when it was written.</summary>
+    /// <summary>Returns the pack that contains a blob, and the original offset of its entry.</summary>
     public (string Path, long Offset) PackOf(StoredBlob blob)
     {
         PackLocator.TryParse(blob.Locator, out var locator).ShouldBeTrue();
@@ -77,7 +77,7 @@ internal sealed class LocalStore : IAsyncDisposable
         return bytes[..total];
     }
 
-    /// <summary>Files whose writes did not end.</summary>
+    /// <summary>The files of incomplete writes.</summary>
     public string[] Leftovers() =>
         [.. Directory.GetFiles(Path.Combine(Root, ".tmp")), .. Directory.GetFiles(Path.Combine(Root, ".multipart"))];
 
@@ -92,7 +92,7 @@ internal sealed class LocalStore : IAsyncDisposable
         return blobs;
     }
 
-    /// <summary>What the next process finds.</summary>
+    /// <summary>Reopens the storage as a new process would.</summary>
     public async Task RestartAsync()
     {
         await Storage.DisposeAsync();

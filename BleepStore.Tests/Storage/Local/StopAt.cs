@@ -2,7 +2,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Tests.Storage.Local;
 
-/// <summary>Ends whatever reaches a crash point, as a kill would, and remembers all that were reached.</summary>
+/// <summary>Simulates a kill at a crash point and records every crash point reached.</summary>
 internal sealed class StopAt(string point) : ICrashPoints
 {
     private readonly List<string> _hits = [];

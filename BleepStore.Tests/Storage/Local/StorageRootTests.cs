@@ -20,7 +20,7 @@ public sealed partial class StorageRootTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public void A_new_root_belongs_to_nobody()
+    public void A_new_root_has_no_owner()
     {
         using var root = StorageRoot.Open(_fileSystem, Root);
 
@@ -73,7 +73,7 @@ public sealed partial class StorageRootTests : IDisposable
     [InlineData("")]
     [InlineData("torn")]
     [InlineData("{\"format\":1,\"storeId\":\"ffeeddccbbaa99887766554433221100\",\"highestBoot\":4294967295} and more than the identity has")]
-    public void The_file_kept_for_the_next_claim_is_written_over_and_never_read(string text)
+    public void A_leftover_next_identity_file_is_overwritten_and_never_read(string text)
     {
         using (var root = StorageRoot.Open(_fileSystem, Root))
         {
@@ -105,7 +105,7 @@ public sealed partial class StorageRootTests : IDisposable
     }
 
     [Fact]
-    public void The_root_of_another_store_is_refused_and_left_alone()
+    public void The_root_of_another_store_is_rejected_and_left_unchanged()
     {
         using (var root = StorageRoot.Open(_fileSystem, Root))
         {
@@ -130,7 +130,7 @@ public sealed partial class StorageRootTests : IDisposable
     [InlineData("""{"format":1,"storeId":"0011","highestBoot":1}""")]
     [InlineData("""{"format":1,"storeId":"00112233445566778899aabbccddeeff","highestBoot":-1}""")]
     [InlineData("""{"format":"1","storeId":"00112233445566778899aabbccddeeff","highestBoot":1}""")]
-    public void A_damaged_identity_stops_the_start(string text)
+    public void A_corrupt_identity_fails_startup(string text)
     {
         Directory.CreateDirectory(Root);
         File.WriteAllText(Path.Combine(Root, "store.json"), text);
@@ -142,7 +142,7 @@ public sealed partial class StorageRootTests : IDisposable
     }
 
     [Fact]
-    public void A_second_holder_is_refused_and_told_the_first()
+    public void A_second_open_is_rejected_and_names_the_current_holder()
     {
         using (StorageRoot.Open(_fileSystem, Root))
         {
@@ -155,7 +155,7 @@ public sealed partial class StorageRootTests : IDisposable
     }
 
     [Fact]
-    public void A_root_that_was_left_is_free_although_a_child_in_the_making_still_has_its_descriptors()
+    public void A_closed_root_is_unlocked_even_if_a_forked_child_still_has_its_descriptors()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "Requires Linux to read file descriptors from /proc.");
         var root = StorageRoot.Open(_fileSystem, Root);
@@ -171,7 +171,7 @@ public sealed partial class StorageRootTests : IDisposable
     }
 
     [Fact]
-    public void A_refused_process_removes_nothing()
+    public void A_rejected_process_removes_nothing()
     {
         using var root = StorageRoot.Open(_fileSystem, Root);
         string arriving = Path.Combine(Root, ".tmp", "arriving");
@@ -201,7 +201,7 @@ public sealed partial class StorageRootTests : IDisposable
     [InlineData(".tmp")]
     [InlineData(".multipart")]
     [InlineData("a7")]
-    public void A_symbolic_link_within_stops_the_start(string name)
+    public void A_symbolic_link_in_the_root_fails_startup(string name)
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "Creating symbolic links requires elevated privileges on Windows.");
         Directory.CreateDirectory(Root);
@@ -215,7 +215,7 @@ public sealed partial class StorageRootTests : IDisposable
     }
 
     [Fact]
-    public void A_claim_is_synced_before_it_is_believed()
+    public void A_claim_is_synced_before_it_takes_effect()
     {
         var fatal = new RecordingFatalErrors();
         var faulty = new FaultyFileSystem(_fileSystem, fatal);

@@ -3,11 +3,11 @@ using BleepStore.Storage.Memory;
 
 namespace BleepStore.Tests.Storage.Memory;
 
-/// <summary>The memory backend keeps the contract, and its bound.</summary>
+/// <summary>Tests the memory backend's contract and size limit.</summary>
 public sealed class MemoryObjectStorageTests : ObjectStorageContract
 {
     [Fact]
-    public async Task A_full_store_refuses_and_has_room_again_after_a_delete()
+    public async Task A_full_store_rejects_writes_until_a_delete_frees_space()
     {
         await using var storage = new MemoryObjectStorage(maxSizeBytes: 1000);
         var ids = new BlobIdSource(0, 1);
@@ -28,7 +28,7 @@ public sealed class MemoryObjectStorageTests : ObjectStorageContract
     }
 
     [Fact]
-    public async Task A_failed_write_gives_its_room_back()
+    public async Task A_failed_write_releases_its_space()
     {
         await using var storage = new MemoryObjectStorage(maxSizeBytes: 1000);
         var source = new TestSource(900, 100) { AtEnd = new InvalidDataException("BadDigest") };

@@ -2,7 +2,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Tests.Storage.Local.Packs;
 
-/// <summary>Holds whoever comes first to a crash point until it is released, and may then throw at another.</summary>
+/// <summary>Blocks the first caller at a crash point until released, and can then throw at another crash point.</summary>
 internal sealed class HoldAt(string name) : ICrashPoints, IDisposable
 {
     private readonly TaskCompletionSource _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);

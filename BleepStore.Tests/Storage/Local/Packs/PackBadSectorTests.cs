@@ -3,7 +3,7 @@ using BleepStore.Storage.Local.Packs;
 
 namespace BleepStore.Tests.Storage.Local.Packs;
 
-/// <summary>A sector that the disk refuses to read concerns the blob it belongs to: the rest of its pack, and all other packs, go on.</summary>
+/// <summary>An unreadable sector affects only its own blob, not the rest of its pack or other packs.</summary>
 public sealed class PackBadSectorTests
 {
     private const int Length = 70_000;
@@ -15,7 +15,7 @@ public sealed class PackBadSectorTests
     [Theory]
     [InlineData(512)]
     [InlineData(4096)]
-    public async Task An_unreadable_header_hides_no_other_blob_and_is_no_verdict(int badBytes)
+    public async Task An_unreadable_header_hides_no_other_blob_and_does_not_discard_its_own(int badBytes)
     {
         await using var store = new LocalStore(packs: Options);
         var blobs = await FillAsync(store, 5);
@@ -30,7 +30,7 @@ public sealed class PackBadSectorTests
         await Should.ThrowAsync<IOException>(async () => await store.Storage.DeleteAsync(blobs[2], Token));
         foreach (var blob in blobs.Where(blob => blob != blobs[2]))
         {
-            // The page before the header is the end of the neighbour.
+            // The page also contains the end of the previous blob.
             if (blob != blobs[1] || badBytes == 512)
             {
                 (await store.ReadAsync(blob, 0, Length)).ShouldBe(TestBytes.Make(Length));
@@ -43,7 +43,7 @@ public sealed class PackBadSectorTests
         File.Exists(path).ShouldBeTrue();
         File.Exists(table).ShouldBeFalse();
 
-        // The disk may think better of it.
+        // The sector may become readable again.
         store.FileSystem.BadStretches.Clear();
         await store.RestartAsync();
         (await store.ListAsync()).ShouldBe([blobs[2]]);
@@ -53,7 +53,7 @@ public sealed class PackBadSectorTests
     }
 
     [Fact]
-    public async Task A_table_that_cannot_be_read_is_made_anew()
+    public async Task An_unreadable_table_is_rebuilt()
     {
         await using var store = new LocalStore(packs: Options);
         var blobs = await FillAsync(store, 3);

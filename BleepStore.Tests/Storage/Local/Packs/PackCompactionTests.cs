@@ -4,10 +4,10 @@ using BleepStore.Storage.Local.Packs;
 
 namespace BleepStore.Tests.Storage.Local.Packs;
 
-/// <summary>Compaction takes what is dead and nothing else, at any step it is stopped at.</summary>
+/// <summary>Compaction removes only deleted blobs, even if it is interrupted at any step.</summary>
 public sealed class PackCompactionTests
 {
-    // Small blobs hardly free a page each when they die, so that packs of them are what compaction is for.
+    // Deleting a small blob rarely frees a whole page, so packs of small blobs need compaction.
     private const int BlobLength = 3000;
 
     private static readonly PackOptions Options = new()
@@ -40,7 +40,7 @@ public sealed class PackCompactionTests
     }
 
     [Fact]
-    public async Task A_compacted_pack_is_compacted_again_and_goes_with_its_last_blob()
+    public async Task A_compacted_pack_is_compacted_again_and_deleted_with_its_last_blob()
     {
         await using var store = new LocalStore(packs: Options);
         var (path, live, dead) = await MostlyDeadAsync(store);
@@ -103,7 +103,7 @@ public sealed class PackCompactionTests
     }
 
     [Fact]
-    public async Task Nothing_is_compacted_while_room_is_short()
+    public async Task Nothing_is_compacted_while_free_space_is_low()
     {
         await using var store = new LocalStore(packs: Options with { UpkeepFreeBytes = long.MaxValue / 2 });
         var (_, live, dead) = await MostlyDeadAsync(store);
@@ -115,7 +115,7 @@ public sealed class PackCompactionTests
     }
 
     [Fact]
-    public async Task A_damaged_blob_keeps_its_pack_from_being_compacted()
+    public async Task A_corrupt_blob_prevents_compaction_of_its_pack()
     {
         await using var store = new LocalStore(packs: Options);
         var (path, live, dead) = await MostlyDeadAsync(store);
@@ -155,7 +155,7 @@ public sealed class PackCompactionTests
         store.Leftovers().ShouldBeEmpty();
         (await File.ReadAllBytesAsync(path, Token)).ShouldBe(before);
 
-        // A later start may find the disk better.
+        // The disk may have recovered by the next start.
         store.FileSystem.BadStretches.Clear();
         await store.RestartAsync();
         await store.Packs.Compactor.PassAsync(Token);
@@ -187,7 +187,7 @@ public sealed class PackCompactionTests
     }
 
     [Fact]
-    public async Task A_reader_goes_on_with_what_it_opened_while_its_pack_is_compacted()
+    public async Task An_open_reader_is_unaffected_by_compaction_of_its_pack()
     {
         await using var store = new LocalStore(packs: Options with { Threshold = 200_000, PackSizeBytes = 500_000 });
         var kept = await store.WriteAsync(150_000);
@@ -209,7 +209,7 @@ public sealed class PackCompactionTests
     }
 
     [Fact]
-    public async Task An_unforeseen_error_costs_one_pack_its_upkeep_and_no_other()
+    public async Task An_unexpected_error_skips_maintenance_of_only_one_pack()
     {
         var store = new LocalStore(new ThrowOnce(BlobCrashPoints.PackCopied), Options with { UpkeepInterval = TimeSpan.FromMilliseconds(20) });
         try
@@ -229,7 +229,7 @@ public sealed class PackCompactionTests
         }
         finally
         {
-            // Ends the upkeep, and does not throw what it met.
+            // Stops maintenance without rethrowing its error.
             await store.DisposeAsync();
         }
     }
@@ -237,7 +237,7 @@ public sealed class PackCompactionTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Room_that_could_not_be_given_back_is_won_back_by_compaction(bool isRefused)
+    public async Task Compaction_reclaims_space_that_deletes_could_not_release(bool isRefused)
     {
         await using var store = new LocalStore(packs: Options);
         var blobs = new List<StoredBlob>();
@@ -297,7 +297,7 @@ public sealed class PackCompactionTests
         }
     }
 
-    /// <summary>A defect that shows once.</summary>
+    /// <summary>A fault that occurs once.</summary>
     private sealed class ThrowOnce(string point) : ICrashPoints
     {
         private bool _hasThrown;

@@ -3,7 +3,7 @@ using BleepStore.Storage.Local.Packs;
 
 namespace BleepStore.Tests.Storage.Local.Packs;
 
-/// <summary>The local backend keeps the contract with packs too, and puts blobs where their announced length says.</summary>
+/// <summary>The local backend keeps the contract with packs, and places blobs by their declared length.</summary>
 public sealed class PackContractTests : ObjectStorageContract
 {
     private const int Threshold = PackOptions.DefaultThreshold;
@@ -29,7 +29,7 @@ public sealed class PackContractTests : ObjectStorageContract
     [InlineData(65_537)]
     [InlineData(Threshold - 1)]
     [InlineData(Threshold)]
-    public async Task A_blob_up_to_the_threshold_lies_in_a_pack_whatever_it_is_for(int length)
+    public async Task A_blob_up_to_the_threshold_is_packed_regardless_of_its_purpose(int length)
     {
         var source = await Storage.WriteAsync(Address(), new TestSource(Threshold + 10), Threshold + 10, Token);
         StoredBlob[] blobs =
@@ -72,7 +72,7 @@ public sealed class PackContractTests : ObjectStorageContract
     }
 
     [Fact]
-    public async Task Ranges_in_a_pack_are_exact_at_every_border_of_a_frame()
+    public async Task Ranges_in_a_pack_are_exact_at_every_frame_boundary()
     {
         const int frame = 64 * 1024;
         const int length = (2 * frame) + 100;

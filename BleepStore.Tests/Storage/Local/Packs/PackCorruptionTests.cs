@@ -6,7 +6,7 @@ using BleepStore.Storage.Local.Packs;
 
 namespace BleepStore.Tests.Storage.Local.Packs;
 
-/// <summary>Whatever happens to the bytes of a pack, a reader gets an error or what was written, and damage hides nothing else.</summary>
+/// <summary>After any pack corruption, a reader gets either an error or the original data, and other blobs stay visible.</summary>
 [Slow]
 public sealed class PackCorruptionTests
 {
@@ -50,7 +50,7 @@ public sealed class PackCorruptionTests
     [InlineData(70_000, 65_700, true)]
     [InlineData(70_000, 64 + 70_000 + 3, true)]
     [InlineData(70_000, 64 + 70_000 + 12 + 20, true)]
-    public async Task Damage_of_one_blob_spoils_no_other_and_hides_none(int length, int at, bool withoutTable)
+    public async Task A_corrupt_blob_does_not_affect_or_hide_others(int length, int at, bool withoutTable)
     {
         await using var store = new LocalStore(packs: Options);
         var blobs = new List<StoredBlob>();
@@ -76,7 +76,7 @@ public sealed class PackCorruptionTests
             await store.Storage.DeleteAsync(blob, Token);
         }
 
-        // It is still there for whoever can mend it, until it is deleted itself.
+        // The corrupt blob is kept for repair until it is deleted.
         await store.Packs.Compactor.PassAsync(Token);
         File.Exists(path).ShouldBeTrue();
         await Should.ThrowAsync<BlobCorruptException>(() => store.ReadAsync(blobs[2], 0, length));
@@ -149,7 +149,7 @@ public sealed class PackCorruptionTests
         File.Copy(otherPath, path, overwrite: true);
         await Should.ThrowAsync<BlobCorruptException>(() => store.ReadAsync(blob, 0, 5000));
 
-        // The entries of one pack behind the header of another are no entries there either.
+        // Entries are also invalid after the header of another pack.
         await store.RestartAsync();
         await File.WriteAllBytesAsync(path, [.. good[..1024], .. (await File.ReadAllBytesAsync(otherPath, Token))[1024..]], Token);
         await Should.ThrowAsync<BlobCorruptException>(() => store.ReadAsync(blob, 0, 5000));
@@ -170,13 +170,13 @@ public sealed class PackCorruptionTests
             await Should.ThrowAsync<BlobCorruptException>(() => store.ReadAsync(blob with { Locator = locator }, 0, 10), locator);
         }
 
-        // Nobody else's blob goes by a wrong record.
+        // A wrong record must not delete another blob.
         await store.Storage.DeleteAsync(blob with { Locator = other.Locator }, Token);
         (await store.ReadAsync(other, 0, 5000)).ShouldBe(TestBytes.Make(5000));
     }
 
     [Fact]
-    public async Task A_table_that_is_damaged_or_missing_is_made_anew()
+    public async Task A_corrupt_or_missing_table_is_rebuilt()
     {
         await using var store = new LocalStore(packs: Options);
         var blobs = new List<StoredBlob>();
@@ -249,14 +249,14 @@ public sealed class PackCorruptionTests
     }
 
     [Fact]
-    public async Task Bytes_of_users_never_look_like_an_entry()
+    public async Task User_data_is_never_mistaken_for_an_entry()
     {
         await using var store = new LocalStore(packs: Options);
         var first = await store.WriteAsync(3000);
         var (path, offset) = store.PackOf(first);
         byte[] pack = await File.ReadAllBytesAsync(path, Token);
 
-        // A whole pack, entries at multiples of 512 bytes, stored as a blob by somebody who could read the disk of another store.
+        // Simulates an attacker who uploads a whole pack from another store, with entries at multiples of 512 bytes.
         var alike = new byte[(int)PackLayout.RoundUp(pack.Length) + 448];
         pack[(int)offset..].CopyTo(alike, 448);
         var blob = await store.Storage.WriteAsync(store.Address(), new MemoryStream(alike), alike.Length, Token);

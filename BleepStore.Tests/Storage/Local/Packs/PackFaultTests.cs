@@ -5,7 +5,7 @@ using BleepStore.Tests.Faults;
 
 namespace BleepStore.Tests.Storage.Local.Packs;
 
-/// <summary>A disk that is full or dying fails those whose bytes it refused; a pack goes on, and a failed sync ends the process.</summary>
+/// <summary>A full or failing disk fails only the affected writes, and the pack stays usable. A failed sync terminates the process.</summary>
 public sealed class PackFaultTests
 {
     private static readonly PackOptions Options = new() { UpkeepInterval = null };
@@ -35,7 +35,7 @@ public sealed class PackFaultTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_refused_entry_leaves_no_trace_between_its_neighbours(bool cannotCut)
+    public async Task A_failed_entry_leaves_no_trace_between_its_neighbors(bool cannotCut)
     {
         await using var store = new LocalStore(packs: Options);
         var before = await store.WriteAsync(70_000);
@@ -57,7 +57,7 @@ public sealed class PackFaultTests
             File.Delete(table);
         }
 
-        // Of an entry that could not even be cut off a header may be left; nobody has its locator, and the sweep finds it.
+        // If truncation also failed, the entry's header may remain. Nothing references it, so the sweep finds it.
         await store.RestartAsync();
         (await store.ListAsync()).Count.ShouldBe(cannotCut ? 3 : 2);
     }
@@ -77,7 +77,7 @@ public sealed class PackFaultTests
     }
 
     [Fact]
-    public async Task A_pack_that_was_made_and_never_written_goes()
+    public async Task A_pack_that_was_created_but_never_written_is_deleted()
     {
         await using var store = new LocalStore(packs: Options);
         var blob = await store.WriteAsync(1000);
@@ -103,13 +103,13 @@ public sealed class PackFaultTests
     }
 
     [Fact]
-    public async Task A_delete_that_the_disk_refuses_is_tried_again()
+    public async Task A_delete_that_fails_on_disk_can_be_retried()
     {
         await using var store = new LocalStore(packs: Options);
         var blob = await store.WriteAsync(1000);
         store.FileSystem.Fail(FileOperation.Write, 1, DiskErrors.Input);
 
-        // Half a mark is neither: an error for readers until the delete is repeated.
+        // A partial deletion mark is an error for readers until the delete is retried.
         await Should.ThrowAsync<IOException>(async () => await store.Storage.DeleteAsync(blob, Token));
         await Should.ThrowAsync<BlobCorruptException>(() => store.ReadAsync(blob, 0, 1000));
         await store.Storage.DeleteAsync(blob, Token);
@@ -121,7 +121,7 @@ public sealed class PackFaultTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task The_room_of_a_dead_blob_comes_back_where_the_file_system_can(bool cannotPunch)
+    public async Task The_space_of_a_deleted_blob_is_released_if_the_file_system_supports_it(bool cannotPunch)
     {
         using var hold = new HoldAt(BlobCrashPoints.PackMarked);
         await using var store = new LocalStore(hold, Options);
@@ -179,7 +179,7 @@ public sealed class PackFaultTests
     }
 
     [Fact]
-    public async Task A_file_system_error_while_room_is_given_back_does_not_fail_the_delete()
+    public async Task An_error_while_releasing_space_does_not_fail_the_delete()
     {
         await using var store = new LocalStore(packs: Options);
         var blob = await store.WriteAsync(100_000);

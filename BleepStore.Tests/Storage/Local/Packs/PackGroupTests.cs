@@ -4,7 +4,7 @@ using BleepStore.Storage.Local.Packs;
 
 namespace BleepStore.Tests.Storage.Local.Packs;
 
-/// <summary>Entries that are appended as one group: what goes wrong with some of it is told to each, and harms nothing else.</summary>
+/// <summary>Tests entries appended as a group. Each affected writer gets the error, and other data is unharmed.</summary>
 public sealed class PackGroupTests
 {
     private static readonly PackOptions Options = new() { UpkeepInterval = null };
@@ -12,7 +12,7 @@ public sealed class PackGroupTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_refused_entry_leaves_nothing_behind_a_smaller_one_that_follows_it()
+    public async Task A_failed_entry_leaves_no_data_after_a_smaller_entry_that_follows_it()
     {
         using var hold = new HoldAt(BlobCrashPoints.PackSynced);
         await using var store = new LocalStore(hold, Options);
@@ -34,7 +34,7 @@ public sealed class PackGroupTests
     [Theory]
     [InlineData(BlobCrashPoints.PackWritten)]
     [InlineData(BlobCrashPoints.PackSynced)]
-    public async Task Whatever_stops_a_group_is_told_to_all_of_it_and_its_pack_is_left(string point)
+    public async Task A_group_failure_is_reported_to_every_writer_and_its_pack_is_abandoned(string point)
     {
         using var hold = new HoldAt(BlobCrashPoints.PackSynced);
         await using var store = new LocalStore(hold, Options);
@@ -54,13 +54,13 @@ public sealed class PackGroupTests
         PackOf(store, blobs[0]).IsActive.ShouldBeFalse();
         (await store.ListAsync()).ShouldBe(blobs, ignoreOrder: true);
 
-        // It goes like any other.
+        // The abandoned pack is deleted like any other.
         await store.Storage.DeleteAsync(blobs[0], Token);
         store.PackFiles().ShouldBe([store.PackOf(blobs[1]).Path]);
     }
 
     [Fact]
-    public async Task A_directory_that_cannot_be_opened_any_more_keeps_no_name_from_being_durable()
+    public async Task The_directory_is_synced_even_if_it_can_no_longer_be_opened()
     {
         await using var store = new LocalStore(packs: Options);
         store.FileSystem.ResetCounts();

@@ -5,7 +5,7 @@ using BleepStore.Storage.Local.Packs;
 
 namespace BleepStore.Tests.Storage.Local.Packs;
 
-/// <summary>Packs against a dictionary: random steps, then everything held against it. <c>BLEEPSTORE_SEED</c> repeats a run.</summary>
+/// <summary>Runs random operations on packs and compares the result with a dictionary. <c>BLEEPSTORE_SEED</c> repeats a run.</summary>
 [Slow]
 public sealed class PackModelTests(ITestOutputHelper output)
 {
