@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace BleepStore.Tests;
 
-/// <summary>Seeds of random tests: the same in every run, so that none passes or fails by chance; a variable sets another one.</summary>
+/// <summary>Seeds for randomized tests. They are fixed so that results are reproducible, and an environment variable can override them.</summary>
 internal static class Seeds
 {
-    /// <summary>The number that <paramref name="variable"/> holds, else the usual one.</summary>
+    /// <summary>Returns the value of <paramref name="variable"/>, or the default seed.</summary>
     public static int Of(string variable, int usual)
         => int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var given) ? given : usual;
 }

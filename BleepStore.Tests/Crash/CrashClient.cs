@@ -9,11 +9,11 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Crash;
 
-/// <summary>The connection broke before an answer came: whether the request was carried out is unknown.</summary>
+/// <summary>The connection broke before a response arrived, so the outcome of the request is unknown.</summary>
 internal sealed class OutcomeUnknownException(Exception innerException) : Exception("The connection broke.", innerException);
 
-/// <summary>A plain S3 client over presigned URLs that tells an answer from a broken connection and never retries.</summary>
-/// <param name="connections">How many connections it opens at most.</param>
+/// <summary>A minimal S3 client that uses presigned URLs, distinguishes a response from a broken connection, and never retries.</summary>
+/// <param name="connections">The maximum number of connections.</param>
 internal sealed partial class CrashClient(int connections = int.MaxValue) : IDisposable
 {
     public const string Bucket = "crash";
@@ -48,14 +48,14 @@ internal sealed partial class CrashClient(int connections = int.MaxValue) : IDis
         return SendAsync("POST", $"/{Name}?delete", Encoding.UTF8.GetBytes(body), cancellationToken);
     }
 
-    /// <summary>Begins an upload; its id.</summary>
+    /// <summary>Starts a multipart upload and returns its ID.</summary>
     public async Task<string> CreateUploadAsync(string key, CancellationToken cancellationToken)
     {
         var created = (await SendAsync("POST", $"/{Name}/{key}?uploads", [], cancellationToken)).Expect(HttpStatusCode.OK);
         return UploadId().Match(Encoding.UTF8.GetString(created.Body)).Groups["id"].Value;
     }
 
-    /// <summary>Uploads one part; its ETag.</summary>
+    /// <summary>Uploads one part and returns its ETag.</summary>
     public async Task<string> PutPartAsync(string key, string uploadId, int number, byte[] body, CancellationToken cancellationToken)
         => (await SendAsync("PUT", $"/{Name}/{key}?partNumber={number.ToString(CultureInfo.InvariantCulture)}&uploadId={uploadId}", body, cancellationToken))
             .Expect(HttpStatusCode.OK).ETag;
@@ -78,7 +78,7 @@ internal sealed partial class CrashClient(int connections = int.MaxValue) : IDis
         return answer.Status == HttpStatusCode.NotFound ? null : answer.Expect(HttpStatusCode.OK).Body;
     }
 
-    /// <summary>Uploads in parts; only the answer to Complete is the outcome.</summary>
+    /// <summary>Runs a multipart upload. Only the response to CompleteMultipartUpload determines the outcome.</summary>
     public async Task<CrashResponse> PutInPartsAsync(string key, IReadOnlyList<byte[]> parts, CancellationToken cancellationToken)
     {
         var uploadId = await CreateUploadAsync(key, cancellationToken);
@@ -108,7 +108,7 @@ internal sealed partial class CrashClient(int connections = int.MaxValue) : IDis
         }
     }
 
-    /// <summary>All versions and delete markers of the bucket, page by page: by key, and of each key the newest first.</summary>
+    /// <summary>Lists all versions and delete markers of the bucket, ordered by key and then newest first.</summary>
     public async Task<List<(string Key, string Id, bool IsMarker, bool IsLatest)>> ListVersionsAsync(string prefix, int pageSize, CancellationToken cancellationToken)
     {
         var rows = new List<(string Key, string Id, bool IsMarker, bool IsLatest)>();
@@ -138,7 +138,7 @@ internal sealed partial class CrashClient(int connections = int.MaxValue) : IDis
     [GeneratedRegex("<Key>(?<key>[^<]+)</Key>", RegexOptions.ExplicitCapture, 1000)]
     private static partial Regex Keys();
 
-    /// <summary>A presigned request as it stands, and its whole answer.</summary>
+    /// <summary>Sends a presigned request and reads the complete response.</summary>
     public async Task<CrashResponse> SendAsync(
         string method, string target, byte[] body, CancellationToken cancellationToken, params (string Name, string Value)[] headers)
     {
@@ -177,27 +177,27 @@ internal sealed partial class CrashClient(int connections = int.MaxValue) : IDis
         }
         catch (Exception e) when (e is HttpRequestException or IOException or SocketException)
         {
-            // A connection that breaks the moment it is made is told as what the socket said, not as a failed request.
+            // A connection that breaks immediately surfaces as a SocketException instead of an HttpRequestException.
             throw new OutcomeUnknownException(e);
         }
     }
 }
 
-/// <summary>A whole answer.</summary>
+/// <summary>A complete response.</summary>
 internal sealed record CrashResponse(HttpStatusCode Status, string ETag, byte[] Body)
 {
     /// <summary>All headers.</summary>
     public IReadOnlyDictionary<string, string> Headers { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>The version that was read, written or removed; null where none is told.</summary>
+    /// <summary>The version that was read, written or removed, or null if the response has none.</summary>
     public string? VersionId { get; init; }
 
-    /// <summary>This answer, when it has that status.</summary>
+    /// <summary>Returns this response, or throws if it has a different status.</summary>
     public CrashResponse Expect(HttpStatusCode status)
         => Status == status ? this : throw new UnexpectedResponseException(Status, $"{(int)Status} instead of {(int)status}: {Encoding.UTF8.GetString(Body)}");
 }
 
-/// <summary>A server answered something else than it has to.</summary>
+/// <summary>The server returned an unexpected response.</summary>
 internal sealed class UnexpectedResponseException(HttpStatusCode status, string message) : InvalidOperationException(message)
 {
     public HttpStatusCode Status { get; } = status;

@@ -5,8 +5,8 @@ using BleepStore.Tests.Crash.Recording;
 namespace BleepStore.Tests.Crash;
 
 /// <summary>
-/// Loss of power, which unlike a kill takes what no sync made durable. <c>BLEEPSTORE_CRASH_DISKS</c> sets how many disks are made of recordings of a
-/// real server, <c>BLEEPSTORE_SEED</c> the seed; a disk that fails is kept with its recording.
+/// Simulates power loss, which unlike a kill can discard unsynced changes. <c>BLEEPSTORE_CRASH_DISKS</c> sets the number of disk states generated from a
+/// recording of a real server, and <c>BLEEPSTORE_SEED</c> the seed. A failing disk is kept with its recording.
 /// </summary>
 public sealed class CrashDiskTests(CrashDiskTests.FirstRecording first, ITestOutputHelper output) : IClassFixture<CrashDiskTests.FirstRecording>
 {
@@ -49,7 +49,7 @@ public sealed class CrashDiskTests(CrashDiskTests.FirstRecording first, ITestOut
     public static TheoryData<string> DifferenceNames => [.. Differences.Keys];
 
     [Fact]
-    public void Every_kind_of_change_of_versions_is_recorded()
+    public void Every_kind_of_version_change_is_recorded()
     {
         var answered = first.Bench.Recording.History.Versions.Where(change => change.Answered is not null).ToList();
         var states = answered.Select(change => change.After).ToList();
@@ -66,12 +66,12 @@ public sealed class CrashDiskTests(CrashDiskTests.FirstRecording first, ITestOut
     }
 
     [Fact]
-    public Task Buckets_with_versions_are_as_clients_were_told()
+    public Task Versioned_buckets_match_the_acknowledged_state()
         => first.Bench.CheckAsync(first.Bench.Recording.History, first.Bench.Recording.Trace[^1].End, Token);
 
     [Theory]
     [MemberData(nameof(DifferenceNames))]
-    public async Task A_bucket_with_versions_that_is_not_as_clients_were_told_is_found_out(string difference)
+    public async Task A_versioned_bucket_that_differs_from_the_acknowledged_state_is_detected(string difference)
     {
         var history = first.Bench.Recording.History;
         foreach (var bucket in history.Versions.Select(change => change.Bucket).Distinct(StringComparer.Ordinal))
@@ -86,7 +86,7 @@ public sealed class CrashDiskTests(CrashDiskTests.FirstRecording first, ITestOut
     public void The_recorder_misses_no_change() => first.Bench.CheckEnd();
 
     [Fact]
-    public async Task After_a_loss_of_power_everything_acknowledged_is_whole_and_nothing_leaks()
+    public async Task After_a_power_loss_all_acknowledged_data_is_intact_and_nothing_leaks()
     {
         var disks = int.Parse(Environment.GetEnvironmentVariable("BLEEPSTORE_CRASH_DISKS") ?? "300", CultureInfo.InvariantCulture);
         output.WriteLine($"seed {Seed}, {disks} disks");
@@ -101,12 +101,12 @@ public sealed class CrashDiskTests(CrashDiskTests.FirstRecording first, ITestOut
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task A_recovery_that_loses_power_too_is_done_again(int number)
+    public async Task Recovery_survives_a_second_power_loss(int number)
         => (await first.Bench.FindFaultOfRecoveryAsync(number, DisksPerRecovery, Token)).ShouldBeNull();
 
     [Theory]
     [MemberData(nameof(MutantNames))]
-    public async Task A_server_that_syncs_too_little_or_too_late_is_found_out(string mutant)
+    public async Task A_server_that_syncs_too_little_or_too_late_is_detected(string mutant)
     {
         var trace = Mutants[mutant](first.Bench.Recording.Trace);
         CrashFault? fault = null;
@@ -134,7 +134,7 @@ public sealed class CrashDiskTests(CrashDiskTests.FirstRecording first, ITestOut
 
     private static bool IsPack(string path) => path.EndsWith(".pack", StringComparison.Ordinal);
 
-    /// <summary>The recording that all of these tests look at.</summary>
+    /// <summary>The recording that these tests share.</summary>
     public sealed class FirstRecording : IAsyncLifetime
     {
         internal CrashSimulator Bench { get; private set; } = null!;

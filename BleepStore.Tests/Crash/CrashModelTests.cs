@@ -3,7 +3,7 @@ using BleepStore.Tests.Crash.Recording;
 
 namespace BleepStore.Tests.Crash;
 
-/// <summary>What a loss of power may take and what it may not, case by case.</summary>
+/// <summary>Tests which changes a power loss can discard.</summary>
 [Slow]
 public sealed class CrashModelTests
 {
@@ -23,7 +23,7 @@ public sealed class CrashModelTests
     }
 
     [Fact]
-    public void A_new_file_is_there_only_once_its_directory_was_synced()
+    public void A_new_file_is_durable_only_after_its_directory_is_synced()
     {
         Create("file", "content");
         Sync(File3);
@@ -33,7 +33,7 @@ public sealed class CrashModelTests
     }
 
     [Fact]
-    public void A_name_without_a_synced_file_may_hold_nothing_or_zeros()
+    public void An_unsynced_file_with_a_durable_name_may_be_empty_or_hold_zeros()
     {
         Create("file", "content");
         Sync(RootInode);
@@ -41,7 +41,7 @@ public sealed class CrashModelTests
     }
 
     [Fact]
-    public void A_sync_covers_what_was_there_when_it_began_and_nothing_before_it_ended()
+    public void A_sync_covers_only_earlier_writes_and_takes_effect_when_it_ends()
     {
         Create("file", "old");
         Sync(RootInode);
@@ -68,7 +68,7 @@ public sealed class CrashModelTests
     }
 
     [Fact]
-    public void A_name_that_was_never_durable_does_not_come_back_after_the_file_was_moved()
+    public void A_name_that_was_never_durable_does_not_reappear_after_a_rename()
     {
         Create("file", "content");
         Sync(File3);
@@ -78,7 +78,7 @@ public sealed class CrashModelTests
     }
 
     [Fact]
-    public void A_removed_file_comes_back_until_its_directory_was_synced()
+    public void A_deleted_file_can_reappear_until_its_directory_is_synced()
     {
         Create("file", "content");
         Sync(File3);
@@ -90,7 +90,7 @@ public sealed class CrashModelTests
     }
 
     [Fact]
-    public void Writes_are_torn_at_sectors_and_come_in_any_order()
+    public void Writes_are_torn_at_sector_boundaries_and_reordered()
     {
         Create("file", new string('a', 2 * Sector));
         Sync(File3);
@@ -102,7 +102,7 @@ public sealed class CrashModelTests
     }
 
     [Fact]
-    public void What_was_written_after_a_cut_is_there_only_with_the_cut()
+    public void A_write_after_a_truncation_survives_only_with_the_truncation()
     {
         Create("file", "long content");
         Sync(File3);
@@ -113,7 +113,7 @@ public sealed class CrashModelTests
     }
 
     [Fact]
-    public void A_directory_that_was_lost_takes_its_files_along()
+    public void A_lost_directory_loses_its_files()
     {
         Apply(TraceOperation.MakeDirectory, 4, path: "made");
         Create("made/file", "content");
@@ -122,7 +122,7 @@ public sealed class CrashModelTests
         States().ShouldBe(["", "made/file=content"], ignoreOrder: true);
     }
 
-    /// <summary>Every state that seeds bring about.</summary>
+    /// <summary>Returns the distinct states that the seeds produce.</summary>
     private List<string> States()
     {
         var states = new SortedSet<string>(StringComparer.Ordinal);

@@ -4,15 +4,15 @@ using System.Net;
 namespace BleepStore.Tests.Crash;
 
 /// <summary>
-/// Changes keys of its own, one request at a time, with bodies that can be made again from key and count; and knows what each key may hold: what was
-/// acknowledged last, or what was under way when the server was killed.
+/// Changes its own keys, one request at a time, with bodies that are reproducible from the key and a counter. Tracks the allowed states of each key: the last
+/// acknowledged one, or the one in flight when the server was killed.
 /// </summary>
 internal sealed class CrashWorker(int number, CrashClient client, int seed)
 {
-    /// <summary>Whose answers it gets; may be another server of the same store each time.</summary>
+    /// <summary>The client to use. It may point to a different server of the same store each time.</summary>
     public CrashClient Client { get; set; } = client;
 
-    /// <summary>True where a server may answer that it does not know what became of a change.</summary>
+    /// <summary>True if a server may respond that the outcome of a change is unknown.</summary>
     public bool TakesErrors { get; init; }
 
     /// <summary>How long it waits after each change.</summary>
@@ -28,13 +28,13 @@ internal sealed class CrashWorker(int number, CrashClient client, int seed)
     /// <summary>Keys that must exist now.</summary>
     public IEnumerable<string> PresentKeys => _acknowledged.Where(pair => pair.Value is not null).Select(pair => pair.Key);
 
-    /// <summary>Makes requests until the connection breaks; tells every acknowledgement.</summary>
-    /// <param name="acknowledged">Called at each.</param>
+    /// <summary>Sends requests until the connection breaks, and reports each acknowledgment.</summary>
+    /// <param name="acknowledged">Called for each acknowledgment.</param>
     /// <param name="cancellationToken">Ends the test.</param>
-    /// <param name="hasEnded">Asked before each request; null to go on until the connection breaks.</param>
+    /// <param name="hasEnded">Checked before each request. If null, the worker runs until the connection breaks.</param>
     public async Task RunAsync(Action acknowledged, CancellationToken cancellationToken, Func<bool>? hasEnded = null)
     {
-        // What was under way must be settled first: after a kill during the verification the next start does it.
+        // Resolve in-flight requests first. If the server was killed during verification, that happens after the next start.
         while (_pending is null && hasEnded?.Invoke() != true)
         {
             var key = string.Create(CultureInfo.InvariantCulture, $"worker-{number}/key-{_random.Next(KeyCount)}");
@@ -68,7 +68,7 @@ internal sealed class CrashWorker(int number, CrashClient client, int seed)
         }
     }
 
-    /// <summary>Holds every key against what it may be, and takes what it is as acknowledged.</summary>
+    /// <summary>Verifies every key against its allowed states, and treats the observed state as acknowledged.</summary>
     public async Task VerifyAsync(CancellationToken cancellationToken)
     {
         foreach (var key in _acknowledged.Keys.Union(_pending is { } open ? [open.Key] : []).ToList())

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace BleepStore.Tests.Crash;
 
-/// <summary>Workers that write through several servers of one store while some of them are killed, and hold each server to what any of them acknowledged.</summary>
+/// <summary>Writes through several servers of one store while some are killed, and verifies that every server has all acknowledged changes.</summary>
 internal sealed class CrashWorkload(CrashClient[] clients, int seed, TimeSpan pause = default)
 {
     private const int Size = 6;
@@ -15,28 +15,28 @@ internal sealed class CrashWorkload(CrashClient[] clients, int seed, TimeSpan pa
     /// <summary>Changes that were acknowledged so far.</summary>
     public int Acknowledged => Volatile.Read(ref _acknowledged);
 
-    /// <summary>Begins to write.</summary>
+    /// <summary>Starts the workers.</summary>
     public void Start(CancellationToken cancellationToken)
     {
         Volatile.Write(ref _hasEnded, false);
         _writing = Task.WhenAll(_workers.Select(worker => worker.RunAsync(() => Interlocked.Increment(ref _acknowledged), cancellationToken, () => Volatile.Read(ref _hasEnded))));
     }
 
-    /// <summary>Waits until so many more changes were acknowledged.</summary>
+    /// <summary>Waits for the given number of additional acknowledgments.</summary>
     public async Task WaitForAsync(int changes)
     {
         var goal = Acknowledged + changes;
         await TestTimeout.UntilAsync(() => Acknowledged >= goal || _writing.IsCompleted);
     }
 
-    /// <summary>Lets all end what they are at.</summary>
+    /// <summary>Stops the workers after their current requests.</summary>
     public async Task EndAsync()
     {
         Volatile.Write(ref _hasEnded, true);
         await _writing;
     }
 
-    /// <summary>Reads all that was written, each through another server than it was written through.</summary>
+    /// <summary>Reads each object through a different server than the one that wrote it.</summary>
     public async Task VerifyAsync(CancellationToken cancellationToken)
     {
         foreach (var worker in _workers)
@@ -46,7 +46,7 @@ internal sealed class CrashWorkload(CrashClient[] clients, int seed, TimeSpan pa
         }
     }
 
-    /// <summary>Holds the listing of every server to what is there.</summary>
+    /// <summary>Verifies every server's listing against the existing objects.</summary>
     public async Task VerifyListingsAsync(ITestOutputHelper output, CancellationToken cancellationToken)
     {
         foreach (var client in clients)

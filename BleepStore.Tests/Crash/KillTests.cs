@@ -13,7 +13,7 @@ public sealed class KillTests(ITestOutputHelper output)
 {
     private const int Workers = 6;
 
-    // Each with the most times it may be passed before it kills, so that a round reaches it.
+    // Each crash point has a maximum number of passes before it kills, low enough for one round to reach.
     private static readonly (string Name, int Passes)[] Points =
     [
         (BlobCrashPoints.Written, 5), (BlobCrashPoints.Synced, 5), (BlobCrashPoints.Renamed, 5), (BlobCrashPoints.DirectorySynced, 5),
@@ -24,7 +24,7 @@ public sealed class KillTests(ITestOutputHelper output)
     ];
 
     [Fact]
-    public async Task A_killed_server_has_every_acknowledged_object_whole_and_leaks_no_blob()
+    public async Task A_killed_server_keeps_every_acknowledged_object_intact_and_leaks_no_blob()
     {
         var token = TestContext.Current.CancellationToken;
         var kills = int.Parse(Environment.GetEnvironmentVariable("BLEEPSTORE_KILLS") ?? "25", CultureInfo.InvariantCulture);
@@ -89,7 +89,7 @@ public sealed class KillTests(ITestOutputHelper output)
         output.WriteLine($"{acknowledged} acknowledged; {atPoints} kills at points, {beforeReady} before ready; {blobs} blobs left, {swept} swept at the end");
         acknowledged.ShouldBeGreaterThan(kills);
 
-        // Which rounds reach their points is a matter of time: some twenty of a hundred do, and none where the points do not kill.
+        // Timing decides which rounds reach their crash point. About 20% do, and none would if crash points were broken.
         atPoints.ShouldBeGreaterThan(0);
     }
 
@@ -122,7 +122,7 @@ public sealed class KillTests(ITestOutputHelper output)
         }
     }
 
-    // A collection in the background may reach its crash point while the objects are still being read: then the next start reads them.
+    // Background garbage collection may reach its crash point during verification. In that case, verify after the next start.
     private static async Task VerifyAsync(CrashWorker worker, ServerProcess server, CancellationToken cancellationToken)
     {
         try

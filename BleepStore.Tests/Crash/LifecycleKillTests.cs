@@ -10,10 +10,10 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Crash;
 
-/// <summary>SIGKILL of the real process in the middle of its lifecycle rules.</summary>
+/// <summary>Sends SIGKILL to a real server during a lifecycle pass.</summary>
 public sealed class LifecycleKillTests
 {
-    // More than the pace of the rules lets them look at in a second, after which their place is written for the first time.
+    // More objects than the rate limit allows in one second, which is when the position is first saved.
     private const int Objects = 60_000;
     private const int AtATime = 4096;
 
@@ -25,7 +25,7 @@ public sealed class LifecycleKillTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_killed_server_goes_on_with_its_lifecycle_rules_where_it_was()
+    public async Task A_killed_server_resumes_its_lifecycle_pass_at_the_saved_position()
     {
         await using var server = await ServerProcess.StartAsync(new ServerProcessOptions(), Token);
         using var client = new CrashClient { Endpoint = server.S3Url };
@@ -39,7 +39,7 @@ public sealed class LifecycleKillTests
         server.Relaunch(options => options with { Environment = At("lifecycle.placed:1") });
         await server.WaitForExitAsync(TestTimeout.Limit, Token);
 
-        // Between the lives both ends become due, and only the last is still in front of the rules.
+        // The first and last keys become due while the server is down. Only the last is still ahead of the saved position.
         await ChangeAsync(server, async (metadata, bucketId) =>
         {
             var place = (await metadata.FindLifecyclePlaceAsync(Token)).ShouldNotBeNull();
@@ -69,7 +69,7 @@ public sealed class LifecycleKillTests
 
     private static Dictionary<string, string?> At(string? point) => new() { [ProcessCrashPoints.Variable] = point };
 
-    /// <summary>Changes the store of a server that does not run.</summary>
+    /// <summary>Changes the store of a stopped server.</summary>
     private static async Task ChangeAsync(ServerProcess server, Func<SqliteMetadataStore, long, Task> change)
     {
         await using var metadata = new SqliteMetadataStore(new SqliteMetadataOptions { Path = server.DataDirectory, ReserveBytes = 0 });

@@ -3,7 +3,7 @@ using BleepStore.Tests.Crash.Recording;
 namespace BleepStore.Tests.Crash;
 
 /// <summary>
-/// After a failed sync the next process reads what the disk never got. What it acknowledges on top of that outlives a loss of power all the same.
+/// After a failed sync, the next process reads data that never reached the disk. Writes that it acknowledges must still survive a power loss.
 /// </summary>
 public sealed class LostSyncTests(ITestOutputHelper output)
 {
@@ -18,7 +18,7 @@ public sealed class LostSyncTests(ITestOutputHelper output)
     [InlineData("*.pack", false)]
     [InlineData("objects/.tmp/*", false)]
     [InlineData("objects/??", false)]
-    public async Task What_is_acknowledged_after_a_failed_sync_and_a_restart_outlives_a_loss_of_power(string pattern, bool isAtStop)
+    public async Task Writes_acknowledged_after_a_failed_sync_and_a_restart_survive_a_power_loss(string pattern, bool isAtStop)
     {
         using var bench = await CrashSimulator.RecordLostSyncAsync(Seed, pattern, isAtStop, Token);
         output.WriteLine(bench.Describe());

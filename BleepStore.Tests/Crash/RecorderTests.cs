@@ -3,13 +3,13 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Crash;
 
-/// <summary>The recorder knows every call that changes files, also those that the server does not make today.</summary>
+/// <summary>The recorder handles every call that changes files, including calls that the server does not use yet.</summary>
 public sealed class RecorderTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_trace_of_every_call_leads_to_the_same_files()
+    public async Task Replaying_a_trace_of_every_call_produces_the_same_files()
     {
         using var directory = new TemporaryDirectory();
         var data = Directory.CreateDirectory(Path.Combine(directory.Path, "data")).FullName;

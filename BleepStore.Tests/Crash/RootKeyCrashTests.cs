@@ -4,8 +4,8 @@ using BleepStore.Tests.Crash.Recording;
 namespace BleepStore.Tests.Crash;
 
 /// <summary>
-/// Loss of power while a root key is rotated, after lives that were killed in the middle of that: every secret that was told opens after the next
-/// start. <c>BLEEPSTORE_CRASH_DISKS</c> and <c>BLEEPSTORE_SEED</c> as ever.
+/// Simulates power loss during root key rotations, including ones interrupted by a kill. Every acknowledged secret must be readable after the next start.
+/// Supports <c>BLEEPSTORE_CRASH_DISKS</c> and <c>BLEEPSTORE_SEED</c>.
 /// </summary>
 public sealed class RootKeyCrashTests(RootKeyCrashTests.RotationsRecording rotations, ITestOutputHelper output) : IClassFixture<RootKeyCrashTests.RotationsRecording>
 {
@@ -14,7 +14,7 @@ public sealed class RootKeyCrashTests(RootKeyCrashTests.RotationsRecording rotat
 
     private static readonly int Seed = int.Parse(Environment.GetEnvironmentVariable("BLEEPSTORE_SEED") ?? "20261126", CultureInfo.InvariantCulture);
 
-    // Of the first key alone other tests know.
+    // Other tests cover the syncs of the initial key.
     private static readonly Dictionary<string, Func<TraceSync, bool>> Mutants = new(StringComparer.Ordinal)
     {
         ["no sync of the next key"] = sync => IsNextKey(sync.Path),
@@ -29,7 +29,7 @@ public sealed class RootKeyCrashTests(RootKeyCrashTests.RotationsRecording rotat
     public void The_recorder_misses_no_change() => rotations.Bench.CheckEnd();
 
     [Fact]
-    public async Task After_a_loss_of_power_in_a_rotation_every_secret_opens()
+    public async Task Every_secret_is_readable_after_a_power_loss_during_a_rotation()
     {
         var disks = int.Parse(Environment.GetEnvironmentVariable("BLEEPSTORE_CRASH_DISKS") ?? "120", CultureInfo.InvariantCulture);
         output.WriteLine($"seed {Seed}, {disks} disks, {rotations.Bench.Recording.History.Secrets.Count} secrets; {rotations.Bench.Describe()}");
@@ -40,7 +40,7 @@ public sealed class RootKeyCrashTests(RootKeyCrashTests.RotationsRecording rotat
 
     [Theory]
     [MemberData(nameof(MutantNames))]
-    public async Task A_rotation_that_syncs_too_little_is_found_out(string mutant)
+    public async Task A_rotation_that_syncs_too_little_is_detected(string mutant)
     {
         var whole = rotations.Bench.Recording.Trace;
         var first = whole.FindIndex(record => record.Operation == TraceOperation.Create && IsNextKey(record.Path));
@@ -58,7 +58,7 @@ public sealed class RootKeyCrashTests(RootKeyCrashTests.RotationsRecording rotat
 
     private static bool IsNextKey(string path) => path.StartsWith("keys/root.key.next", StringComparison.Ordinal);
 
-    /// <summary>The recording that all of these tests look at.</summary>
+    /// <summary>The recording that these tests share.</summary>
     public sealed class RotationsRecording : IAsyncLifetime
     {
         internal CrashSimulator Bench { get; private set; } = null!;

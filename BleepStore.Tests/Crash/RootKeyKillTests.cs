@@ -7,7 +7,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Crash;
 
-/// <summary>SIGKILL of the real process while it rotates its root key, at every step: each key signs its way in after the next start.</summary>
+/// <summary>Sends SIGKILL to a real server at every step of a root key rotation. Every access key must still authenticate after the next start.</summary>
 public sealed class RootKeyKillTests
 {
     private const int Keys = 20;

@@ -5,8 +5,8 @@ using BleepStore.Tests.Processes;
 namespace BleepStore.Tests.Crash;
 
 /// <summary>
-/// Two servers on one PostgreSQL, with the bytes at a third S3 server: either of them and the database are killed in turn while clients write through both, and
-/// what one server acknowledged is read through the other. <c>BLEEPSTORE_LONG=1</c> kills 60 times.
+/// Two servers share PostgreSQL and an S3 backend. Each server and the database are killed in turn while clients write through both servers. Writes that one
+/// server acknowledged are read through the other. <c>BLEEPSTORE_LONG=1</c> runs 60 kills.
 /// </summary>
 public sealed class SharedKillTests(ITestOutputHelper output)
 {

@@ -2,7 +2,7 @@ using BleepStore.Tests.Crash.Recording;
 
 namespace BleepStore.Tests.Crash;
 
-/// <summary>What a start made that was killed just then is there for the next start, but not yet durable.</summary>
+/// <summary>Files that a killed startup created are visible to the next start, but not yet durable.</summary>
 public sealed class StartCrashTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -14,7 +14,7 @@ public sealed class StartCrashTests
     [InlineData("objects")]
     [InlineData("objects/.tmp")]
     [InlineData("objects/store.json")]
-    public async Task What_a_killed_start_made_is_durable_before_the_next_one_relies_on_it(string path)
+    public async Task Files_from_a_killed_startup_are_made_durable_before_the_next_start_relies_on_them(string path)
     {
         using var directory = new TemporaryDirectory();
         var recording = await ServerRecording.MakeOfStartsAsync(directory.Path, path, Token);

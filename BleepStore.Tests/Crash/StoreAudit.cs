@@ -13,10 +13,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Crash;
 
-/// <summary>Opens the data directory of a server that does not run, as its next start would, and holds rows against files.</summary>
+/// <summary>Opens the data directory of a stopped server, as its next start would, and compares rows with files.</summary>
 internal static class StoreAudit
 {
-    /// <summary>Sweeps and collects to the end; after that every blob has a row and every row its blob.</summary>
+    /// <summary>Runs the sweep and garbage collection to completion, then verifies that every blob has a row and every row has its blob.</summary>
     public static async Task<(int Blobs, int Swept)> CheckAsync(string metadataPath, string storagePath, CancellationToken cancellationToken)
     {
         var audited = await OpenAndCheckAsync(metadataPath, storagePath, cancellationToken);
@@ -36,7 +36,7 @@ internal static class StoreAudit
         return await CheckAsync(store, cancellationToken);
     }
 
-    /// <summary>As the other, of a store that was opened.</summary>
+    /// <summary>Audits a store that is already open.</summary>
     public static async Task<(int Blobs, int Swept)> CheckAsync(OpenedStore store, CancellationToken cancellationToken)
     {
         var (metadata, storage) = (store.Metadata, store.Storage);
@@ -48,7 +48,7 @@ internal static class StoreAudit
             metadata, storage, store.Ownership, immediate, new ReaderRegistry(), NoCrashPoints.Instance, TimeProvider.System, NullLogger<GarbageCollector>.Instance);
         while (await collector.CollectBatchAsync(cancellationToken))
         {
-            // Until nothing is left that may go.
+            // Repeat until no collectible garbage remains.
         }
 
         (await metadata.ReadGarbageAsync(after: null, metadata.PublishedSequence, 10, cancellationToken)).ShouldBeEmpty();
@@ -75,7 +75,7 @@ internal static class StoreAudit
         return (blobs.Count, swept);
     }
 
-    /// <summary>Nothing half-written is left in the root of a store that was closed; while it is open, a pack may be on its way to be compacted.</summary>
+    /// <summary>Verifies that a closed store has no partial files. An open store may have one while it compacts a pack.</summary>
     public static void NothingIsTemporary(string storagePath)
     {
         Directory.EnumerateFiles(Path.Combine(storagePath, ".tmp")).ShouldBeEmpty();

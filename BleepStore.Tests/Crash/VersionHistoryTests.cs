@@ -3,7 +3,7 @@ using BleepStore.Tests.Crash.Recording;
 
 namespace BleepStore.Tests.Crash;
 
-/// <summary>A history that is told falsely is false whatever became of the request that got no answer.</summary>
+/// <summary>A falsified history must be incorrect regardless of the outcome of the unanswered request.</summary>
 public sealed class VersionHistoryTests
 {
     private const string Bucket = "bucket";
@@ -13,23 +13,23 @@ public sealed class VersionHistoryTests
     private static readonly BucketVersions Two = One.Put(Version with { Content = "newer" }).WithId("2");
 
     [Fact]
-    public void A_version_less_is_no_falsehood_where_the_newest_may_not_have_been_put()
+    public void A_missing_version_is_falsified_despite_an_unanswered_put()
         => TheFalsehoodIsFalse([Empty, One, Two], unanswered: Two.Put(Version with { Content = "newest" }), WithoutTheFirst, expected: One);
 
     [Fact]
-    public void A_version_less_is_no_falsehood_where_the_first_may_have_been_removed()
+    public void A_missing_version_is_falsified_despite_an_unanswered_delete()
         => TheFalsehoodIsFalse([Empty, One, Two], unanswered: Two.Without(Two.Versions[0]), WithoutTheFirst, expected: One);
 
     [Fact]
-    public void A_version_more_is_no_falsehood_where_it_may_have_been_put()
+    public void An_extra_version_is_falsified_despite_an_unanswered_put()
         => TheFalsehoodIsFalse([Empty, One], unanswered: Two, state => state.Put(Version with { Content = "newer" }).WithId("2"), expected: Two);
 
     [Fact]
-    public void Another_order_shows_where_there_were_two_versions()
+    public void Reordering_falsifies_a_state_with_two_versions()
         => TheFalsehoodIsFalse([Empty, Two, One], unanswered: Empty, Reversed, expected: Reversed(Two));
 
     [Fact]
-    public void Objects_for_delete_markers_show_where_there_was_a_marker()
+    public void Replacing_delete_markers_falsifies_a_state_with_a_marker()
     {
         var marked = One.Put(Version with { Content = null }).WithId("2");
         BucketVersions WithoutMarkers(BucketVersions state) => state with { Versions = [.. state.Versions.Select(version => version with { Content = version.Content ?? "object" })] };
@@ -37,14 +37,14 @@ public sealed class VersionHistoryTests
     }
 
     [Fact]
-    public void What_shows_in_no_state_that_was_told_is_no_falsehood()
+    public void A_change_that_affects_no_acknowledged_state_falsifies_nothing()
     {
         HistoryOf([Empty, One], unanswered: Two).FindFalsehood(Bucket, Reversed).ShouldBeNull();
         HistoryOf([Empty], unanswered: One).FindFalsehood(Bucket, WithoutTheFirst).ShouldBeNull();
         HistoryOf([Empty, Two], unanswered: Empty).FindFalsehood("other", Reversed).ShouldBeNull();
     }
 
-    /// <summary>The disk may be as the last state that was told, or as the request without an answer: at the moment of the falsehood it is as neither.</summary>
+    /// <summary>Verifies that only one state is allowed at the chosen moment, and that the falsified state differs from it.</summary>
     private static void TheFalsehoodIsFalse(BucketVersions[] answered, BucketVersions unanswered, Func<BucketVersions, BucketVersions> change, BucketVersions expected)
     {
         var history = HistoryOf(answered, unanswered);

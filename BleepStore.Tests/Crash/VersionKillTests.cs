@@ -7,14 +7,14 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Crash;
 
-/// <summary>SIGKILL of the real process while clients write, hide and remove versions. <c>BLEEPSTORE_KILLS</c> and <c>BLEEPSTORE_SEED</c> as ever.</summary>
+/// <summary>Kills a real server while clients write and delete versions. Supports <c>BLEEPSTORE_KILLS</c> and <c>BLEEPSTORE_SEED</c>.</summary>
 public sealed class VersionKillTests(ITestOutputHelper output)
 {
     private const int Workers = 4;
     private static readonly string[] Points = ["commit.before", "commit.after", "collect.deleted", "commit.after"];
 
     [Fact]
-    public async Task A_killed_server_has_every_version_that_was_told_and_none_that_was_removed()
+    public async Task A_killed_server_keeps_every_acknowledged_version_and_no_deleted_one()
     {
         var token = TestContext.Current.CancellationToken;
         var kills = int.Parse(Environment.GetEnvironmentVariable("BLEEPSTORE_KILLS") ?? "12", CultureInfo.InvariantCulture);
@@ -48,7 +48,7 @@ public sealed class VersionKillTests(ITestOutputHelper output)
                 await worker.VerifyAsync(token);
             }
 
-            // What was verified is quiet, so the next server may also die at a step of its own.
+            // No requests are in flight after verification, so the server can be restarted with a crash point.
             var point = string.Create(CultureInfo.InvariantCulture, $"{Points[round % Points.Length]}:{random.Next(5, 30)}");
             await server.KillAsync(token);
             await RestartAsync(server, round % 2 == 0 ? point : null, token);

@@ -4,8 +4,8 @@ using System.Net;
 namespace BleepStore.Tests.Crash;
 
 /// <summary>
-/// Changes keys of its own in a bucket with versions, one request at a time: puts, deletes, and removes versions for ever; and knows which versions
-/// there must be, down to the request that was under way when the server was killed.
+/// Puts, deletes and permanently deletes versions of its own keys, one request at a time. Tracks which versions must exist, and which request was in flight
+/// when the server was killed.
 /// </summary>
 internal sealed class VersionWorker(int number, CrashClient client, int seed)
 {
@@ -16,10 +16,10 @@ internal sealed class VersionWorker(int number, CrashClient client, int seed)
     private (string Key, string? RemovedId, byte[]? Body)? _pending;
     private int _bodies;
 
-    /// <summary>Versions and delete markers that must be there.</summary>
+    /// <summary>The versions and delete markers that must exist.</summary>
     public int Count => _versions.Count;
 
-    /// <summary>Makes requests until the connection breaks; tells every acknowledgement.</summary>
+    /// <summary>Sends requests until the connection breaks, and reports each acknowledgment.</summary>
     public async Task RunAsync(Action acknowledged, CancellationToken cancellationToken)
     {
         while (_pending is null)
@@ -39,7 +39,7 @@ internal sealed class VersionWorker(int number, CrashClient client, int seed)
         }
     }
 
-    /// <summary>Holds the versions that are listed and read against those that must be there, and takes what was under way for what it came to.</summary>
+    /// <summary>Compares the listed and read versions with the expected ones, and accepts the observed outcome of the in-flight request.</summary>
     public async Task VerifyAsync(CancellationToken cancellationToken)
     {
         var listed = await ListAsync(cancellationToken);

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace BleepStore.Tests.Documentation;
 
-/// <summary>Which recorded tests show an operation: found by routing their requests and reading their commands, so that none is named that does not.</summary>
+/// <summary>Finds the recorded tests that cover an operation by routing their requests and parsing their commands.</summary>
 internal sealed class OperationEvidence
 {
     private const string Golden = "BleepStore.Tests/Golden";
@@ -20,7 +20,7 @@ internal sealed class OperationEvidence
     private readonly Dictionary<string, string> _commands = MostOf(
         CliStoryFile.ReadAll().SelectMany(story => story.Steps.OfType<CliCommand>().Where(command => command.Service == "s3api").Select(command => ((string?)command.Operation, story.Area))));
 
-    /// <summary>Links, in Markdown, to the file of documented cases and to the session of the AWS CLI that show most of the operation.</summary>
+    /// <summary>Returns Markdown links to the documented cases and the AWS CLI session that best cover the operation.</summary>
     public string Links(string operation) => string.Join(' ', Links(operation, _documented, "aws", "Aws").Concat(Links(operation, _commands, "cli", "Cli")));
 
     private static IEnumerable<string> Links(string operation, Dictionary<string, string> files, string text, string folder)
@@ -35,7 +35,7 @@ internal sealed class OperationEvidence
 
     private static string? OperationOf(DocumentedExchange exchange)
     {
-        // A host of its own is a bucket's name or a website.
+        // A custom host identifies a bucket or a website.
         if (exchange.Headers.Any(header => header.Key.Equals("Host", StringComparison.OrdinalIgnoreCase)))
         {
             return null;

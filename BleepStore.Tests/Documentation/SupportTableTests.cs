@@ -10,7 +10,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace BleepStore.Tests.Documentation;
 
-/// <summary>The documentation promises exactly what there is.</summary>
+/// <summary>Verifies that the documentation lists exactly the implemented operations.</summary>
 public sealed class SupportTableTests
 {
     private const string Begin = "<!-- operations -->\n";
@@ -18,14 +18,14 @@ public sealed class SupportTableTests
 
     private static readonly ImmutableArray<S3OperationDefinition> Operations = [.. S3Operations.All.Select(route => route.Definition)];
 
-    /// <summary>Names of the operations that are not there yet.</summary>
+    /// <summary>The names of the operations that are not implemented.</summary>
     public static TheoryData<string> Missing()
         => [.. KnownOperations.All.Select(operation => operation.Name).Except(Operations.Select(operation => operation.Name))];
 
     private static readonly Lazy<OperationEvidence> s_evidence = new();
 
     [Fact]
-    public void The_page_of_operations_holds_the_generated_table()
+    public void The_operations_page_contains_the_generated_table()
     {
         var path = RepositoryFiles.Absolute("docs/operations.md");
         var page = File.ReadAllText(path);
@@ -37,7 +37,7 @@ public sealed class SupportTableTests
     }
 
     [Fact]
-    public void Every_operation_that_exists_is_in_the_table_as_supported()
+    public void Every_implemented_operation_is_listed_as_supported()
     {
         var lines = SupportTable.Render(Operations, KnownOperations.All, s_evidence.Value.Links).Split('\n');
         foreach (var operation in Operations)
@@ -47,7 +47,7 @@ public sealed class SupportTableTests
     }
 
     [Fact]
-    public void Every_operation_that_exists_has_documented_cases_in_the_table()
+    public void Every_implemented_operation_has_documented_cases_in_the_table()
         => Operations.Select(operation => operation.Name).Where(name => !s_evidence.Value.Links(name).StartsWith("[aws]", StringComparison.Ordinal)).ShouldBeEmpty();
 
     [Fact]
@@ -56,7 +56,7 @@ public sealed class SupportTableTests
 
     [Theory]
     [MemberData(nameof(Missing))]
-    public void An_operation_that_the_table_calls_missing_is_answered_with_501(string name)
+    public void An_operation_listed_as_missing_returns_501(string name)
     {
         var operation = KnownOperations.All.Single(known => known.Name == name);
         var router = new S3Router([.. S3Operations.All.Select(route => route with { CreateHandler = _ => new NoHandler() })], new NoServices());

@@ -29,7 +29,7 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
 
     [Theory]
     [MemberData(nameof(Pairs))]
-    public async Task Bytes_are_copied_from_any_kind_of_encryption_to_any_other(string from, string to)
+    public async Task Objects_are_copied_between_all_kinds_of_encryption(string from, string to)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         foreach (var length in new[] { 10, 70_000, 300_000 })
@@ -44,7 +44,7 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
             (got.Header("ETag") == $"\"{TestBucket.Md5(bytes)}\"").ShouldBe(to is "plain" or "s3");
             foreach (var response in new[] { copied, got })
             {
-                // What was encrypted is not laid down in plain because nobody said anything.
+                // A copy of an encrypted object stays encrypted even if the request specifies no encryption.
                 response.Header(Sse).ShouldBe(to switch { "customer" => null, "kms" => "aws:kms", "s3" => "AES256", _ => from == "plain" ? null : "AES256" });
                 response.Header(Sse + "-customer-algorithm").ShouldBe(to == "customer" ? "AES256" : null);
             }
@@ -52,7 +52,7 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task The_key_of_a_source_is_demanded_checked_and_fits_no_other_source()
+    public async Task The_source_key_is_required_verified_and_rejected_for_other_sources()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("source", "Hello", TestEncryption.Customer(1));
@@ -70,7 +70,7 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_copy_onto_itself_may_change_the_encryption_and_nothing_else()
+    public async Task A_copy_onto_itself_can_change_only_the_encryption()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("key", "Hello", ("x-amz-meta-a", "1"));
@@ -92,7 +92,7 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
     [InlineData("s3")]
     [InlineData("kms")]
     [InlineData("customer")]
-    public async Task An_upload_in_parts_is_encrypted_as_it_was_opened(string kind)
+    public async Task A_multipart_upload_uses_the_encryption_it_was_created_with(string kind)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (string, string)[] key = kind == "customer" ? TestEncryption.Customer(1) : [];
@@ -136,7 +136,7 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Every_part_of_an_upload_has_to_bring_its_key_and_no_other()
+    public async Task Every_part_must_supply_the_key_of_its_upload()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("source", "Hello");
@@ -165,7 +165,7 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Completing_an_upload_under_a_customers_key_needs_it_where_a_checksum_algorithm_is_named(bool isNamed)
+    public async Task Completing_an_SSE_C_upload_with_a_checksum_algorithm_requires_the_key(bool isNamed)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (string, string)[] algorithm = isNamed ? [("x-amz-checksum-algorithm", "CRC64NVME")] : [];
@@ -187,7 +187,7 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
     [InlineData("<SSEAlgorithm>AES256</SSEAlgorithm>", "AES256", null)]
     [InlineData("<SSEAlgorithm>aws:kms</SSEAlgorithm>", "aws:kms", TestEncryption.FirstKmsKey)]
     [InlineData("<SSEAlgorithm>aws:kms</SSEAlgorithm><KMSMasterKeyID>" + TestEncryption.SecondKmsKey + "</KMSMasterKeyID>", "aws:kms", TestEncryption.SecondKmsKey)]
-    public async Task What_says_nothing_is_encrypted_as_its_bucket_says(string rule, string kind, string? keyId)
+    public async Task A_request_without_encryption_headers_uses_the_bucket_default(string rule, string kind, string? keyId)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("before", "Hello");
@@ -207,7 +207,7 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_default_key_that_does_not_exist_is_an_error_to_writes_and_nothing_is_stored()
+    public async Task A_missing_default_key_fails_writes_and_stores_nothing()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await SetDefaultAsync(bucket, "<SSEAlgorithm>aws:kms</SSEAlgorithm><KMSMasterKeyID>gone</KMSMasterKeyID>");
@@ -216,7 +216,7 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_form_says_how_its_file_is_encrypted()
+    public async Task Form_fields_select_the_encryption_of_the_file()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var customer = new TestForm().With("key", "customer");
@@ -243,7 +243,7 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Attributes_of_an_object_are_told_to_the_holder_of_its_key()
+    public async Task Object_attributes_are_returned_to_a_caller_with_the_key()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("key", "Hello", TestEncryption.Customer(1));
@@ -270,9 +270,9 @@ public abstract class EncryptedCopyTests(ApiHost fixture)
     }
 }
 
-/// <summary>Over engines that forget.</summary>
+/// <summary>Uses the in-memory engines.</summary>
 public sealed class MemoryEncryptedCopyTests(MemoryApiHost fixture) : EncryptedCopyTests(fixture), IClassFixture<MemoryApiHost>;
 
-/// <summary>Over SQLite and local files.</summary>
+/// <summary>Uses SQLite and local files.</summary>
 [Slow]
 public sealed class DurableEncryptedCopyTests(DurableApiHost fixture) : EncryptedCopyTests(fixture), IClassFixture<DurableApiHost>;

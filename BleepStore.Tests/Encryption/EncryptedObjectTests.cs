@@ -4,7 +4,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Encryption;
 
-/// <summary>PutObject, GetObject and HeadObject of encrypted objects, and how every wrong header is refused.</summary>
+/// <summary>Tests PutObject, GetObject and HeadObject on encrypted objects, and the rejection of invalid headers.</summary>
 public abstract class EncryptedObjectTests(ApiHost fixture)
 {
     private const string Sse = "x-amz-server-side-encryption";
@@ -20,7 +20,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
 
     [Theory]
     [MemberData(nameof(Sizes))]
-    public async Task An_object_under_a_customers_key_is_read_with_that_key_alone(int size)
+    public async Task An_object_with_a_customer_key_is_readable_only_with_that_key(int size)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var bytes = TestBucket.Bytes(size);
@@ -49,7 +49,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_bucket_can_block_customers_keys_for_all_that_is_written_from_then_on()
+    public async Task A_bucket_can_block_customer_keys_for_new_writes()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var key = TestEncryption.Customer(1);
@@ -80,7 +80,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
 
     [Theory]
     [MemberData(nameof(Sizes))]
-    public async Task An_object_under_the_stores_key_is_read_like_any_other(int size)
+    public async Task An_object_encrypted_with_the_store_key_is_read_like_any_other(int size)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var bytes = TestBucket.Bytes(size);
@@ -98,7 +98,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task An_object_under_a_key_of_the_ring_says_which_and_has_no_MD5_for_its_tag()
+    public async Task A_KMS_object_reports_its_key_and_its_ETag_is_not_the_MD5()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var bytes = TestBucket.Bytes(100_000);
@@ -131,7 +131,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     [InlineData("bytes=65520-131039", 65_520, 65_520)]
     [InlineData("bytes=131040-", 131_040, 68_960)]
     [InlineData("bytes=-1", 199_999, 1)]
-    public async Task Ranges_are_those_of_the_plain_bytes(string range, int offset, int length)
+    public async Task Ranges_refer_to_the_plaintext(string range, int offset, int length)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var bytes = TestBucket.Bytes(200_000);
@@ -144,7 +144,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Checksums_are_of_the_plain_bytes()
+    public async Task Checksums_cover_the_plaintext()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var bytes = TestBucket.Bytes(70_000);
@@ -155,7 +155,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
         (await bucket.HeadAsync("bad")).Status.ShouldBe(404);
     }
 
-    // What is not a value of its own: K a key, M its MD5, S a key of 16 bytes, N its MD5, - not sent.
+    // Placeholders: K is a key, M its MD5, S a 16-byte key, N its MD5, and - an omitted header.
     [Theory]
     [InlineData("-", "K", "M", "InvalidArgument", "must provide a valid encryption algorithm")]
     [InlineData("-", "-", "M", "InvalidArgument", "must provide a valid encryption algorithm")]
@@ -171,7 +171,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     [InlineData("AES256", "S", "M", "InvalidArgument", "did not match the hash")]
     [InlineData("AES256", "not base64", "M", "InvalidArgument", "invalid for the specified algorithm")]
     [InlineData("AES256", "", "M", "InvalidArgument", "did not match the hash")]
-    public async Task A_customers_key_that_is_not_whole_and_right_is_refused_everywhere(string algorithm, string key, string md5, string code, string message)
+    public async Task An_incomplete_or_invalid_customer_key_is_rejected_everywhere(string algorithm, string key, string md5, string code, string message)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("there", "Hello", TestEncryption.Customer(1));
@@ -212,7 +212,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     [InlineData(KmsKeyId, TestEncryption.FirstKmsKey, 400, "InvalidArgument", "requires HTTP header x-amz-server-side-encryption : aws:kms")]
     [InlineData(Context, "e30=", 400, "InvalidArgument", "requires HTTP header x-amz-server-side-encryption : aws:kms")]
     [InlineData(Sse + "-bucket-key-enabled", "maybe", 400, "InvalidArgument", "true or false")]
-    public async Task A_header_that_cannot_be_honoured_is_refused(string name, string value, int status, string code, string message)
+    public async Task An_unsupported_encryption_header_is_rejected(string name, string value, int status, string code, string message)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         ShouldBeRefused(await bucket.PutAsync("key", "Hello", (name, value)), status, code, message);
@@ -225,7 +225,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     [InlineData("1234abcd-12ab-34cd-56ef-000000000000", "Key '1234abcd-12ab-34cd-56ef-000000000000' does not exist")]
     [InlineData("arn:aws:kms:us-east-1:123456789012:key/unknown", "does not exist")]
     [InlineData("", "Invalid keyId")]
-    public async Task An_unknown_key_of_the_ring_is_not_found(string id, string message)
+    public async Task An_unknown_KMS_key_is_not_found(string id, string message)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         ShouldBeRefused(await bucket.PutAsync("key", "Hello", (Sse, "aws:kms"), (KmsKeyId, id)), 400, "KMS.NotFoundException", message);
@@ -242,7 +242,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     [InlineData("eyJhIjoiYiIsImEiOiJjIn0=")]
     [InlineData("e3 0=")]
     [InlineData("")]
-    public async Task An_encryption_context_must_be_a_map_of_texts(string context)
+    public async Task An_encryption_context_must_be_a_map_of_strings(string context)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         ShouldBeRefused(
@@ -250,7 +250,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_context_in_a_presigned_URL_cannot_break_the_head_of_the_answer()
+    public async Task A_context_in_a_presigned_URL_cannot_corrupt_the_response_headers()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         foreach (var (context, status) in new[] { ("e30%3D", 200), ("e30%3D%0AX-Injected%3A%201", 400), ("e%0A30%3D", 400) })
@@ -265,7 +265,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Two_kinds_of_encryption_at_once_are_refused()
+    public async Task Two_kinds_of_encryption_at_once_are_rejected()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         foreach (var kind in new[] { "AES256", "aws:kms" })
@@ -292,7 +292,7 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task A_condition_needs_the_key_too_and_is_of_the_stored_tag()
+    public async Task A_conditional_read_needs_the_key_and_conditions_use_the_stored_ETag()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var tag = (await bucket.PutAsync("key", "Hello", TestEncryption.Customer(1))).Header("ETag")!;
@@ -317,8 +317,8 @@ public abstract class EncryptedObjectTests(ApiHost fixture)
     }
 }
 
-/// <summary>Over engines that forget.</summary>
+/// <summary>Uses the in-memory engines.</summary>
 public sealed class MemoryEncryptedObjectTests(MemoryApiHost fixture) : EncryptedObjectTests(fixture), IClassFixture<MemoryApiHost>;
 
-/// <summary>Over SQLite and local files.</summary>
+/// <summary>Uses SQLite and local files.</summary>
 public sealed class DurableEncryptedObjectTests(DurableApiHost fixture) : EncryptedObjectTests(fixture), IClassFixture<DurableApiHost>;

@@ -6,7 +6,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Encryption;
 
-/// <summary>A real process, its directory and its log: neither holds plain bytes nor keys, also after it was killed and started again.</summary>
+/// <summary>The data directory and log of a real server contain no plaintext or keys, even after a kill and a restart.</summary>
 public sealed class EncryptionOnDiskTests
 {
     private const string Bucket = "secrets";
@@ -15,7 +15,7 @@ public sealed class EncryptionOnDiskTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task No_plain_byte_and_no_key_is_on_disk_or_in_the_log_and_all_is_read_after_a_kill()
+    public async Task Disk_and_log_contain_no_plaintext_or_keys_and_objects_are_readable_after_a_kill()
     {
         var kmsMaterial = Convert.ToBase64String(TestEncryption.Key(50));
         await using var server = await ServerProcess.StartAsync(

@@ -3,13 +3,13 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Encryption;
 
-/// <summary>Wrapped data keys: one key opens one, for one purpose, or it is an error.</summary>
+/// <summary>A wrapped data key can be unwrapped only with the same key and purpose.</summary>
 public sealed class KeyEnvelopeTests
 {
     private static readonly byte[] Purpose = KeyEnvelope.PurposeOf(EncryptionMode.SseKms, "alias/a", "e30=");
 
     [Fact]
-    public void A_wrapped_key_opens_with_its_key_and_purpose_alone()
+    public void Unwrapping_requires_the_same_key_and_purpose()
     {
         var (wrapping, data) = (TestEncryption.Key(1), TestEncryption.Key(2));
         var wrapped = KeyEnvelope.Wrap(wrapping, data, Purpose);
@@ -29,7 +29,7 @@ public sealed class KeyEnvelopeTests
     }
 
     [Fact]
-    public void A_changed_byte_anywhere_never_gives_another_key()
+    public void A_modified_byte_never_yields_a_different_key()
     {
         var (wrapping, data) = (TestEncryption.Key(1), TestEncryption.Key(2));
         var wrapped = KeyEnvelope.Wrap(wrapping, data, Purpose);
@@ -54,7 +54,7 @@ public sealed class KeyEnvelopeTests
     }
 
     [Fact]
-    public void The_format_is_pinned_by_bytes_that_another_implementation_made()
+    public void The_format_matches_a_test_vector_from_another_implementation()
     {
         // HKDF-SHA256 and AES-256-GCM of the Python package cryptography: wrapping key 64..83, salt 00..1f, data key c8..e7.
         const string wrapped = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f74844d896dec304651001417c76778f7a8e7f5fdb52a49ea37e7ae4f5f0be8e58114b839238805876a0ef90e3c8de89ccefc572280d4f7201ea4406836c41ffa239b997dea5887d852e1eb7889042e60";

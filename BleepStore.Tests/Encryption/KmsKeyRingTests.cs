@@ -2,7 +2,7 @@ using BleepStore.Api.Rules.Encryption;
 
 namespace BleepStore.Tests.Encryption;
 
-/// <summary>How keys of the ring are named.</summary>
+/// <summary>Tests how keys in the KMS key ring are identified.</summary>
 public sealed class KmsKeyRingTests
 {
     private static readonly KmsKeyRing Ring = new(
@@ -24,7 +24,7 @@ public sealed class KmsKeyRingTests
     public void A_key_is_found_by_id_alias_or_ARN(string name, string? id) => (Ring.Find(name)?.Id).ShouldBe(id);
 
     [Fact]
-    public void The_first_key_is_that_of_requests_that_name_none()
+    public void The_first_key_is_the_default()
     {
         Ring.Default!.Id.ShouldBe("first");
         KmsKeyRing.Empty.Default.ShouldBeNull();

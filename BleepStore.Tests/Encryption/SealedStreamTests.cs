@@ -5,7 +5,7 @@ using BleepStore.Tests.Api;
 
 namespace BleepStore.Tests.Encryption;
 
-/// <summary>The bytes of an encrypted segment: any range of them is what was written, or an error.</summary>
+/// <summary>Reading any range of an encrypted segment returns the original data or fails.</summary>
 public sealed class SealedStreamTests
 {
     private const int Frame = EncryptedLayout.FrameBytes;
@@ -20,7 +20,7 @@ public sealed class SealedStreamTests
 
     [Theory]
     [MemberData(nameof(Lengths))]
-    public async Task What_is_sealed_opens_again_whatever_its_length_and_the_sizes_of_reads(int length)
+    public async Task Data_round_trips_for_any_length_and_read_size(int length)
     {
         var plain = TestBucket.Bytes(length, length);
         foreach (var (sourceRead, sealedRead) in new[] { (1 << 20, 1 << 20), (Plain, Frame), (1000, 4096), (Plain + 1, Frame - 1), (65_536, 131_072) })
@@ -36,11 +36,11 @@ public sealed class SealedStreamTests
     }
 
     [Fact]
-    public async Task Nothing_is_stored_of_nothing()
+    public async Task Empty_input_produces_empty_output()
         => (await SealAsync([], 100, 100)).Stored.ShouldBeEmpty();
 
     [Fact]
-    public async Task Every_range_opens_as_it_was_written()
+    public async Task Every_range_decrypts_to_the_original_data()
     {
         var seed = Seeds.Of("BLEEPSTORE_SEED", 20261126);
         TestContext.Current.TestOutputHelper?.WriteLine($"seed {seed}");
@@ -65,7 +65,7 @@ public sealed class SealedStreamTests
         DecryptingStream.StoredRange(10 * Plain, Plain - 1, 2).ShouldBe((0, 2 * Frame));
         DecryptingStream.StoredRange((10 * Plain) + 5, 10 * Plain, 5).ShouldBe((10 * Frame, 5 + EncryptedLayout.TagBytes));
 
-        // The frames around it may be anything.
+        // The surrounding frames can contain anything.
         var plain = TestBucket.Bytes(3 * Plain);
         var (stored, salt) = await SealAsync(plain, 100_000, 100_000);
         stored.AsSpan(0, Frame).Clear();
@@ -74,7 +74,7 @@ public sealed class SealedStreamTests
     }
 
     [Fact]
-    public async Task A_flipped_bit_anywhere_is_an_error_and_no_byte_of_its_frame_comes_out()
+    public async Task A_flipped_bit_fails_the_read_and_returns_no_byte_of_its_frame()
     {
         var plain = TestBucket.Bytes((2 * Plain) + 100);
         var (stored, salt) = await SealAsync(plain, 100_000, 100_000);
@@ -89,7 +89,7 @@ public sealed class SealedStreamTests
     }
 
     [Fact]
-    public async Task Frames_that_are_exchanged_repeated_or_left_out_are_errors()
+    public async Task Swapped_repeated_or_missing_frames_are_errors()
     {
         var plain = TestBucket.Bytes(4 * Plain);
         var (stored, salt) = await SealAsync(plain, 100_000, 100_000);
@@ -103,7 +103,7 @@ public sealed class SealedStreamTests
     }
 
     [Fact]
-    public async Task A_segment_is_itself_alone_another_blob_key_salt_or_plain_row_is_an_error()
+    public async Task A_segment_is_not_readable_with_another_blob_ID_key_or_salt_or_as_plaintext()
     {
         var plain = TestBucket.Bytes(Plain + 10);
         var (stored, salt) = await SealAsync(plain, 100_000, 100_000);
@@ -127,7 +127,7 @@ public sealed class SealedStreamTests
     [InlineData(100)]
     [InlineData(Plain)]
     [InlineData((2 * Plain) + 5)]
-    public async Task A_source_that_throws_at_its_end_leaves_bytes_that_nothing_opens(int length)
+    public async Task A_source_that_throws_at_its_end_leaves_undecryptable_data(int length)
     {
         var plain = TestBucket.Bytes(length);
         using var cipher = Key.CreateSegment(Id, out var salt);
@@ -139,7 +139,7 @@ public sealed class SealedStreamTests
     }
 
     [Fact]
-    public void The_format_is_pinned_by_bytes_that_another_implementation_made()
+    public void The_format_matches_a_test_vector_from_another_implementation()
     {
         // HKDF-SHA256 and AES-256-GCM of the Python package cryptography: key 00..1f, salt 20..2f, blob id 1/2/3, frame 5 of "BleepStore", last.
         var key = Enumerable.Range(0, 32).Select(value => (byte)value).ToArray();
@@ -155,7 +155,7 @@ public sealed class SealedStreamTests
     }
 
     [Fact]
-    public void An_entity_tag_is_the_MD5_only_where_it_may_be()
+    public void The_ETag_is_the_MD5_only_where_allowed()
     {
         var md5 = MD5.HashData("Hello"u8);
         new DataKey(TestEncryption.Key(1), eTagKey: null).ComputeETag(md5).ShouldBe(Convert.ToHexStringLower(md5));
@@ -217,14 +217,14 @@ public sealed class SealedStreamTests
         public const string Frame = "bf5d600fe03db41d79e70de2e02a79a585892cc0ba1001ac2bab";
     }
 
-    /// <summary>Gives no more than so many bytes at a time.</summary>
+    /// <summary>Limits the number of bytes per read.</summary>
     private class SlowSource(byte[] bytes, int atOnce) : MemoryStream(bytes, writable: false)
     {
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
             => base.ReadAsync(buffer[..Math.Min(buffer.Length, atOnce)], cancellationToken);
     }
 
-    /// <summary>Throws where it should end, as a body does that is not what was promised.</summary>
+    /// <summary>Throws at the end of the stream, like a request body that fails validation.</summary>
     private sealed class FailingSource(byte[] bytes) : SlowSource(bytes, 1 << 20)
     {
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)

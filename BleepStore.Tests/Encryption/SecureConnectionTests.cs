@@ -4,11 +4,11 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Encryption;
 
-/// <summary>What the configuration decides: keys of customers over plain HTTP, and encryption by default.</summary>
+/// <summary>Tests the settings for customer keys over plain HTTP and for default encryption.</summary>
 public sealed class SecureConnectionTests
 {
     [Fact]
-    public async Task A_customers_key_is_refused_over_plain_HTTP_unless_it_is_allowed()
+    public async Task A_customer_key_is_rejected_over_plain_HTTP_unless_allowed()
     {
         await using var host = await S3TestHost.StartAsync(configure: services => services.AddSingleton(EncryptionSettings.Default));
         var bucket = await TestBucket.CreateAsync(host);
@@ -30,7 +30,7 @@ public sealed class SecureConnectionTests
     }
 
     [Fact]
-    public async Task A_store_that_encrypts_by_default_does_so_and_says_so()
+    public async Task Default_encryption_is_applied_and_reported()
     {
         await using var host = await S3TestHost.StartAsync(
             configure: services => services.AddSingleton(EncryptionSettings.Default with { EncryptsByDefault = true }));

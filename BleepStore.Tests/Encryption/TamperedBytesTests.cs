@@ -10,13 +10,13 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Encryption;
 
 /// <summary>
-/// Somebody who can write to the disk, checksums included, but has no keys: what he changes is an error to readers and copies, and found by a check.
+/// An attacker without keys modifies data and checksums on disk. Reads and copies must fail, and an integrity check must detect the change.
 /// </summary>
 public abstract class TamperedBytesTests(ApiHost fixture)
 {
     private const string Sse = "x-amz-server-side-encryption";
 
-    // Large enough to be a file of its own whatever small blobs share.
+    // Large enough to get its own file instead of being packed.
     private const int Length = (5 * EncryptedLayout.PlainFrameBytes) + 100;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -25,7 +25,7 @@ public abstract class TamperedBytesTests(ApiHost fixture)
     [InlineData(0)]
     [InlineData(3 * EncryptedLayout.FrameBytes)]
     [InlineData(-1)]
-    public async Task A_changed_byte_behind_a_right_checksum_never_comes_out(int position)
+    public async Task Modified_data_with_a_valid_checksum_is_never_returned(int position)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         var bytes = TestBucket.Bytes(Length);
@@ -50,7 +50,7 @@ public abstract class TamperedBytesTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task Bytes_of_another_object_of_the_same_length_are_not_taken_for_an_objects_own()
+    public async Task Data_from_another_object_of_the_same_length_is_rejected()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutAsync("salary", TestBucket.Bytes(Length, 1), TestEncryption.Customer(1));
@@ -65,7 +65,7 @@ public abstract class TamperedBytesTests(ApiHost fixture)
     }
 
     [Fact]
-    public async Task What_is_stored_shows_nothing_of_the_bytes()
+    public async Task Stored_data_does_not_reveal_the_plaintext()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         foreach (var length in new[] { 1000, 100_000, Length })
@@ -109,7 +109,7 @@ public abstract class TamperedBytesTests(ApiHost fixture)
         return stored.ToArray();
     }
 
-    /// <summary>Puts other bytes in the place of a blob's, with checksums that are right for them.</summary>
+    /// <summary>Replaces a blob's data and writes matching checksums.</summary>
     private async Task RewriteAsync(Segment segment, Func<byte[], byte[]> change)
     {
         var stored = await StoredAsync(segment);
@@ -120,8 +120,8 @@ public abstract class TamperedBytesTests(ApiHost fixture)
     }
 }
 
-/// <summary>Over engines that forget.</summary>
+/// <summary>Uses the in-memory engines.</summary>
 public sealed class MemoryTamperedBytesTests(MemoryApiHost fixture) : TamperedBytesTests(fixture), IClassFixture<MemoryApiHost>;
 
-/// <summary>Over SQLite and local files.</summary>
+/// <summary>Uses SQLite and local files.</summary>
 public sealed class DurableTamperedBytesTests(DurableApiHost fixture) : TamperedBytesTests(fixture), IClassFixture<DurableApiHost>;

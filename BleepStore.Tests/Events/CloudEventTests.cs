@@ -11,7 +11,7 @@ public sealed class CloudEventTests
         "evt_1", "object.created", "0123456789ABCDEF", "owner", "192.0.2.1", new DateTimeOffset(2026, 12, 24, 12, 0, 0, TimeSpan.Zero), ["queue"]);
 
     [Fact]
-    public void An_event_has_all_that_is_required_and_its_data()
+    public void An_event_has_all_required_attributes_and_its_data()
     {
         var message = new EventFormatter(new S3EventRecord("us-east-1", id => id)) { UsesCloudEvents = true }.Format([Row]);
         message.ContentType.ShouldBe("application/cloudevents+json");

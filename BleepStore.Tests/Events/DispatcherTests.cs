@@ -10,7 +10,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Events;
 
-/// <summary>How events get from the outbox to their targets: all of them, in order for each key, whatever the targets do.</summary>
+/// <summary>Every event in the outbox is delivered in per-key order, regardless of target failures.</summary>
 public sealed class DispatcherTests : IAsyncDisposable
 {
     private readonly MemoryMetadataStore _store = new();
@@ -65,7 +65,7 @@ public sealed class DispatcherTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_refused_event_is_tried_again_and_then_a_dead_letter_while_other_keys_go_on()
+    public async Task A_rejected_event_is_retried_and_then_dead_lettered_without_blocking_other_keys()
     {
         _settings = _settings with { MaxAttempts = 3 };
         _sink.Before = message => message.Subject == "bucket/bad" ? Task.FromException(new EventRefusedException("too large")) : Task.CompletedTask;
@@ -86,7 +86,7 @@ public sealed class DispatcherTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_target_that_is_away_loses_nothing_and_counts_no_attempts()
+    public async Task An_unavailable_target_loses_no_events_and_uses_no_attempts()
     {
         _settings = _settings with { MaxAttempts = 1 };
         var isAway = true;
@@ -104,7 +104,7 @@ public sealed class DispatcherTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task What_was_not_acknowledged_is_sent_after_the_next_start()
+    public async Task Unacknowledged_events_are_sent_after_a_restart()
     {
         await using (Start())
         {
@@ -131,7 +131,7 @@ public sealed class DispatcherTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Removed_objects_of_one_request_are_one_event_between_those_of_their_keys()
+    public async Task A_batch_delete_is_one_event_ordered_with_the_events_of_its_keys()
     {
         await PutAsync("a", 1);
         await PutAsync("b", 2);
@@ -162,7 +162,7 @@ public sealed class DispatcherTests : IAsyncDisposable
     [InlineData(FullOutbox.Block, 0)]
     [InlineData(FullOutbox.DropOldest, 0)]
     [InlineData(FullOutbox.DeadLetter, 2)]
-    public async Task A_full_outbox_does_what_was_configured(FullOutbox onFull, int letters)
+    public async Task A_full_outbox_applies_the_configured_policy(FullOutbox onFull, int letters)
     {
         _settings = _settings with { MaxPending = 3, OnFull = onFull };
         _sink.Before = _ => Task.FromException(new EventSinkUnavailableException("no answer"));

@@ -12,7 +12,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Events;
 
-/// <summary>What an administrator sees of events, and does with them: <c>bleepstore events …</c> against a running server.</summary>
+/// <summary>Tests the <c>bleepstore events</c> commands against a running server.</summary>
 public sealed class EventCommandTests : IAsyncDisposable
 {
     private readonly ScriptedSink _sink = new();
@@ -20,7 +20,7 @@ public sealed class EventCommandTests : IAsyncDisposable
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Refused_events_are_listed_with_the_reason_sent_again_and_dropped()
+    public async Task Rejected_events_can_be_listed_with_the_reason_resent_and_dropped()
     {
         _sink.Before = _ => Task.FromException(new EventRefusedException("too large"));
         await using var server = await StartAsync();
@@ -68,7 +68,7 @@ public sealed class EventCommandTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Objects_that_are_there_are_told_again_from_a_time_on()
+    public async Task Events_are_replayed_for_existing_objects_since_a_given_time()
     {
         await using var server = await StartAsync();
         using var s3 = server.CreateClient(server.AccessKey, server.SecretKey);
@@ -86,7 +86,7 @@ public sealed class EventCommandTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Whoever_watches_sees_events_without_any_broker()
+    public async Task Watching_events_needs_no_broker()
     {
         await using var server = await TestServer.StartAsync();
         using var s3 = server.CreateClient(server.AccessKey, server.SecretKey);

@@ -9,8 +9,8 @@ using BleepStore.Tests.Processes;
 namespace BleepStore.Tests.Events;
 
 /// <summary>
-/// SIGKILL of the server and of the broker in turn, while clients write: an acknowledged change has its event, a refused one has none, and the events of a key come in
-/// the order of its changes. The broker's own client or one of another language counts. <c>BLEEPSTORE_LONG=1</c> makes 100,000 changes with each broker.
+/// Kills the server and the broker in turn while clients write. Acknowledged changes have an event, rejected ones have none, and each key's events stay in
+/// order. An independent client reads the events. <c>BLEEPSTORE_LONG=1</c> makes 100,000 changes per broker.
 /// </summary>
 public sealed class EventKillTests(ITestOutputHelper output)
 {
@@ -32,7 +32,7 @@ public sealed class EventKillTests(ITestOutputHelper output)
     [InlineData("kafka")]
     [InlineData("nats")]
     [InlineData("webhook")]
-    public async Task Killed_servers_and_brokers_lose_no_event_and_invent_none(string kind)
+    public async Task Killed_servers_and_brokers_cause_no_lost_or_spurious_events(string kind)
     {
         await using var broker = await StartBrokerAsync(kind);
         var environment = broker.SettingsFor("kill").ToDictionary(
@@ -93,7 +93,7 @@ public sealed class EventKillTests(ITestOutputHelper output)
             var key = string.Create(CultureInfo.InvariantCulture, $"{writer}-{change / 4 % 5}");
             try
             {
-                // Three changes of a key, and one that must be refused because the key is there again.
+                // Three changes to a key, then one that must be rejected because the key exists again.
                 var answer = (change % 4) switch
                 {
                     1 => await client.DeleteAsync(key, Token),
@@ -107,7 +107,7 @@ public sealed class EventKillTests(ITestOutputHelper output)
                 }
                 else if (answer.Status is HttpStatusCode.OK or HttpStatusCode.NoContent)
                 {
-                    // A key that a lost answer removed already has no second removal to tell of.
+                    // A delete raises no event if an unanswered request already deleted the key.
                     if (change % 4 != 1)
                         _acknowledged[requestId] = key;
                     Interlocked.Increment(ref _changes);

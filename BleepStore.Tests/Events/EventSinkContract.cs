@@ -6,7 +6,7 @@ using BleepStore.Tests.Events.Brokers;
 
 namespace BleepStore.Tests.Events;
 
-/// <summary>What every sink does, tried against a real broker that somebody else's client reads.</summary>
+/// <summary>The contract of every sink, tested against a real broker and read with an independent client.</summary>
 public abstract class EventSinkContract(SharedBrokers brokers)
 {
     private const int TooLarge = 3 * 1024 * 1024;
@@ -16,17 +16,17 @@ public abstract class EventSinkContract(SharedBrokers brokers)
     /// <summary>The kind of sink.</summary>
     protected abstract string Kind { get; }
 
-    /// <summary>What its client makes of a refused connection.</summary>
+    /// <summary>The error that the sink's client reports for a refused connection.</summary>
     protected virtual string RefusedConnection => "Connection refused";
 
     /// <summary>Starts a broker of this kind.</summary>
     protected abstract Task<IBroker> StartBrokerAsync();
 
-    /// <summary>Settings of a sink whose broker is away.</summary>
+    /// <summary>Returns the settings for a sink whose broker is unavailable.</summary>
     protected abstract IReadOnlyDictionary<string, string> SettingsAt(int port, string password);
 
     [Fact]
-    public async Task A_thousand_events_at_once_arrive_whole_and_in_the_order_of_their_subjects()
+    public async Task A_thousand_concurrent_events_arrive_intact_and_in_order_per_subject()
     {
         var broker = await GetBrokerAsync();
         await using var sink = Sinks.Create(Kind, broker.SettingsFor("thousand"));
@@ -44,7 +44,7 @@ public abstract class EventSinkContract(SharedBrokers brokers)
     }
 
     [Fact]
-    public async Task Every_text_of_Unicode_arrives_as_it_was()
+    public async Task Unicode_text_arrives_unchanged()
     {
         var broker = await GetBrokerAsync();
         await using var sink = Sinks.Create(Kind, broker.SettingsFor("texts"));
@@ -56,7 +56,7 @@ public abstract class EventSinkContract(SharedBrokers brokers)
     }
 
     [Fact]
-    public async Task An_event_that_the_broker_refuses_stands_in_nobodys_way()
+    public async Task An_event_that_the_broker_rejects_does_not_block_other_events()
     {
         var broker = await GetBrokerAsync();
         await using var sink = Sinks.Create(Kind, broker.SettingsFor("refused"));
@@ -68,7 +68,7 @@ public abstract class EventSinkContract(SharedBrokers brokers)
     }
 
     [Fact]
-    public async Task A_killed_broker_has_what_it_confirmed_and_is_found_again()
+    public async Task A_killed_broker_keeps_confirmed_events_and_the_sink_reconnects()
     {
         var broker = await GetBrokerAsync();
         await using var sink = Sinks.Create(Kind, broker.SettingsFor("killed"));
@@ -100,9 +100,9 @@ public abstract class EventSinkContract(SharedBrokers brokers)
     }
 
     [Fact]
-    public async Task An_absent_broker_is_named_with_the_cause_and_without_a_password()
+    public async Task An_unavailable_broker_is_reported_with_the_cause_and_without_the_password()
     {
-        // The port is taken and nobody listens on it, so that no other program can come in between.
+        // Bind the port without listening, so that no other process can take it.
         using var taken = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         taken.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         var port = ((IPEndPoint)taken.LocalEndPoint!).Port;
@@ -130,10 +130,10 @@ public abstract class EventSinkContract(SharedBrokers brokers)
     /// <summary>The broker that the tests of this kind share; one of them kills it and starts it again.</summary>
     protected Task<IBroker> GetBrokerAsync() => brokers.GetAsync(Kind, StartBrokerAsync);
 
-    /// <summary>For brokers that would take an event of three megabytes.</summary>
+    /// <summary>Override this for brokers that would otherwise accept a 3 MB event.</summary>
     protected virtual Task PrepareRefusalAsync(IBroker broker) => Task.CompletedTask;
 
-    /// <summary>What the dispatcher does with a broker that is away.</summary>
+    /// <summary>Retries while the broker is unavailable, as the dispatcher does.</summary>
     protected static Task PublishUntilConfirmedAsync(IEventSink sink, EventMessage message, Action? onFailure = null)
         => Sinks.PublishWithRetriesAsync(sink, message, Cancelled, onFailure);
 

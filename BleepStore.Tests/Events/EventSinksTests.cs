@@ -17,9 +17,9 @@ public sealed class EventSinksTests
         EventSinks.All.SelectMany(kind => kind.Settings).Where(setting => setting.Default is { } value && !setting.IsValid(value)).ShouldBeEmpty();
     }
 
-    /// <summary>Memory and the time of a start are spent on what is used alone.</summary>
+    /// <summary>Unused broker clients must cost no memory or startup time.</summary>
     [Fact]
-    public void No_client_of_a_broker_is_loaded_before_its_sink_is_configured()
+    public void No_broker_client_is_loaded_before_its_sink_is_configured()
     {
         var fresh = new RecordingContext();
         var sinks = fresh.LoadFromAssemblyPath(typeof(EventSinks).Assembly.Location).GetType(typeof(EventSinks).FullName!).ShouldNotBeNull();
@@ -28,7 +28,7 @@ public sealed class EventSinksTests
         fresh.Asked.Where(name => !name.StartsWith("System.", StringComparison.Ordinal)).ShouldBeEmpty();
     }
 
-    /// <summary>Loads an assembly once more, and keeps what it asks for.</summary>
+    /// <summary>Loads a second copy of an assembly and records the assemblies that it requests.</summary>
     private sealed class RecordingContext() : AssemblyLoadContext(nameof(RecordingContext))
     {
         public List<string> Asked { get; } = [];

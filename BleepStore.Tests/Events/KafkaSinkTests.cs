@@ -36,7 +36,7 @@ public sealed class KafkaSinkTests(SharedBrokers brokers) : EventSinkContract(br
     [Theory]
     [InlineData(ErrorCode.UnknownTopicOrPart)]
     [InlineData(ErrorCode.TopicAuthorizationFailed)]
-    public async Task A_topic_that_is_closed_holds_up_its_own_events(ErrorCode error)
+    public async Task An_inaccessible_topic_affects_only_its_own_events(ErrorCode error)
     {
         var broker = (KafkaMockCluster)await GetBrokerAsync();
         broker.Close($"{error}-one", error);

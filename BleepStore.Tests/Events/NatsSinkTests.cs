@@ -20,7 +20,7 @@ public sealed class NatsSinkTests(SharedBrokers brokers) : EventSinkContract(bro
         => new Dictionary<string, string> { ["url"] = $"nats://ann:{password}@127.0.0.1:{port}" };
 
     [Fact]
-    public async Task An_event_that_is_sent_again_is_there_once()
+    public async Task A_resent_event_is_stored_once()
     {
         var broker = await GetBrokerAsync();
         await using var sink = Sinks.Create(Kind, broker.SettingsFor("again"));
@@ -30,7 +30,7 @@ public sealed class NatsSinkTests(SharedBrokers brokers) : EventSinkContract(bro
     }
 
     [Fact]
-    public async Task A_stream_that_takes_the_events_already_is_used()
+    public async Task An_existing_stream_that_covers_the_subjects_is_used()
     {
         var broker = await GetBrokerAsync();
         await using var first = Sinks.Create(Kind, broker.SettingsFor("there"));

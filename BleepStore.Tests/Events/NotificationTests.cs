@@ -10,7 +10,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Events;
 
-/// <summary>Notifications of buckets as S3 sends them, from the request to the broker.</summary>
+/// <summary>Tests S3 bucket notifications from the request to the broker.</summary>
 public sealed class NotificationTests : IAsyncLifetime
 {
     private readonly ScriptedSink _queue = new();
@@ -51,7 +51,7 @@ public sealed class NotificationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_new_configuration_is_tried_and_then_told_of_what_it_asks_for()
+    public async Task A_new_configuration_receives_a_test_event_and_then_the_matching_events()
     {
         await ConfigureAsync("s3:ObjectCreated:*", "a/", ".jpg");
         await _bucket.PutAsync("b/1.jpg", "no");
@@ -88,7 +88,7 @@ public sealed class NotificationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Every_way_to_change_an_object_has_its_name()
+    public async Task Each_kind_of_object_change_has_its_event_name()
     {
         await ConfigureAsync("s3:ObjectCreated:*", "s3:ObjectRemoved:*", "s3:ObjectTagging:*", "s3:ObjectAcl:Put", "s3:LifecycleExpiration:*");
         await _bucket.PutAsync("a", "text");
@@ -116,7 +116,7 @@ public sealed class NotificationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_lifecycle_rules_remove_is_told_as_theirs()
+    public async Task Lifecycle_deletions_are_published_as_lifecycle_events()
     {
         await ConfigureAsync("s3:LifecycleExpiration:*");
         await _bucket.PutAsync("old", "text");
@@ -135,7 +135,7 @@ public sealed class NotificationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_store_tells_of_everything_where_it_is_asked_to()
+    public async Task Store_events_cover_bucket_object_and_multipart_changes()
     {
         await _bucket.PutAsync("a", "text");
         var upload = await _bucket.CreateUploadAsync("c");
@@ -155,7 +155,7 @@ public sealed class NotificationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_unknown_destination_is_refused_by_its_name_unless_nobody_is_to_ask()
+    public async Task An_unknown_destination_is_rejected_by_name_unless_validation_is_skipped()
     {
         var document = System.Text.Encoding.UTF8.GetBytes(Document("arn:aws:sqs:us-east-1:000000000000:typo", ["s3:ObjectCreated:*"]));
         var refusal = await _bucket.SendAsync("PUT", null, "notification", document);
@@ -171,7 +171,7 @@ public sealed class NotificationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Changes_that_cannot_be_told_are_refused_and_reads_go_on()
+    public async Task Changes_whose_events_cannot_be_queued_are_rejected_and_reads_continue()
     {
         await _bucket.PutAsync("a", "text");
         _all.Before = _ => Task.FromException(new EventSinkUnavailableException("no answer"));

@@ -18,7 +18,7 @@ public sealed class RabbitMqSinkTests(SharedBrokers brokers) : EventSinkContract
         => new Dictionary<string, string> { ["url"] = $"amqp://ann:{password}@127.0.0.1:{port}/store" };
 
     [Fact]
-    public async Task Without_a_queue_of_its_own_an_event_that_nobody_is_bound_for_is_refused()
+    public async Task An_unroutable_event_is_rejected_if_the_sink_has_no_queue()
     {
         var broker = await GetBrokerAsync();
         var settings = new Dictionary<string, string>(broker.SettingsFor("unbound")) { ["queue"] = "none" };

@@ -22,7 +22,7 @@ public sealed class RedisSinkTests(SharedBrokers brokers) : EventSinkContract(br
     [InlineData("rediss://ann:secret@cache.example", "cache.example:6379", "ann", "secret", true, null)]
     [InlineData("redis://[::1]:7000", "[::1]:7000", null, null, false, null)]
     [InlineData("cache.example:7000,password=secret,ssl=true,defaultDatabase=2", "cache.example:7000", null, "secret", true, 2)]
-    public void Addresses_come_in_the_form_of_URLs_and_in_that_of_the_client(string text, string endPoint, string? user, string? password, bool hasTls, int? database)
+    public void Addresses_can_be_URLs_or_client_connection_strings(string text, string endPoint, string? user, string? password, bool hasTls, int? database)
     {
         var options = RedisAddress.Parse(text);
         Describe(options.EndPoints.ShouldHaveSingleItem()).ShouldBe(endPoint);
@@ -37,10 +37,10 @@ public sealed class RedisSinkTests(SharedBrokers brokers) : EventSinkContract(br
     [InlineData("redis://")]
     [InlineData("redis://127.0.0.1/photos")]
     [InlineData("127.0.0.1,no-such-option=1")]
-    public void What_is_no_address_is_refused_before_anybody_connects(string text) => RedisAddress.IsValid(text).ShouldBeFalse();
+    public void An_invalid_address_is_rejected_before_connecting(string text) => RedisAddress.IsValid(text).ShouldBeFalse();
 
     [Fact]
-    public async Task A_stream_can_be_kept_short()
+    public async Task A_stream_can_be_trimmed_to_a_maximum_length()
     {
         var broker = await GetBrokerAsync();
         await using var sink = Sinks.Create(Kind, new Dictionary<string, string>(broker.SettingsFor("short")) { ["max_length"] = "100" });
@@ -51,7 +51,7 @@ public sealed class RedisSinkTests(SharedBrokers brokers) : EventSinkContract(br
     }
 
     [Fact]
-    public async Task An_event_can_be_asked_to_be_on_replicas()
+    public async Task Delivery_can_require_acknowledgment_by_replicas()
     {
         await using var broker = await RedisBroker.StartAsync(Cancelled);
         await using var sink = Sinks.Create(Kind, new Dictionary<string, string>(broker.SettingsFor("copied")) { ["replicas"] = "1" });

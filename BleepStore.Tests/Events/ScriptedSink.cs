@@ -4,18 +4,18 @@ using BleepStore.Events;
 
 namespace BleepStore.Tests.Events;
 
-/// <summary>A sink in memory that does with each message what the test says, and keeps what it took in the order it took it.</summary>
+/// <summary>An in-memory sink whose behavior a test scripts. It records accepted messages in order.</summary>
 internal sealed class ScriptedSink : IEventSink
 {
     private readonly ConcurrentQueue<EventMessage> _taken = [];
     private int _tried;
 
-    /// <summary>Is asked before a message is taken; may throw or wait.</summary>
+    /// <summary>Called before a message is accepted. It may throw or wait.</summary>
     public Func<EventMessage, Task> Before { get; set; } = _ => Task.CompletedTask;
 
     public ImmutableArray<EventMessage> Taken => [.. _taken];
 
-    /// <summary>How often somebody tried to publish.</summary>
+    /// <summary>The number of publish attempts.</summary>
     public int Tried => Volatile.Read(ref _tried);
 
     public async Task PublishAsync(EventMessage message, CancellationToken cancellationToken)

@@ -3,7 +3,7 @@ using BleepStore.Events;
 
 namespace BleepStore.Tests.Events;
 
-/// <summary>Makes sinks as a configuration does.</summary>
+/// <summary>Creates sinks the way the configuration does.</summary>
 internal static class Sinks
 {
     public static IEventSink Create(string kind, IReadOnlyDictionary<string, string> values)

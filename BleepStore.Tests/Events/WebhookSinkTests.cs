@@ -14,9 +14,9 @@ public sealed class WebhookSinkTests(SharedBrokers brokers) : EventSinkContract(
     protected override IReadOnlyDictionary<string, string> SettingsAt(int port, string password)
         => new Dictionary<string, string> { ["url"] = $"http://ann:{password}@127.0.0.1:{port}/{password}", ["allow_private"] = "true" };
 
-    /// <summary>The example of https://github.com/standard-webhooks/standard-webhooks, which its libraries test themselves with.</summary>
+    /// <summary>Uses the test vector from https://github.com/standard-webhooks/standard-webhooks.</summary>
     [Fact]
-    public void Signatures_are_those_of_Standard_Webhooks()
+    public void Signatures_follow_Standard_Webhooks()
     {
         WebhookSignature.TryParseSecret(WebhookReceiver.Secret, out var secret).ShouldBeTrue();
         WebhookSignature.Sign(secret, "msg_p5jXN8AQM9LWM0D4loKWxJek", 1614265330, """{"test": 2432232314}"""u8).ShouldBe("v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=");
@@ -27,7 +27,7 @@ public sealed class WebhookSinkTests(SharedBrokers brokers) : EventSinkContract(
     [InlineData("whsec_")]
     [InlineData("whsec_c2hvcnQ=")]
     [InlineData("whsec_no base64")]
-    public void A_secret_that_receivers_could_not_use_is_refused(string text) => WebhookSignature.TryParseSecret(text, out _).ShouldBeFalse();
+    public void A_secret_that_receivers_cannot_use_is_rejected(string text) => WebhookSignature.TryParseSecret(text, out _).ShouldBeFalse();
 
     [Theory]
     [InlineData(400)]
@@ -35,7 +35,7 @@ public sealed class WebhookSinkTests(SharedBrokers brokers) : EventSinkContract(
     [InlineData(404)]
     [InlineData(410)]
     [InlineData(422)]
-    public async Task A_receiver_can_refuse_an_event(int status)
+    public async Task A_receiver_can_reject_an_event(int status)
     {
         await using var sink = Sinks.Create(Kind, (await GetBrokerAsync()).SettingsFor($"answers/{status}"));
         var refusal = await Should.ThrowAsync<EventRefusedException>(() => sink.PublishAsync(Sinks.Message("evt_1", "photos/a", "{}"), Cancelled));
@@ -52,7 +52,7 @@ public sealed class WebhookSinkTests(SharedBrokers brokers) : EventSinkContract(
     [InlineData(429)]
     [InlineData(500)]
     [InlineData(503)]
-    public async Task After_other_answers_the_event_is_sent_again(int status)
+    public async Task Other_responses_cause_the_event_to_be_resent(int status)
     {
         await using var sink = Sinks.Create(Kind, (await GetBrokerAsync()).SettingsFor($"answers/{status}"));
         var lack = await Should.ThrowAsync<EventSinkUnavailableException>(() => sink.PublishAsync(Sinks.Message("evt_1", "photos/a", "{}"), Cancelled));
@@ -62,7 +62,7 @@ public sealed class WebhookSinkTests(SharedBrokers brokers) : EventSinkContract(
     [Theory]
     [InlineData("127.0.0.1")]
     [InlineData("localhost")]
-    public async Task An_inner_address_has_to_be_allowed(string host)
+    public async Task A_private_address_must_be_allowed_explicitly(string host)
     {
         var settings = new Dictionary<string, string>((await GetBrokerAsync()).SettingsFor("inner")) { ["allow_private"] = "false" };
         settings["url"] = settings["url"].Replace("127.0.0.1", host, StringComparison.Ordinal);

@@ -12,7 +12,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Events;
 
-/// <summary>Writes that go by way of tasks: <c>queue.consistency</c>.</summary>
+/// <summary>Tests writes that are queued as tasks (<c>queue.consistency</c>).</summary>
 public sealed class WriteQueueTests
 {
     private const string Bucket = "bucket";
@@ -22,7 +22,7 @@ public sealed class WriteQueueTests
     [Theory]
     [InlineData(10)]
     [InlineData(100_000)]
-    public async Task An_accepted_object_is_there_when_its_task_is_done(int length)
+    public async Task An_accepted_object_exists_when_its_task_completes(int length)
     {
         await using var host = await StartAsync(WriteMode.Async);
         using var client = host.Client();
@@ -66,7 +66,7 @@ public sealed class WriteQueueTests
     [Theory]
     [InlineData("Sync")]
     [InlineData("Async")]
-    public async Task Other_changes_come_after_the_writes_before_them(string mode)
+    public async Task Other_changes_are_applied_after_earlier_queued_writes(string mode)
     {
         await using var host = await StartAsync(Enum.Parse<WriteMode>(mode));
         using var client = host.Client();
@@ -82,7 +82,7 @@ public sealed class WriteQueueTests
     }
 
     [Fact]
-    public async Task A_synchronous_write_is_answered_like_any_other()
+    public async Task A_synchronous_write_returns_a_normal_response()
     {
         await using var host = await StartAsync(WriteMode.Sync);
         using var client = host.Client();
@@ -95,7 +95,7 @@ public sealed class WriteQueueTests
     }
 
     [Fact]
-    public async Task What_a_dead_process_accepted_is_carried_out_once_before_anything_else()
+    public async Task Recovery_applies_the_queued_writes_of_a_crashed_process_exactly_once()
     {
         await using var host = await StartAsync(WriteMode.WriteThrough);
         using var client = host.Client();
@@ -124,7 +124,7 @@ public sealed class WriteQueueTests
     private static async Task<S3TestHost> StartAsync(WriteMode mode)
         => await S3TestHost.StartAsync(configure: services => services.AddSingleton(DeliverySettings.None with { Consistency = mode }));
 
-    /// <summary>The ids of the tasks that answers to a client name from then on.</summary>
+    /// <summary>Collects the task IDs from a client's subsequent responses.</summary>
     private static List<string> TasksOf(AmazonS3Client client)
     {
         var tasks = new List<string>();

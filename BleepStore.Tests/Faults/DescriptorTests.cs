@@ -5,7 +5,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Faults;
 
-/// <summary>More connections than the process may have files open: some are refused, nobody else notices.</summary>
+/// <summary>When connections exceed the open file limit, some are rejected and existing clients are unaffected.</summary>
 public sealed class DescriptorTests(ITestOutputHelper output)
 {
     private const int MaximumDescriptors = 1024;
@@ -16,7 +16,7 @@ public sealed class DescriptorTests(ITestOutputHelper output)
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_rush_of_connections_leaves_a_server_its_descriptors()
+    public async Task A_connection_flood_does_not_exhaust_the_file_descriptors()
     {
         if (!OperatingSystem.IsLinux())
         {
@@ -27,7 +27,7 @@ public sealed class DescriptorTests(ITestOutputHelper output)
         var server = await WriteLimitedServerAsync(directory.Path);
         await using var bed = await FaultFixture.StartAsync(Path.Combine(directory.Path, "data"), new Dictionary<string, string?>(), Token, server);
 
-        // What is connected stays so, and is served while the rush lasts: one connection each, so that none is opened then.
+        // Existing connections are served during the flood. Each client has one connection, so it opens no new one.
         var clients = Enumerable.Range(0, Clients).Select(_ => new CrashClient(connections: 1) { Endpoint = bed.Server.S3Url }).ToList();
         await PutAndReadAsync(bed, clients, "before");
         var rush = await ConnectAsync(bed.Server.S3Url);
@@ -61,14 +61,14 @@ public sealed class DescriptorTests(ITestOutputHelper output)
     private static int DescriptorsOf(FaultFixture bed)
         => Directory.GetFiles(string.Create(CultureInfo.InvariantCulture, $"/proc/{bed.Server.Id}/fd")).Length;
 
-    // The limit must be set before the server begins, which takes over this process.
+    // The script sets the limit and then execs the server.
     private static async Task<string> WriteLimitedServerAsync(string directory)
     {
         var script = Path.Combine(directory, "limited-server");
         var text = string.Create(
             CultureInfo.InvariantCulture, $"#!/bin/sh\nulimit -n {MaximumDescriptors}\nexec '{RepositoryPaths.ServerExecutable}' \"$@\"\n");
 
-        // By another process: no child that a test starts at this moment has it open for writing, which would keep it from being run.
+        // Write the file in another process. A concurrently forked child could otherwise inherit a write handle and prevent execution.
         var write = new ToolCommand("/bin/sh", "-c", "cat > \"$0\" && chmod 700 \"$0\"", script) { StandardInput = text, Environment = new Dictionary<string, string> { ["PATH"] = "/usr/bin:/bin" } };
         await ToolProcess.RunSuccessfullyAsync(write, Token);
         return script;
@@ -87,7 +87,7 @@ public sealed class DescriptorTests(ITestOutputHelper output)
         return sockets;
     }
 
-    // The server sees the end of connections one after the other.
+    // The server notices closed connections gradually.
     private static async Task ConnectsAgainAsync(CrashClient client)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(Token);

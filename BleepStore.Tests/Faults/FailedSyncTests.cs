@@ -4,7 +4,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Faults;
 
-/// <summary>A failed fsync ends the process, since only a restart tells what is on the disk; and that loses nothing acknowledged.</summary>
+/// <summary>A failed fsync terminates the process, because only a restart reveals the state of the disk. No acknowledged write is lost.</summary>
 public sealed class FailedSyncTests(ITestOutputHelper output)
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -15,7 +15,7 @@ public sealed class FailedSyncTests(ITestOutputHelper output)
     [InlineData("sync", "/objects/packs/", 50_000, "a pack of blobs")]
     [InlineData("sync", "/metadata/", 50_000, "the metadata's journal")]
     [InlineData("write", "/metadata/", 50_000, "the metadata's journal, whose commit may or may not be written")]
-    public async Task A_failed_sync_ends_the_process_with_one_line_and_loses_nothing_acknowledged(
+    public async Task A_failed_sync_exits_with_a_one_line_error_and_loses_no_acknowledged_write(
         string call, string path, int length, string what)
     {
         using var directory = new TemporaryDirectory();

@@ -5,7 +5,7 @@ using BleepStore.Tests.Crash;
 
 namespace BleepStore.Tests.Faults;
 
-/// <summary>A disk that refuses a write or a read fails that request, in S3's words, and nothing else.</summary>
+/// <summary>A disk read or write error fails only the affected request, with an S3 error.</summary>
 public sealed class FailedWriteTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -15,7 +15,7 @@ public sealed class FailedWriteTests
     [InlineData("create", FaultLibrary.InputOutputError)]
     [InlineData("create", FaultLibrary.ReadOnlyFileSystem)]
     [InlineData("create", FaultLibrary.AccessDenied)]
-    public async Task A_blob_that_cannot_be_written_fails_its_request_alone(string call, int error)
+    public async Task A_blob_write_error_fails_only_its_request(string call, int error)
     {
         using var directory = new TemporaryDirectory();
         using var faults = await FaultLibrary.CompileAsync(Token);
@@ -44,7 +44,7 @@ public sealed class FailedWriteTests
     }
 
     [Fact]
-    public async Task A_blob_that_cannot_be_read_fails_its_request_and_is_whole_when_the_disk_is()
+    public async Task A_blob_read_error_fails_its_request_and_the_blob_is_intact_after_the_disk_recovers()
     {
         using var directory = new TemporaryDirectory();
         using var faults = await FaultLibrary.CompileAsync(Token);

@@ -6,7 +6,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Faults;
 
-/// <summary>A real server whose disk is about to fail, a client, and the memory of everything that was acknowledged.</summary>
+/// <summary>A real server for disk fault tests, with a client and a record of all acknowledged writes.</summary>
 internal sealed class FaultFixture : IAsyncDisposable
 {
     private readonly string _dataDirectory;
@@ -41,11 +41,11 @@ internal sealed class FaultFixture : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts a server whose metadata and objects lie in <paramref name="dataDirectory"/>, all else elsewhere, and makes the bucket.</summary>
+    /// <summary>Starts a server that stores only metadata and objects in <paramref name="dataDirectory"/>, and creates the bucket.</summary>
     /// <param name="dataDirectory">The directory.</param>
     /// <param name="environment">Added to the server's environment.</param>
-    /// <param name="cancellationToken">Ends the start.</param>
-    /// <param name="executable">What starts the server; null for the server itself.</param>
+    /// <param name="cancellationToken">Cancels the startup.</param>
+    /// <param name="executable">A launcher for the server, or null to run it directly.</param>
     public static async Task<FaultFixture> StartAsync(
         string dataDirectory, IReadOnlyDictionary<string, string?> environment, CancellationToken cancellationToken, string? executable = null)
     {
@@ -61,15 +61,15 @@ internal sealed class FaultFixture : IAsyncDisposable
         return bed;
     }
 
-    /// <summary>The bytes that a key's object has.</summary>
+    /// <summary>Returns the expected content for a key.</summary>
     public static byte[] BodyOf(string key, int length) => SeededBytes.Create(length, key.Aggregate(length, (seed, c) => unchecked((seed * 31) + c)));
 
-    /// <summary>PUTs an object and remembers it when that was acknowledged; a refusal must be S3's, with that code.</summary>
+    /// <summary>PUTs an object and records it if acknowledged. A rejection must be an S3 error with the given code.</summary>
     /// <returns>True when it was stored.</returns>
     public Task<bool> TryPutAsync(string key, int length, HttpStatusCode refusal, string code, CancellationToken cancellationToken)
         => TryPutAsync(Client, key, length, refusal, code, cancellationToken);
 
-    /// <summary>PUTs an object by another client than the bed's; false when there was no room.</summary>
+    /// <summary>PUTs an object with a different client. Returns false if the disk is full.</summary>
     public Task<bool> TryPutAsync(CrashClient client, string key, int length, CancellationToken cancellationToken)
         => TryPutAsync(client, key, length, HttpStatusCode.InsufficientStorage, "InsufficientStorage", cancellationToken);
 
@@ -90,7 +90,7 @@ internal sealed class FaultFixture : IAsyncDisposable
         return false;
     }
 
-    /// <summary>PUTs an object; false when there was no room.</summary>
+    /// <summary>PUTs an object. Returns false if the disk is full.</summary>
     public Task<bool> TryPutAsync(string key, int length, CancellationToken cancellationToken)
         => TryPutAsync(key, length, HttpStatusCode.InsufficientStorage, "InsufficientStorage", cancellationToken);
 
@@ -104,7 +104,7 @@ internal sealed class FaultFixture : IAsyncDisposable
         }
     }
 
-    /// <summary>PUTs until it is acknowledged: for room that the background wins back.</summary>
+    /// <summary>Retries a PUT until background work has freed enough space.</summary>
     public async Task PutWhenSpaceIsFreeAsync(string key, int length, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -116,7 +116,7 @@ internal sealed class FaultFixture : IAsyncDisposable
         }
     }
 
-    /// <summary>Everything acknowledged is whole; nothing else is listed but what may be.</summary>
+    /// <summary>Verifies that all acknowledged objects are intact and that no unexpected key is listed.</summary>
     /// <param name="allowed">Keys whose outcome is unknown.</param>
     /// <param name="cancellationToken">Ends the check.</param>
     public async Task VerifyAsync(IReadOnlyCollection<string> allowed, CancellationToken cancellationToken)
@@ -132,14 +132,14 @@ internal sealed class FaultFixture : IAsyncDisposable
 
     public Task VerifyAsync(CancellationToken cancellationToken) => VerifyAsync([], cancellationToken);
 
-    /// <summary>No file stands under a temporary name.</summary>
+    /// <summary>Verifies that no temporary file remains.</summary>
     public void NothingIsHalfWritten()
     {
         Directory.EnumerateFiles(Path.Combine(Objects, ".tmp")).ShouldBeEmpty();
         Directory.EnumerateFiles(Path.Combine(Objects, ".multipart")).ShouldBeEmpty();
     }
 
-    /// <summary>Starts again on the same disk.</summary>
+    /// <summary>Restarts the server on the same disk.</summary>
     public async Task RestartAsync(CancellationToken cancellationToken, params string[] withoutVariables)
     {
         await Server.RestartAsync(
@@ -148,7 +148,7 @@ internal sealed class FaultFixture : IAsyncDisposable
         Client.Endpoint = Server.S3Url;
     }
 
-    /// <summary>Ends the server, and holds rows against files.</summary>
+    /// <summary>Stops the server and compares rows with files.</summary>
     public async Task AuditAsync(CancellationToken cancellationToken)
     {
         if (!Server.HasExited)
@@ -159,7 +159,7 @@ internal sealed class FaultFixture : IAsyncDisposable
         await StoreAudit.CheckAsync(MetadataPath, Objects, cancellationToken);
     }
 
-    /// <summary>The answer is an error of S3: status, well-formed XML, code.</summary>
+    /// <summary>Verifies that a response is an S3 error with the expected status, well-formed XML and code.</summary>
     public static void ShouldBeError(CrashResponse answer, HttpStatusCode status, string code)
     {
         answer.Status.ShouldBe(status, Encoding.UTF8.GetString(answer.Body));

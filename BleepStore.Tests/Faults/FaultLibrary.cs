@@ -4,8 +4,7 @@ using BleepStore.Tests.Processes;
 namespace BleepStore.Tests.Faults;
 
 /// <summary>
-/// A small C library, loaded into the server before all others, that fails file calls of the process (ours, .NET's and SQLite's alike) while a
-/// rule says so. Rules may come and go while the server runs.
+/// A small preloaded C library that makes file calls fail according to rules, including calls by .NET and SQLite. Rules can change while the server runs.
 /// </summary>
 internal sealed class FaultLibrary : IDisposable
 {
@@ -97,14 +96,14 @@ internal sealed class FaultLibrary : IDisposable
 
     private FaultLibrary(string directory) => _directory = directory;
 
-    /// <summary>What loads the library into a server.</summary>
+    /// <summary>The environment variables that load the library into a server.</summary>
     public IReadOnlyDictionary<string, string?> Environment => new Dictionary<string, string?>
     {
         ["LD_PRELOAD"] = Path.Combine(_directory, "faults.so"),
         ["FAULT_RULES"] = _directory,
     };
 
-    /// <summary>Compiles the library; ends the running test where there is no C compiler.</summary>
+    /// <summary>Compiles the library. Ends the current test if there is no C compiler.</summary>
     public static async Task<FaultLibrary> CompileAsync(CancellationToken cancellationToken)
     {
         var library = new FaultLibrary(Directory.CreateTempSubdirectory("bleepstore-faults-").FullName);
@@ -120,7 +119,7 @@ internal sealed class FaultLibrary : IDisposable
     /// <param name="error">The system's error number.</param>
     public void Fail(string call, string pathPart, int error = InputOutputError)
     {
-        // Renamed into place: a rule is read whole or not at all.
+        // Rename into place, so that a partial rule is never read.
         var unfinished = Path.Combine(_directory, "rule.new");
         File.WriteAllText(unfinished, string.Create(CultureInfo.InvariantCulture, $"{error} {pathPart}"));
         File.Move(unfinished, Path.Combine(_directory, call), overwrite: true);

@@ -4,7 +4,7 @@ using System.Xml.Linq;
 
 namespace BleepStore.Tests.Faults;
 
-/// <summary>A disk filled to its last byte: S3 says so, reads and deletes go on, and what deletes free is used again without a restart.</summary>
+/// <summary>On a full disk, writes return an S3 error, reads and deletes continue, and freed space is reused without a restart.</summary>
 public sealed class FullDiskTests(ITestOutputHelper output)
 {
     private const int MiB = 1 << 20;
@@ -16,7 +16,7 @@ public sealed class FullDiskTests(ITestOutputHelper output)
     [Theory]
     [InlineData(0)]
     [InlineData(24)]
-    public async Task A_store_filled_through_s3_is_emptied_through_s3_and_takes_bytes_again(int minFreeMiB)
+    public async Task A_store_filled_through_S3_can_be_emptied_through_S3_and_accepts_writes_again(int minFreeMiB)
     {
         using var disk = SmallFileSystem.Mount(sizeMiB: 192);
         await using var bed = await StartAsync(disk, minFreeMiB);
@@ -48,7 +48,7 @@ public sealed class FullDiskTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task A_server_killed_on_a_disk_without_a_free_byte_starts_and_can_be_emptied()
+    public async Task A_server_killed_on_a_full_disk_starts_and_can_be_emptied()
     {
         using var disk = SmallFileSystem.Mount(sizeMiB: 160);
         await using var bed = await StartAsync(disk, minFreeMiB: 0);
@@ -60,7 +60,7 @@ public sealed class FullDiskTests(ITestOutputHelper output)
         for (var round = 0; round < 3; round++)
         {
             await bed.Server.KillAsync(Token);
-            // As after a loss of power, when it is made anew.
+            // The WAL index must be recreated, as after a power loss.
             File.Delete(bed.MetadataPath + "-shm");
             FillBesideTheReserve(disk, bed);
             await bed.RestartAsync(Token);
@@ -78,7 +78,7 @@ public sealed class FullDiskTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Objects_of_metadata_alone_fill_the_disk_and_are_deleted_from_it()
+    public async Task Metadata_only_objects_can_fill_the_disk_and_be_deleted()
     {
         using var disk = SmallFileSystem.Mount(sizeMiB: 96);
         await using var bed = await StartAsync(disk, minFreeMiB: 0);
@@ -101,7 +101,7 @@ public sealed class FullDiskTests(ITestOutputHelper output)
             await Task.WhenAll(some.Select(key => bed.DeleteAsync(key, Token)));
         }
 
-        // What the reserve gave up was taken from outside: only when there is room again for it, bytes are added.
+        // Another writer took the released reserve. Writes are rejected until there is space to recreate it.
         (await bed.TryPutAsync("too-early", 0, Token)).ShouldBeFalse();
         File.Delete(Path.Combine(disk.Path, "filler"));
         await bed.PutWhenSpaceIsFreeAsync("again", MiB, Token);
@@ -112,11 +112,11 @@ public sealed class FullDiskTests(ITestOutputHelper output)
     private static Task<FaultFixture> StartAsync(SmallFileSystem disk, int minFreeMiB)
         => FaultFixture.StartAsync(disk.Path, new Dictionary<string, string?> { ["BLEEPSTORE__STORAGE__MIN_FREE"] = $"{minFreeMiB}MiB" }, Token);
 
-    // The room of a reserve that was given up is for deletes; whoever else writes to the disk comes to its last byte only where it stands.
+    // A released reserve is meant for deletes, so fill the disk completely only while the reserve file exists.
     private static void FillBesideTheReserve(SmallFileSystem disk, FaultFixture bed)
         => disk.Fill(leaveBytes: File.Exists(bed.Reserve) ? 0 : Math.Min(disk.FreeBytes, 64 * MiB));
 
-    // Ever smaller objects, several at once, until not even one byte is taken.
+    // Writes progressively smaller objects concurrently, until even one byte is rejected.
     private static async Task FillAsync(FaultFixture bed)
     {
         foreach (var size in Sizes)

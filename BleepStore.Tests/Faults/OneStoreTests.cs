@@ -4,7 +4,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Faults;
 
-/// <summary>One process holds a store, metadata and bytes belong together, and older metadata never costs bytes.</summary>
+/// <summary>Only one process can open a store, metadata and object data must match, and restoring older metadata never deletes object data.</summary>
 public sealed class OneStoreTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -13,7 +13,7 @@ public sealed class OneStoreTests
     [InlineData("metadata", "objects")]
     [InlineData("metadata", "objects-2")]
     [InlineData("metadata-2", "objects")]
-    public async Task A_second_process_on_a_store_ends_and_names_the_holder(string metadata, string objects)
+    public async Task A_second_process_on_a_store_exits_and_names_the_lock_holder(string metadata, string objects)
     {
         using var directory = new TemporaryDirectory();
         await using var bed = await FaultFixture.StartAsync(directory.Path, new Dictionary<string, string?>(), Token);
@@ -29,7 +29,7 @@ public sealed class OneStoreTests
     }
 
     [Fact]
-    public async Task A_storage_root_of_another_store_is_refused_and_left_as_it_is()
+    public async Task A_storage_root_of_another_store_is_rejected_and_left_unchanged()
     {
         using var one = new TemporaryDirectory();
         using var other = new TemporaryDirectory();
@@ -50,7 +50,7 @@ public sealed class OneStoreTests
     }
 
     [Fact]
-    public async Task Restored_metadata_starts_says_so_and_no_start_after_it_sweeps_what_it_does_not_know()
+    public async Task Restored_metadata_logs_a_mismatch_and_no_later_start_sweeps_unknown_blobs()
     {
         using var directory = new TemporaryDirectory();
         await using var bed = await FaultFixture.StartAsync(directory.Path, new Dictionary<string, string?>(), Token);
@@ -60,7 +60,7 @@ public sealed class OneStoreTests
         var backup = Directory.CreateDirectory(Path.Combine(directory.Path, "backup")).FullName;
         Copy(metadata, backup);
         await bed.RestartAsync(Token);
-        // Of the boot that the backup knows, and of one that it does not.
+        // Write one blob in the boot that the backup knows, and one in a later boot.
         (await bed.Client.PutAsync("new", FaultFixture.BodyOf("new", 300_000), Token)).Expect(System.Net.HttpStatusCode.OK);
         await bed.Server.KillAsync(Token);
         await bed.RestartAsync(Token);

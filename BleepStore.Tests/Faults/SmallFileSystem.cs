@@ -3,7 +3,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Faults;
 
-/// <summary>A file system in memory of a few MiB, to be filled to its last byte.</summary>
+/// <summary>An in-memory file system of a few MiB that tests can fill completely.</summary>
 internal sealed class SmallFileSystem : IDisposable
 {
     private const int Block = 64 * 1024;
@@ -41,7 +41,7 @@ internal sealed class SmallFileSystem : IDisposable
         return mount!;
     }
 
-    /// <summary>Takes room with a file that is no part of the store, down to the last byte or to what is to be left.</summary>
+    /// <summary>Fills the disk with a file outside the store, leaving the requested free space.</summary>
     public void Fill(long leaveBytes = 0)
     {
         using var filler = new FileStream(System.IO.Path.Combine(Path, "filler"), FileMode.Append, FileAccess.Write, FileShare.None, bufferSize: 0);
@@ -55,13 +55,13 @@ internal sealed class SmallFileSystem : IDisposable
         }
         catch (IOException) when (leaveBytes == 0)
         {
-            // The last block did not fit whole.
+            // The last block did not fit completely.
         }
     }
 
     public void Dispose()
     {
-        // Lazily: a child that another test starts at this moment has this process's descriptors until it is a program of its own.
+        // Unmount lazily, because a child process forked by another test holds this process's descriptors until it calls exec.
         Run("umount", "--lazy", Path);
         Directory.Delete(Path, recursive: true);
     }

@@ -2,7 +2,7 @@ using BleepStore.Storage;
 
 namespace BleepStore.Tests.Figures;
 
-/// <summary>A body of any length whose bytes are made as they are read, the same for every reader.</summary>
+/// <summary>A deterministic body of any length that is generated as it is read.</summary>
 internal sealed class GeneratedBody(long length) : ReadOnlyStream
 {
     private long _position;

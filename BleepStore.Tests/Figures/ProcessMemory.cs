@@ -8,10 +8,10 @@ internal static class ProcessMemory
     /// <summary>Bytes resident now.</summary>
     public static long Resident(int processId) => Read(processId, "VmRSS:");
 
-    /// <summary>The most that was ever resident since <see cref="ForgetPeak"/>, or ever.</summary>
+    /// <summary>The peak resident size since <see cref="ForgetPeak"/>, or since the process started.</summary>
     public static long Peak(int processId) => Read(processId, "VmHWM:");
 
-    /// <summary>Begins a new peak at what is resident now.</summary>
+    /// <summary>Resets the peak to the current resident size.</summary>
     public static void ForgetPeak(int processId)
         => File.WriteAllText(string.Create(CultureInfo.InvariantCulture, $"/proc/{processId}/clear_refs"), "5");
 

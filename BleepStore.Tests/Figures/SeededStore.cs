@@ -8,12 +8,12 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Figures;
 
-/// <summary>Makes stores of many rows in little time: by the store's own commands, while no server runs.</summary>
+/// <summary>Fills a store quickly by running metadata commands while the server is stopped.</summary>
 internal static class SeededStore
 {
     private const int Batch = 1000;
 
-    /// <summary>Adds objects <c>key-000000</c> and so on, of one blob each that does not exist, to the bucket of <see cref="CrashClient"/>.</summary>
+    /// <summary>Adds objects named <c>key-000000</c> and so on to the bucket of <see cref="CrashClient"/>. Each references one nonexistent blob.</summary>
     public static async Task AddObjectsAsync(string metadataDirectory, int count, CancellationToken cancellationToken)
     {
         await using var store = Open(metadataDirectory);
@@ -24,7 +24,7 @@ internal static class SeededStore
         }
     }
 
-    /// <summary>Deletes those objects: each leaves one row of garbage.</summary>
+    /// <summary>Deletes those objects. Each leaves one garbage row.</summary>
     public static async Task DeleteObjectsAsync(string metadataDirectory, int count, CancellationToken cancellationToken)
     {
         await using var store = Open(metadataDirectory);
@@ -42,7 +42,7 @@ internal static class SeededStore
         }
     }
 
-    /// <summary>Rows of garbage, counted up to a bound.</summary>
+    /// <summary>Counts garbage rows up to a limit.</summary>
     public static async Task<int> CountGarbageAsync(string metadataDirectory, int bound, CancellationToken cancellationToken)
     {
         await using var store = Open(metadataDirectory);
@@ -67,7 +67,7 @@ internal static class SeededStore
             Size = 10,
             ETag = "0123456789abcdef0123456789abcdef",
             Acl = new AccessControlList(ServerProcess.AccessKey, []),
-            // A boot of its own, which no server's blob has.
+            // Use a separate boot number, so that the IDs cannot collide with a server's blobs.
             Segments = ImmutableArray.Create(new Segment(SegmentKind.Blob, new UInt128(uint.MaxValue, (ulong)number), "local", "", 10, 82)),
         },
         InlineBody = ReadOnlyMemory<byte>.Empty,

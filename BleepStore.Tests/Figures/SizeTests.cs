@@ -10,21 +10,21 @@ using BleepStore.Tests.Processes;
 namespace BleepStore.Tests.Figures;
 
 /// <summary>
-/// What must not grow with the size of things: memory with objects, readiness with garbage, a page with its position. The short forms run always;
-/// the explicit ones (<c>-explicit only</c>, see <c>docs/measure.sh</c>) print the figures that are published.
+/// Memory must not grow with object size, startup time with garbage, or the cost of a page with its position. The short tests always run. The explicit ones
+/// (<c>-explicit only</c>, see <c>docs/measure.sh</c>) print the published measurements.
 /// </summary>
 public sealed class SizeTests(ITestOutputHelper output)
 {
     private const long MiB = 1 << 20;
     private const double PageFactor = 5;
 
-    // A bound of what the collector takes at once.
+    // An upper bound on the garbage collector's batch size.
     private const int MostRowsAtATime = 64;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public Task A_body_of_256_MiB_goes_up_and_down_in_flat_memory() => TransferAsync(256 * MiB, mostAdded: 64 * MiB);
+    public Task A_256_MiB_body_is_uploaded_and_downloaded_in_constant_memory() => TransferAsync(256 * MiB, mostAdded: 64 * MiB);
 
     [Fact(Explicit = true)]
     public Task Figures_of_a_body_of_5_GiB() => TransferAsync(5 * 1024 * MiB, mostAdded: 64 * MiB);
@@ -67,7 +67,7 @@ public sealed class SizeTests(ITestOutputHelper output)
         await SeededStore.AddObjectsAsync(metadata, entries, Token);
         await SeededStore.DeleteObjectsAsync(metadata, entries, Token);
 
-        // It dies while it collects, at the latest near the end: a server that is ready only when the garbage is gone never is.
+        // The server crashes before garbage collection finishes, so it would never become ready if readiness waited for that.
         var nearTheEnd = string.Create(CultureInfo.InvariantCulture, $"collect.deleted:{entries / MostRowsAtATime}");
         bed.Server.Relaunch(options => options with { Environment = new Dictionary<string, string?>(options.Environment) { [ProcessCrashPoints.Variable] = nearTheEnd } });
         await bed.Server.WaitUntilReadyAsync(Token);

@@ -6,13 +6,13 @@ using BleepStore.Tests.Bodies;
 
 namespace BleepStore.Tests.Forms;
 
-/// <summary>The parser of form bodies: the same parts, however the bytes arrive and whatever they look like.</summary>
+/// <summary>The form body parser returns the same parts regardless of chunking and content.</summary>
 public sealed class MultipartBodyTests
 {
     private const string Boundary = "xyz";
 
     [Fact]
-    public async Task Parts_are_the_same_however_their_bytes_arrive()
+    public async Task Parts_are_the_same_regardless_of_chunking()
     {
         var random = new Random(7);
         for (var round = 0; round < 200; round++)
@@ -45,7 +45,7 @@ public sealed class MultipartBodyTests
     }
 
     [Fact]
-    public async Task A_part_that_nobody_reads_is_passed_over()
+    public async Task An_unread_part_is_skipped()
     {
         using var framing = new PlainFraming(new MemoryStream(Encoding.ASCII.GetBytes(
             $"--{Boundary}\r\nContent-Disposition: form-data; name=\"a\"\r\n\r\n{new string('a', 200_000)}\r\n--{Boundary}  \r\ncontent-disposition:form-data;name=b;filename=c\r\n\r\n1\r\n--{Boundary}--")));
@@ -65,7 +65,7 @@ public sealed class MultipartBodyTests
     [InlineData("form-data; name=\"a\\\"b\"; filename=\"c;d=e\"", "a\"b", "c;d=e")]
     [InlineData("form-data; name=\"a\"; filename=\"x\"; filename*=UTF-8''%C3%BC%20b", "a", "ü b")]
     [InlineData("form-data; name=\"ü\"", "ü", null)]
-    public void A_head_names_field_and_file(string disposition, string name, string? fileName)
+    public void Part_headers_provide_the_field_name_and_file_name(string disposition, string name, string? fileName)
         => FormPartHeaders.Parse(Encoding.UTF8.GetBytes($"Content-Type: a/b\r\nContent-Disposition: {disposition}")).ShouldBe(new FormPartHeaders(name, fileName));
 
     [Theory]
@@ -75,15 +75,15 @@ public sealed class MultipartBodyTests
     [InlineData("form-data; name")]
     [InlineData("form-data; filename=\"a\"")]
     [InlineData("form-data, name=a")]
-    public void A_head_without_a_clear_name_is_refused(string disposition)
+    public void Part_headers_without_an_unambiguous_name_are_rejected(string disposition)
         => Should.Throw<S3Exception>(() => FormPartHeaders.Parse(Encoding.UTF8.GetBytes("Content-Disposition: " + disposition))).Error.Code.ShouldBe("MalformedPOSTRequest");
 
     [Fact]
-    public void A_head_that_is_no_text_is_refused()
+    public void Part_headers_that_are_not_valid_text_are_rejected()
         => Should.Throw<S3Exception>(() => FormPartHeaders.Parse([.. "Content-Disposition: form-data; name="u8, 0xFF])).Error.Code.ShouldBe("MalformedPOSTRequest");
 
     [Fact]
-    public async Task A_head_without_an_end_is_refused_before_it_fills_memory()
+    public async Task Unterminated_part_headers_are_rejected_before_they_exhaust_memory()
     {
         using var framing = new PlainFraming(new MemoryStream(Encoding.ASCII.GetBytes($"--{Boundary}\r\n{new string('a', 100_000)}")));
         var body = new MultipartBody(framing, Boundary);
@@ -91,7 +91,7 @@ public sealed class MultipartBodyTests
         body.Consumed.ShouldBeLessThan(100);
     }
 
-    // Mostly pieces of what a delimiter is made of.
+    // Mostly fragments of the boundary delimiter.
     private static byte[] RandomValue(Random random)
     {
         string[] pieces = ["\r", "\n", "\r\n", "\r\n-", "\r\n--", "\r\n--x", "\r\n--xy", "--xyz", "-", "xyz", "a"];

@@ -146,7 +146,7 @@ internal sealed class BucketSteps(FuzzWorld world)
             : world.Denied("GetBucketVersioning", request, caller);
     }
 
-    /// <summary>Any operation on a bucket that is not there, whoever asks.</summary>
+    /// <summary>Any operation on a nonexistent bucket, by any caller.</summary>
     public FuzzStep AbsentBucket()
     {
         var method = world.Pick(["GET", "HEAD", "DELETE"]);

@@ -4,13 +4,13 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Fuzz;
 
-/// <summary>Signs and sends steps in every way there is, and spoils some signatures.</summary>
+/// <summary>Signs and sends steps with every signing method, and corrupts some signatures.</summary>
 internal sealed class FuzzSender(S3TestHost host, Random random)
 {
-    /// <summary>Sometimes the same request with a signature that must not be believed.</summary>
+    /// <summary>Occasionally gives the request an invalid signature.</summary>
     public FuzzStep Spoil(FuzzStep step)
     {
-        // What is wrong before a signature is looked at is refused for that.
+        // Errors that are detected before the signature check take precedence.
         if (step.Caller is not { } caller || step.Status is 0 or 501 || step.Code == "KeyTooLongError" || random.Next(40) != 0)
         {
             return step;

@@ -4,21 +4,21 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Fuzz;
 
-/// <summary>A request, and what the model says of its answer.</summary>
+/// <summary>A request and the response that the model predicts.</summary>
 /// <param name="Operation">AWS name of the operation.</param>
 /// <param name="Request">Unsigned.</param>
-/// <param name="Caller">Who sends it; null for nobody.</param>
-/// <param name="Status">The status to come; 0 where nothing is predicted but that the server does not fail.</param>
-/// <param name="Code">The error code to come; null for a success.</param>
+/// <param name="Caller">The caller, or null for an anonymous request.</param>
+/// <param name="Status">The expected status, or 0 if the only expectation is that the server does not fail.</param>
+/// <param name="Code">The expected error code, or null for success.</param>
 internal sealed record FuzzStep(string Operation, TestRequest Request, Credential? Caller, int Status, string? Code = null)
 {
-    /// <summary>What else is wrong with an answer of the right status, and what a success changes in the model; null for nothing.</summary>
+    /// <summary>Optionally checks a response that has the expected status, and updates the model on success.</summary>
     public Func<RawResponse, string?> Check { get; init; } = _ => null;
 
-    /// <summary>The difference between answer and model; null when there is none.</summary>
+    /// <summary>Returns the difference between the response and the model, or null if they match.</summary>
     public string? FindDifference(RawResponse response)
     {
-        // 501 and 507 are refusals by design.
+        // 501 and 507 are intentional rejections.
         if (response.Status is >= 500 and not (501 or 507))
         {
             return "the server failed";

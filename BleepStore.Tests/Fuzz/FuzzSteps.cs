@@ -64,7 +64,7 @@ internal sealed class FuzzSteps
         }
     }
 
-    /// <summary>Everything that listings tell, bucket after bucket.</summary>
+    /// <summary>Returns steps that list the contents of every bucket.</summary>
     public IEnumerable<FuzzStep> CompareAll()
     {
         foreach (var bucket in _world.Model.Buckets.Values)

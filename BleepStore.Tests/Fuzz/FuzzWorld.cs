@@ -6,7 +6,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Fuzz;
 
-/// <summary>The model and the dice: what the steps of all kinds choose from.</summary>
+/// <summary>The model and the random generator that all steps share.</summary>
 internal sealed class FuzzWorld(S3Model model, Random random, string host)
 {
     private static readonly string[] s_keys =
@@ -18,7 +18,7 @@ internal sealed class FuzzWorld(S3Model model, Random random, string host)
 
     public Random Random => random;
 
-    /// <summary>An owner of buckets, or somebody without rights.</summary>
+    /// <summary>Picks a bucket owner or a caller without permissions.</summary>
     public Credential? PickCaller() => random.Next(12) switch
     {
         0 => null,
@@ -26,7 +26,7 @@ internal sealed class FuzzWorld(S3Model model, Random random, string host)
         _ => S3TestHost.Alice,
     };
 
-    /// <summary>A bucket that is there, and who asks: mostly its owner.</summary>
+    /// <summary>Picks an existing bucket and a caller, usually its owner.</summary>
     public (ModelBucket Bucket, Credential? Caller) PickBucket()
     {
         var bucket = Pick([.. model.Buckets.Values]);
@@ -37,7 +37,7 @@ internal sealed class FuzzWorld(S3Model model, Random random, string host)
 
     public string PickKey() => Pick(s_keys);
 
-    /// <summary>A key of the bucket, mostly one that is there.</summary>
+    /// <summary>Picks a key in the bucket, usually an existing one.</summary>
     public string PickKey(ModelBucket bucket) => bucket.Keys.Count > 0 && random.Next(5) != 0 ? Pick([.. bucket.Keys.Keys]) : PickKey();
 
     public T Pick<T>(IReadOnlyList<T> values) => values[random.Next(values.Count)];
@@ -48,7 +48,7 @@ internal sealed class FuzzWorld(S3Model model, Random random, string host)
 
     public byte[] NewContent()
     {
-        // Around the size to which bodies are kept beside the metadata, and some larger.
+        // Sizes around the inline storage threshold, and some larger ones.
         var bytes = new byte[random.Next(8) switch { 0 => 0, 1 => random.Next(4090, 4102), 2 => random.Next(60_000, 140_000), _ => random.Next(1, 300) }];
         random.NextBytes(bytes);
         return bytes;
@@ -72,7 +72,7 @@ internal sealed class FuzzWorld(S3Model model, Random random, string host)
 
     public static bool MayWrite(Credential? caller, ModelBucket bucket) => IsOwner(caller, bucket) || bucket.Acl == "public-read-write";
 
-    /// <summary>Who may write by the bucket's list alone replaces and deletes nobody else's objects.</summary>
+    /// <summary>A caller with write access only through the bucket ACL cannot overwrite or delete other accounts' objects.</summary>
     public static bool MayWrite(Credential? caller, ModelBucket bucket, string key)
         => MayWrite(caller, bucket) && (IsOwner(caller, bucket) || bucket.Current(key) is not { } current || current.Owner == (caller?.AccountId ?? ""));
 
@@ -87,7 +87,7 @@ internal sealed class FuzzWorld(S3Model model, Random random, string host)
 
     public static string Text(IEnumerable<string> values) => string.Join(" | ", values);
 
-    /// <summary>What differs, in words; null when nothing does.</summary>
+    /// <summary>Describes the difference, or returns null if there is none.</summary>
     public static string? Compare(string what, string? expected, string? actual) => expected == actual ? null : $"{what}: {expected} was predicted, {actual} came";
 
     public static byte[] Utf8(string text) => Encoding.UTF8.GetBytes(text);

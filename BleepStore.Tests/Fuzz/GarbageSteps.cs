@@ -5,8 +5,8 @@ using BleepStore.Tests.Api;
 namespace BleepStore.Tests.Fuzz;
 
 /// <summary>
-/// Requests of every operation that there is, made from its definition and filled with values that fit or do not, on a bucket of their own: nothing
-/// is predicted of them but that the server stands.
+/// Generates requests for every operation from its definition, with valid and invalid values, on a separate bucket. The only expectation is that the server
+/// does not fail.
 /// </summary>
 internal sealed class GarbageSteps(FuzzWorld world)
 {
@@ -27,7 +27,7 @@ internal sealed class GarbageSteps(FuzzWorld world)
 
     private int _next;
 
-    /// <summary>A request of the next operation, so that each has its turn.</summary>
+    /// <summary>Returns a request for the next operation, in round-robin order.</summary>
     public FuzzStep Any()
     {
         var definition = S3Operations.All[_next++ % S3Operations.All.Length].Definition;
@@ -46,7 +46,7 @@ internal sealed class GarbageSteps(FuzzWorld world)
 
         foreach (var name in Some(definition.OptionalHeaders).Select(name => name.Replace("*", "any", StringComparison.Ordinal)).Distinct(StringComparer.OrdinalIgnoreCase))
         {
-            // Named wrongly, an owner is all that is ever looked at.
+            // A wrong expected owner would reject the request before anything else is checked.
             request.Set(name, name.EndsWith("-expected-bucket-owner", StringComparison.Ordinal) && world.Chance(90) ? S3TestHost.Alice.AccountId : Value());
         }
 
@@ -76,7 +76,7 @@ internal sealed class GarbageSteps(FuzzWorld world)
 
     private string Value() => world.Pick(s_values);
 
-    /// <summary>A document with the right root and whatever within, deep or empty.</summary>
+    /// <summary>Returns a document with the correct root element and random content, which may be deeply nested or empty.</summary>
     private string Document(string root)
     {
         if (world.Chance(20))

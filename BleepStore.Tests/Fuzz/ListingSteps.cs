@@ -3,14 +3,14 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Fuzz;
 
-/// <summary>Steps that list a bucket, with a listing of our own beside the server's.</summary>
+/// <summary>Steps that list a bucket and compare the result with the model's listing.</summary>
 internal sealed class ListingSteps(FuzzWorld world)
 {
     public FuzzStep ListObjects() => List("ListObjects", "", "marker");
 
     public FuzzStep ListObjectsV2() => List("ListObjectsV2", "list-type=2&", "start-after");
 
-    /// <summary>All versions in one page; ids that a quiet batch did not tell are learned here.</summary>
+    /// <summary>Lists all versions in one page, and learns the IDs that a quiet batch delete did not return.</summary>
     public FuzzStep ListObjectVersions() => ListVersions(world.PickBucket().Bucket);
 
     /// <summary>All versions of that bucket.</summary>
@@ -88,7 +88,7 @@ internal sealed class ListingSteps(FuzzWorld world)
     private static string KeyOf(System.Xml.Linq.XElement contents)
         => contents.Elements().First(child => child.Name.LocalName == "Key").Value + " " + contents.Elements().First(child => child.Name.LocalName == "ETag").Value.Trim('"');
 
-    /// <summary>What a page has to hold, reckoned key after key.</summary>
+    /// <summary>Computes the expected page, one key at a time.</summary>
     private static (IReadOnlyList<string> Keys, IReadOnlyList<string> Prefixes, bool IsTruncated) Page(
         ModelBucket bucket, string prefix, string delimiter, string start, int limit)
     {
@@ -104,7 +104,7 @@ internal sealed class ListingSteps(FuzzWorld world)
             var end = delimiter.Length == 0 ? -1 : key.IndexOf(delimiter, prefix.Length, StringComparison.Ordinal);
             var rolled = end < 0 ? null : key[..(end + delimiter.Length)];
 
-            // A prefix that the page before ended with is not listed again, nor is what it stands for.
+            // A common prefix that ended the previous page is not listed again, and neither are its keys.
             if (rolled is not null && (prefixes.Contains(rolled) || Utf8Comparer.Instance.Compare(rolled, start) <= 0))
             {
                 continue;

@@ -50,7 +50,7 @@ internal sealed class ObjectSteps(FuzzWorld world)
         }
 
         var source = from.Current(sourceKey);
-        // Tags are copied along, and no list gives the right to read them.
+        // Tags are copied too, and no ACL grants permission to read them.
         var mayCopy = source is null ? FuzzWorld.MayList(caller, from)
             : FuzzWorld.MayRead(caller, source) && (source.Tags.Count == 0 || FuzzWorld.IsOwner(caller, from) || caller?.AccountId == source.Owner);
         if (!mayCopy)
@@ -142,7 +142,7 @@ internal sealed class ObjectSteps(FuzzWorld world)
         {
             Check = response =>
             {
-                // A quiet batch does not tell the ids of its markers: they are looked up when versions are compared.
+                // A quiet batch delete does not return marker IDs. They are looked up when versions are compared.
                 var deleted = response.Xml.Elements().Where(element => element.Name.LocalName == "Deleted").ToList();
                 foreach (var key in keys)
                 {
@@ -155,7 +155,7 @@ internal sealed class ObjectSteps(FuzzWorld world)
         };
     }
 
-    /// <summary>The id that a write got: given by the server where versions are on, else null.</summary>
+    /// <summary>Returns the version ID of a write: assigned by the server if versioning is enabled, otherwise null.</summary>
     public static string NewId(ModelBucket bucket, RawResponse response)
         => bucket.Versioning == "Enabled" ? response.Header("x-amz-version-id") ?? "missing" : ModelVersion.Null;
 
@@ -185,7 +185,7 @@ internal sealed class ObjectSteps(FuzzWorld world)
         return isMarker == false ? "no marker was left" : null;
     }
 
-    /// <summary>Gives the object type, metadata, tags and list, and the model the same.</summary>
+    /// <summary>Sets the content type, metadata, tags and ACL on both the request and the model.</summary>
     private ModelVersion Describe(TestRequest request, ModelVersion version)
     {
         if (world.Chance(50))
@@ -216,7 +216,7 @@ internal sealed class ObjectSteps(FuzzWorld world)
         return version;
     }
 
-    /// <summary>Makes some requests ones that have to be refused, without any effect.</summary>
+    /// <summary>Makes some requests invalid, so that they must be rejected without any effect.</summary>
     private (int Status, string Code)? Broken(TestRequest request, ModelBucket bucket, string key, bool isSigned)
     {
         switch (world.Random.Next(30))

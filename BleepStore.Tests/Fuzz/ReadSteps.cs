@@ -4,7 +4,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Fuzz;
 
-/// <summary>Steps that read objects, their tags and lists, and that set those.</summary>
+/// <summary>Steps that read objects, and that read and set their tags and ACLs.</summary>
 internal sealed class ReadSteps(FuzzWorld world)
 {
     public FuzzStep GetObject() => Read("GetObject", "GET");
@@ -57,7 +57,7 @@ internal sealed class ReadSteps(FuzzWorld world)
             };
     }
 
-    /// <summary>A key whose newest version, if there is one, is of the bucket's owner.</summary>
+    /// <summary>Picks a key whose latest version, if any, belongs to the bucket owner.</summary>
     private (ModelBucket Bucket, string Key) PickOwned()
     {
         while (true)
@@ -88,7 +88,7 @@ internal sealed class ReadSteps(FuzzWorld world)
             : new FuzzStep(operation, request, caller, status) { Check = response => check(version, response) };
     }
 
-    /// <summary>A key is absent where it has no version; a delete marker has no tags, and no list that could be set.</summary>
+    /// <summary>A key without versions is absent. A delete marker has no tags or ACL.</summary>
     private FuzzStep Missing(string operation, TestRequest request, Credential? caller, ModelBucket bucket, string key)
         => bucket.Keys.ContainsKey(key) && operation != "GetObjectAcl" ? world.Refused(operation, request, caller, 405, "MethodNotAllowed") : world.Refused(operation, request, caller, 404, "NoSuchKey");
 

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace BleepStore.Tests.Fuzz;
 
-/// <summary>What S3 holds, as the fuzzer believes: plain collections that no code of the server had a part in.</summary>
+/// <summary>The expected S3 state, in plain collections that share no code with the server.</summary>
 internal sealed class S3Model
 {
     public SortedDictionary<string, ModelBucket> Buckets { get; } = new(StringComparer.Ordinal);
@@ -16,13 +16,13 @@ internal sealed class ModelBucket(string name, string owner)
     /// <summary>Account id of the owner.</summary>
     public string Owner { get; } = owner;
 
-    /// <summary>The canned list it has.</summary>
+    /// <summary>The canned ACL.</summary>
     public string Acl { get; set; } = "private";
 
     /// <summary>Empty, Enabled or Suspended.</summary>
     public string Versioning { get; set; } = "";
 
-    /// <summary>Versions of each key, newest first; a key without versions is not there.</summary>
+    /// <summary>The versions of each key, newest first. Keys without versions are omitted.</summary>
     public SortedDictionary<string, List<ModelVersion>> Keys { get; } = new(Utf8Comparer.Instance);
 
     public Dictionary<string, ModelUpload> Uploads { get; } = new(StringComparer.Ordinal);
@@ -31,10 +31,10 @@ internal sealed class ModelBucket(string name, string owner)
 
     public ModelVersion? Version(string key, string id) => Keys.TryGetValue(key, out var versions) ? versions.Find(version => version.Id == id) : null;
 
-    /// <summary>The versions of a key whose ids the server has told.</summary>
+    /// <summary>Returns the versions of a key whose IDs are known.</summary>
     public IReadOnlyList<ModelVersion> Told(string key) => Keys.TryGetValue(key, out var versions) ? versions.FindAll(version => !version.IsUntold) : [];
 
-    /// <summary>Makes it the newest version; one of the same id, which only null can be, gives way.</summary>
+    /// <summary>Adds the latest version. It replaces a version with the same ID, which can only be the null version.</summary>
     public void Add(string key, ModelVersion version)
     {
         if (!Keys.TryGetValue(key, out var versions))
@@ -56,15 +56,15 @@ internal sealed class ModelBucket(string name, string owner)
 }
 
 /// <summary>A version of an object, or a delete marker.</summary>
-/// <param name="Id">Its version id; null for what was put without versions.</param>
-/// <param name="Owner">Account id of who put it.</param>
+/// <param name="Id">The version ID, or null if it was written without versioning.</param>
+/// <param name="Owner">The account ID of the writer.</param>
 /// <param name="Content">Its bytes.</param>
 /// <param name="ETag">Without quotes.</param>
 internal sealed record ModelVersion(string Id, string Owner, byte[] Content, string ETag)
 {
     public const string Null = "null";
 
-    /// <summary>True while its id is not known: a quiet batch does not tell the ids of its markers.</summary>
+    /// <summary>True while the ID is unknown, because a quiet batch delete does not return marker IDs.</summary>
     public bool IsUntold => Id.StartsWith('?');
 
     public bool IsMarker { get; init; }

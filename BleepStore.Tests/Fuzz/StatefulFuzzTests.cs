@@ -7,9 +7,9 @@ using BleepStore.Tests.Http;
 namespace BleepStore.Tests.Fuzz;
 
 /// <summary>
-/// Random sequences of requests, valid and broken, of every operation, beside a model of S3: statuses, error codes, bodies and listings are the
-/// model's, and nothing makes the server fail or hang. <c>BLEEPSTORE_FUZZ_SEED</c> repeats a run, <c>BLEEPSTORE_FUZZ_REQUESTS</c> sets how many
-/// requests, <c>BLEEPSTORE_LONG=1</c> makes them a hundred thousand.
+/// Runs random sequences of valid and invalid requests for every operation against a model of S3. Statuses, error codes, bodies and listings must match the
+/// model, and the server must not fail or hang. <c>BLEEPSTORE_FUZZ_SEED</c> repeats a run, <c>BLEEPSTORE_FUZZ_REQUESTS</c> sets the number of requests, and
+/// <c>BLEEPSTORE_LONG=1</c> raises it to 100,000.
 /// </summary>
 [Slow]
 public sealed class StatefulFuzzTests(ITestOutputHelper output)
@@ -19,10 +19,10 @@ public sealed class StatefulFuzzTests(ITestOutputHelper output)
     private const int CompareEvery = 250;
 
     [Fact]
-    public Task Random_requests_have_the_effect_of_the_model_in_memory() => RunAsync(TestEngines.Memory, 0);
+    public Task Random_requests_match_the_model_in_memory() => RunAsync(TestEngines.Memory, 0);
 
     [Fact]
-    public Task Random_requests_have_the_effect_of_the_model_on_disk() => RunAsync(TestEngines.Durable, 1);
+    public Task Random_requests_match_the_model_on_disk() => RunAsync(TestEngines.Durable, 1);
 
     private async Task RunAsync(TestEngines engines, int seedOffset)
     {
@@ -57,7 +57,7 @@ public sealed class StatefulFuzzTests(ITestOutputHelper output)
 
         output.WriteLine(string.Join('\n', outcomes.Select(pair => $"{pair.Value,7} {pair.Key}")));
 
-        // A run that never got anywhere would prove nothing: every operation was asked for, and those of the model have succeeded.
+        // Guard against a vacuous run: every operation was requested, and every modeled operation succeeded.
         S3Operations.All.Select(route => route.Definition.Name).Where(name => !outcomes.Keys.Any(key => key.StartsWith(name + ' ', StringComparison.Ordinal))).ShouldBeEmpty();
         outcomes.Keys.Count(key => key[^3] == '2').ShouldBeGreaterThan(20);
     }

@@ -6,7 +6,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Fuzz;
 
-/// <summary>Steps on multipart uploads. Parts are small, so that a list of two is always refused for its first.</summary>
+/// <summary>Multipart upload steps. Parts are small, so completing with two parts is always rejected because the first is too small.</summary>
 internal sealed class UploadSteps(FuzzWorld world)
 {
     public FuzzStep CreateMultipartUpload()
@@ -188,7 +188,7 @@ internal sealed class UploadSteps(FuzzWorld world)
         }
     }
 
-    /// <summary>An upload that is open, or in some cases none.</summary>
+    /// <summary>Picks an open upload, or occasionally a nonexistent one.</summary>
     private (ModelBucket Bucket, ModelUpload Upload, Credential? Caller) PickUpload()
     {
         var (bucket, caller) = world.PickBucket();
@@ -200,7 +200,7 @@ internal sealed class UploadSteps(FuzzWorld world)
 
     private static bool IsOpen(ModelBucket bucket, ModelUpload upload) => bucket.Uploads.ContainsKey(upload.Id);
 
-    // Who may write to the bucket may not touch the uploads of others.
+    // Write access to the bucket does not grant access to other callers' uploads.
     private static bool MayUse(Credential? caller, ModelBucket bucket, ModelUpload upload)
         => FuzzWorld.MayWrite(caller, bucket)
             && (!IsOpen(bucket, upload) || FuzzWorld.IsOwner(caller, bucket) || caller?.AccountId == upload.Owner);

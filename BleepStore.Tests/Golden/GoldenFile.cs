@@ -2,16 +2,16 @@ using BleepStore.Tests.Repository;
 
 namespace BleepStore.Tests.Golden;
 
-/// <summary>Compares text with a file of the repository. <c>UPDATE_GOLDEN=1</c> rewrites the file instead; CI refuses that.</summary>
+/// <summary>Compares text with a file in the repository. <c>UPDATE_GOLDEN=1</c> rewrites the file instead, except in CI, where it is rejected.</summary>
 internal static class GoldenFile
 {
-    /// <summary>Fails where the text is not that of the golden file.</summary>
+    /// <summary>Fails if the text differs from the golden file.</summary>
     /// <param name="name">Path below BleepStore.Tests/Golden.</param>
-    /// <param name="actual">What the code says now.</param>
+    /// <param name="actual">The actual output.</param>
     public static void ShouldMatch(string name, string actual)
         => ShouldMatchAt(RepositoryFiles.Absolute(Path.Combine("BleepStore.Tests", "Golden", name)), actual);
 
-    /// <summary>Compares with a file anywhere.</summary>
+    /// <summary>Compares with a file at any path.</summary>
     public static void ShouldMatchAt(string path, string actual)
     {
         var expected = File.Exists(path) ? File.ReadAllText(path) : "";

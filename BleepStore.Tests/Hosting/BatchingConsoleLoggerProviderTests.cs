@@ -6,13 +6,13 @@ using Microsoft.Extensions.Logging.Console;
 
 namespace BleepStore.Tests.Hosting;
 
-/// <summary>The console log gathers lines, and loses none for it.</summary>
+/// <summary>The console logger batches lines without losing any.</summary>
 public sealed class BatchingConsoleLoggerProviderTests
 {
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Lines_of_many_threads_all_arrive_whole_and_each_threads_in_order()
+    public async Task Lines_from_many_threads_arrive_intact_and_in_order_per_thread()
     {
         using var output = new MemoryStream();
         using (var lines = new BatchingConsoleLoggerProvider(new PlainFormatter(), output))
@@ -36,7 +36,7 @@ public sealed class BatchingConsoleLoggerProviderTests
     }
 
     [Fact]
-    public async Task A_warning_is_written_without_waiting_for_the_end()
+    public async Task A_warning_is_written_without_waiting_for_shutdown()
     {
         using var output = new GatedStream();
         using var lines = new BatchingConsoleLoggerProvider(new PlainFormatter(), output);
@@ -46,7 +46,7 @@ public sealed class BatchingConsoleLoggerProviderTests
     }
 
     [Fact]
-    public async Task Who_logs_faster_than_the_reader_reads_waits_and_loses_nothing()
+    public async Task A_slow_reader_blocks_the_logger_and_no_line_is_lost()
     {
         const int count = 3000;
         using var output = new GatedStream();
@@ -62,7 +62,7 @@ public sealed class BatchingConsoleLoggerProviderTests
         }, Cancellation);
         await output.FirstWrite.WaitAsync(TestTimeout.Limit, Cancellation);
 
-        // The write that does not end, and one batch that is full.
+        // One blocked write plus one full batch.
         logging.IsCompleted.ShouldBeFalse();
         output.Open();
         await logging.WaitAsync(TestTimeout.Limit, Cancellation);
@@ -71,7 +71,7 @@ public sealed class BatchingConsoleLoggerProviderTests
     }
 
     [Fact]
-    public async Task An_end_does_not_wait_for_a_reader_that_stands_still()
+    public async Task Shutdown_does_not_wait_for_a_stalled_reader()
     {
         using var output = new GatedStream();
         using var lines = new BatchingConsoleLoggerProvider(new PlainFormatter(), output);
@@ -103,7 +103,7 @@ public sealed class BatchingConsoleLoggerProviderTests
         }
     }
 
-    /// <summary>A pipe whose reader has yet to come.</summary>
+    /// <summary>A pipe that blocks until its reader starts.</summary>
     private sealed class GatedStream : MemoryStream
     {
         private readonly ManualResetEventSlim _gate = new();

@@ -14,7 +14,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace BleepStore.Tests.Hosting;
 
-/// <summary>How the process behaves on its sockets: addresses, encryption, headers, and an orderly end.</summary>
+/// <summary>Tests the server's listeners: addresses, TLS, headers and graceful shutdown.</summary>
 public sealed class BleepStoreServerTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -22,7 +22,7 @@ public sealed class BleepStoreServerTests
     [Theory]
     [InlineData("server.port", "server.host")]
     [InlineData("server.admin_port", "server.admin_host")]
-    public async Task A_taken_port_stops_the_start_and_names_key_and_port(string key, string hostKey)
+    public async Task A_port_in_use_fails_startup_and_names_the_setting_and_port(string key, string hostKey)
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
@@ -34,7 +34,7 @@ public sealed class BleepStoreServerTests
     }
 
     [Fact]
-    public async Task An_address_of_another_machine_stops_the_start()
+    public async Task A_nonlocal_address_fails_startup()
     {
         var refusal = await Should.ThrowAsync<StartException>(
             () => TestServer.StartAsync(options => options.Set("server.host", "192.0.2.1").Set("auth.secret_key", "something-else")));
@@ -47,7 +47,7 @@ public sealed class BleepStoreServerTests
     [InlineData("0.0.0.0")]
     [InlineData("localhost")]
     [InlineData("::1")]
-    public async Task The_server_can_be_reached_at_the_url_it_names(string host)
+    public async Task The_server_is_reachable_at_the_URL_it_reports(string host)
     {
         await using var server = await TestServer.StartAsync(options => options.Set("server.host", host).Set("auth.secret_key", "another-secret"));
         await server.Client.ListBucketsAsync(Token);
@@ -62,7 +62,7 @@ public sealed class BleepStoreServerTests
     }
 
     [Fact]
-    public async Task Answers_name_BleepStore_and_nothing_else()
+    public async Task Responses_identify_the_server_only_as_BleepStore()
     {
         await using var server = await TestServer.StartAsync();
         using var client = server.CreateHttpClient();
@@ -84,7 +84,7 @@ public sealed class BleepStoreServerTests
     }
 
     [Fact]
-    public async Task Header_values_beyond_ASCII_come_back_as_they_were_sent()
+    public async Task Non_ASCII_header_values_are_returned_unchanged()
     {
         await using var server = await TestServer.StartAsync();
         await server.Client.PutBucketAsync("bucket", Token);
@@ -99,7 +99,7 @@ public sealed class BleepStoreServerTests
     }
 
     [Fact]
-    public async Task A_header_section_beyond_the_limit_is_refused_and_the_server_lives()
+    public async Task Oversized_headers_are_rejected_and_the_server_keeps_running()
     {
         await using var server = await TestServer.StartAsync();
         var request = new TestRequest("GET", "/", server.Endpoint.Authority).With("x-long", new string('a', 100_000));
@@ -129,7 +129,7 @@ public sealed class BleepStoreServerTests
     }
 
     [Fact]
-    public async Task Certificate_files_that_cannot_be_used_stop_the_start()
+    public async Task Unusable_certificate_files_fail_startup()
     {
         using var directory = new CertificateDirectory();
         var refusal = await Should.ThrowAsync<ConfigurationException>(
@@ -138,7 +138,7 @@ public sealed class BleepStoreServerTests
     }
 
     [Fact]
-    public async Task A_drain_lets_requests_end_refuses_new_ones_and_then_closes()
+    public async Task A_drain_finishes_active_requests_rejects_new_ones_and_then_closes()
     {
         await using var server = await TestServer.StartAsync(options => options.Set("server.shutdown_timeout", "60s"));
         await server.Client.PutBucketAsync("bucket", Token);
@@ -146,7 +146,7 @@ public sealed class BleepStoreServerTests
         drain.IsReady.ShouldBeTrue();
         await UntilAsync(() => drain.InFlight == 0, "the request before to be over");
 
-        // A request that is under way: its body is announced, and its end is still to come.
+        // Start a request whose body is still incomplete.
         var put = new TestRequest("PUT", "/bucket/slow", server.Endpoint.Authority).With("x-amz-content-sha256", "UNSIGNED-PAYLOAD").WithBody("0123456789");
         new TestSigner(server.AccessKey, server.SecretKey).SignHeader(put, TimeProvider.System.GetUtcNow(), "UNSIGNED-PAYLOAD");
         var bytes = put.ToBytes();
@@ -186,7 +186,7 @@ public sealed class BleepStoreServerTests
     }
 
     [Fact]
-    public async Task A_failure_for_good_in_the_background_stops_the_server_instead_of_leaving_half_of_it()
+    public async Task A_permanent_background_failure_stops_the_whole_server()
     {
         var failure = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var server = await TestServer.StartAsync(
@@ -197,7 +197,7 @@ public sealed class BleepStoreServerTests
     }
 
     [Fact]
-    public async Task The_ready_file_tells_process_and_addresses()
+    public async Task The_ready_file_contains_the_process_ID_and_addresses()
     {
         var directory = Directory.CreateTempSubdirectory("bleepstore-ready-");
         try
@@ -216,7 +216,7 @@ public sealed class BleepStoreServerTests
     }
 
     [Fact]
-    public async Task A_ready_file_that_cannot_be_written_is_one_line()
+    public async Task An_unwritable_ready_file_causes_a_one_line_error()
     {
         var refusal = await Should.ThrowAsync<StartException>(() => ReadyFile.WriteAsync("/nowhere/ready.json", new Uri("http://127.0.0.1:1"), admin: null, Token));
         refusal.ExitCode.ShouldBe(ExitCodes.Usage);
@@ -233,7 +233,7 @@ public sealed class BleepStoreServerTests
         }
         catch (IOException)
         {
-            // The server may refuse before it has read everything; its answer counts.
+            // The server may reject the request before reading all of it. Only the response matters.
         }
 
         return await ReadAsync(socket.GetStream());
@@ -290,7 +290,7 @@ public sealed class BleepStoreServerTests
     }
 }
 
-/// <summary>Reads an answer whatever its status.</summary>
+/// <summary>Reads a response regardless of its status.</summary>
 internal static class HttpClientExtensions
 {
     public static async Task<string> GetStringOrError(this HttpClient client, string path, CancellationToken cancellationToken)

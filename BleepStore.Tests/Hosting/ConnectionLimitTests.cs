@@ -82,7 +82,7 @@ public sealed class ConnectionLimitTests
     }
 
     [Fact]
-    public void A_connection_has_no_more_requests_under_way_than_are_counted_for_it()
+    public void A_connection_cannot_exceed_its_budget_of_concurrent_requests()
     {
         var kestrel = new KestrelServerOptions();
         S3Kestrel.Configure(kestrel);

@@ -2,7 +2,7 @@ using BleepStore.Api.Server.Hosting;
 
 namespace BleepStore.Tests.Hosting;
 
-/// <summary>Connections leave descriptors for everything else.</summary>
+/// <summary>The connection limit leaves file descriptors for other uses.</summary>
 public sealed class DescriptorLimitTests
 {
     [Theory]
@@ -11,11 +11,11 @@ public sealed class DescriptorLimitTests
     [InlineData("1024", 1, 96L)]
     [InlineData("256", 1, 16L)]
     [InlineData("unlimited", 1, null)]
-    public void The_limit_of_open_files_bounds_connections_by_the_requests_they_carry(string soft, int requestsEach, long? connections)
+    public void The_open_file_limit_bounds_connections_by_their_concurrent_requests(string soft, int requestsEach, long? connections)
         => DescriptorLimit.ComputeMaxConnections(
             $"Limit                     Soft Limit           Hard Limit           Units\nMax open files            {soft}              {soft}              files\n", requestsEach)
             .ShouldBe(connections);
 
     [Fact]
-    public void A_text_without_the_limit_sets_no_bound() => DescriptorLimit.ComputeMaxConnections("", requestsPerConnection: 1).ShouldBeNull();
+    public void Input_without_an_open_file_limit_sets_no_bound() => DescriptorLimit.ComputeMaxConnections("", requestsPerConnection: 1).ShouldBeNull();
 }

@@ -3,7 +3,7 @@ using BleepStore.Tests.QueryApi;
 
 namespace BleepStore.Tests.Hosting;
 
-/// <summary>What a trusted proxy says of a client counts wherever the server asks who that is, not for S3 alone.</summary>
+/// <summary>Client details from a trusted proxy apply to every API, not only S3.</summary>
 public sealed class ForwardedFactsTests
 {
     private const string OfficeOverTls = """
@@ -16,7 +16,7 @@ public sealed class ForwardedFactsTests
     [InlineData("127.0.0.1", "198.51.100.7", "https", 403)]
     [InlineData("127.0.0.1", "192.0.2.7", "http", 403)]
     [InlineData("10.0.0.0/8", "192.0.2.7", "https", 403)]
-    public async Task Policies_of_IAM_see_the_client(string trusted, string client, string scheme, int status)
+    public async Task IAM_policies_see_the_forwarded_client(string trusted, string client, string scheme, int status)
     {
         await using var server = await TestServer.StartAsync(options => options.Set("server.trusted_proxies", trusted));
         var root = new QueryClient(server);
@@ -26,7 +26,7 @@ public sealed class ForwardedFactsTests
 
         (await user.IamAsync("ListUsers")).Status.ShouldBe(status);
 
-        // The line is written after the answer: a stopped server has written it.
+        // The line is logged after the response, so stop the server to flush it.
         await server.StopAsync(TestContext.Current.CancellationToken);
         var remote = trusted == "127.0.0.1" ? client : "127.0.0.1";
         server.Log.Lines.ShouldContain(line => line.Contains("operation=ListUsers", StringComparison.Ordinal)
@@ -34,7 +34,7 @@ public sealed class ForwardedFactsTests
     }
 
     [Fact]
-    public async Task The_admin_API_names_the_client_that_it_turns_away()
+    public async Task The_admin_API_names_the_forwarded_client_that_it_rejects()
     {
         await using var server = await TestServer.StartAsync(options => options.Set("server.trusted_proxies", "127.0.0.1"));
         using var request = new HttpRequestMessage(HttpMethod.Get, "/admin/v1/info");
@@ -50,7 +50,7 @@ public sealed class ForwardedFactsTests
     [InlineData("X-Forwarded-For", "192.0.2.7")]
     [InlineData("X-Forwarded-Proto", "https")]
     [InlineData("Forwarded", "proto=https")]
-    public async Task Metrics_are_for_this_machine_and_not_for_who_comes_through_its_proxy(string name, string value)
+    public async Task Metrics_are_served_to_local_clients_but_not_through_a_local_proxy(string name, string value)
     {
         await using var server = await TestServer.StartAsync(options => options.Set("server.trusted_proxies", "127.0.0.1"));
 
@@ -62,7 +62,7 @@ public sealed class ForwardedFactsTests
     [InlineData("s3.xn--mnchen-3ya.example")]
     [InlineData("xn--9999999999")]
     [InlineData("a_b.example")]
-    public async Task A_host_is_what_the_client_wrote_whatever_it_means_as_a_name(string host)
+    public async Task The_host_is_used_verbatim_even_if_it_is_not_a_valid_domain_name(string host)
     {
         await using var server = await TestServer.StartAsync(options => options.Set("server.trusted_proxies", "127.0.0.1").Set("server.buckets", "named"));
         foreach (var forwarded in (string?[])[null, host, ":_x", "xn--9999999999"])

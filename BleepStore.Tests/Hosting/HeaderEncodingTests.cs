@@ -24,7 +24,7 @@ public sealed class HeaderEncodingTests
     [InlineData("/gr\u00C3\u00B6\u00C3\u009Fe.txt?prefix=\u00C3\u00B6", "/gr%C3%B6%C3%9Fe.txt?prefix=%C3%B6")]
     [InlineData("/a b", "/a%20b")]
     [InlineData("/a%00b?c=%00", "/a%~00b?c=%00")]
-    public void A_target_is_made_one_that_the_web_server_takes(string bytes, string target)
+    public void A_request_target_is_escaped_so_that_the_web_server_accepts_it(string bytes, string target)
         => HeaderEncoding.Targets.GetString(Latin1.GetBytes(bytes)).ShouldBe(target);
 
     [Theory]
@@ -40,7 +40,7 @@ public sealed class HeaderEncodingTests
     [InlineData("UTF-8 of each byte", "link")]
     [InlineData("UTF-8 of each byte", "header of version 2")]
     [InlineData("UTF-8 of each byte", "link of version 2")]
-    public async Task A_signature_counts_over_the_bytes_that_were_sent_and_over_the_text_they_stand_for(string signedAs, string form)
+    public async Task A_signature_over_either_the_raw_bytes_or_the_decoded_text_is_accepted(string signedAs, string form)
     {
         await using var server = await TestServer.StartAsync(options => options.Set("server.buckets", "latin").Set("auth.signature_v2", "all"));
         var now = TimeProvider.System.GetUtcNow();

@@ -2,16 +2,16 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Hosting;
 
-/// <summary>What a server holds that nobody has asked for anything yet.</summary>
+/// <summary>Tests what a server loads before its first request.</summary>
 public sealed class IdleServerTests
 {
     private static readonly string[] OnlyWhenUsed =
     [
-        // The client of the admin API; deleting many blobs at once; the metrics of the process; the exporters; a file of configuration.
+        // The admin API client, bulk blob deletion, process metrics, exporters and configuration files.
         "System.Net.Http.dll", "System.Threading.Tasks.Parallel.dll", "System.Diagnostics.Process.dll",
         "OpenTelemetry.dll", "OpenTelemetry.Exporter.OpenTelemetryProtocol.dll", "YamlDotNet.dll",
 
-        // Documents, patterns and expressions of requests; certificates.
+        // Request documents, patterns and expressions, and certificates.
         "System.Private.Xml.dll", "System.Text.RegularExpressions.dll", "System.Linq.Expressions.dll", "System.Net.Security.dll",
 
         // Cloud services, brokers and sign-in.
@@ -20,13 +20,13 @@ public sealed class IdleServerTests
     ];
 
     [Fact]
-    public async Task An_idle_server_has_not_loaded_what_only_requests_and_other_commands_need()
+    public async Task An_idle_server_does_not_load_assemblies_that_only_requests_and_other_commands_need()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "Requires Linux to read memory mappings from /proc.");
         var cancellationToken = TestContext.Current.CancellationToken;
         await using var server = await ServerProcess.StartAsync(cancellationToken);
 
-        // Past the first pass of everything that works in the background.
+        // Wait until every background worker has completed its first pass.
         await Task.Delay(TimeSpan.FromSeconds(2), cancellationToken);
 
         var loaded = (await File.ReadAllLinesAsync($"/proc/{server.Id}/maps", cancellationToken))

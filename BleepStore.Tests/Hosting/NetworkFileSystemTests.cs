@@ -2,13 +2,13 @@ using BleepStore.Api.Server.Hosting;
 
 namespace BleepStore.Tests.Hosting;
 
-/// <summary>A start says when the store lies on a network file system.</summary>
+/// <summary>Startup reports a store that is on a network file system.</summary>
 public sealed class NetworkFileSystemTests
 {
     [Theory]
     [InlineData("metadata")]
     [InlineData("objects")]
-    public void A_directory_on_a_network_file_system_is_named_with_its_kind(string network)
+    public void A_directory_on_a_network_file_system_is_reported_with_its_type(string network)
     {
         var options = new TestServerOptions { DataDirectory = "/mnt" }
             .Set("metadata.sqlite.path", "/mnt/metadata/metadata.db").Set("storage.local.root_dir", "/mnt/objects").Load(ownedDirectory: null);
@@ -18,7 +18,7 @@ public sealed class NetworkFileSystemTests
     }
 
     [Fact]
-    public void A_local_directory_is_not_taken_for_one()
+    public void A_local_directory_is_not_reported()
     {
         var options = new TestServerOptions { DataDirectory = Path.GetTempPath() }.Load(ownedDirectory: null);
 

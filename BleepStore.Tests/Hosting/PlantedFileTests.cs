@@ -3,7 +3,7 @@ using BleepStore.Metadata;
 
 namespace BleepStore.Tests.Hosting;
 
-/// <summary>Files and symbolic links that somebody put at names which a start, or a write, will use: nothing outside is followed, read or overwritten.</summary>
+/// <summary>Files and symbolic links planted at paths that the server uses must not make it read or overwrite anything outside the store.</summary>
 public sealed class PlantedFileTests : IDisposable
 {
     private const string Precious = "precious";
@@ -32,7 +32,7 @@ public sealed class PlantedFileTests : IDisposable
     [InlineData("metadata.db")]
     [InlineData("metadata.db-wal")]
     [InlineData("metadata.db-shm")]
-    public async Task A_symbolic_link_at_a_name_that_a_start_uses_is_not_written_through(string name)
+    public async Task Startup_does_not_write_through_a_planted_symbolic_link(string name)
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "Creating symbolic links requires elevated privileges on Windows.");
         await File.WriteAllTextAsync(Victim, Precious, Token);
@@ -51,7 +51,7 @@ public sealed class PlantedFileTests : IDisposable
     [InlineData("metadata.db")]
     [InlineData("metadata.db-wal")]
     [InlineData("metadata.db-shm")]
-    public async Task A_symbolic_link_that_leads_nowhere_makes_no_file_elsewhere(string name)
+    public async Task A_dangling_symbolic_link_creates_no_file_elsewhere(string name)
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "Creating symbolic links requires elevated privileges on Windows.");
         var link = Path.Combine(Data, name);
@@ -62,7 +62,7 @@ public sealed class PlantedFileTests : IDisposable
     }
 
     [Fact]
-    public async Task Files_planted_where_temporary_ones_could_come_hinder_no_write_and_are_served_to_nobody()
+    public async Task Files_planted_at_temporary_paths_block_no_write_and_are_never_served()
     {
         for (var number = 0; number < 200; number++)
         {
@@ -79,7 +79,7 @@ public sealed class PlantedFileTests : IDisposable
         Directory.EnumerateFiles(Path.Combine(Data, "objects", ".tmp"), "0*").Count().ShouldBe(200, "files that BleepStore did not write are kept");
     }
 
-    /// <summary>Starts over the directory and stores something of each size; false where the start is refused.</summary>
+    /// <summary>Starts a server on the directory and stores an object of each size. Returns false if startup fails.</summary>
     private async Task<bool> StartAndUseAsync()
     {
         try

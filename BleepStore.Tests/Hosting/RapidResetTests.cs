@@ -10,7 +10,7 @@ using BleepStore.Tests.Clients;
 namespace BleepStore.Tests.Hosting;
 
 /// <summary>HTTP/2 streams that are opened and reset at once, thousands on one connection: https://www.cve.org/CVERecord?id=CVE-2023-44487</summary>
-/// <remarks>Alone, because it watches the memory of the whole process.</remarks>
+/// <remarks>Runs in isolation, because it measures the memory of the whole process.</remarks>
 [Collection(nameof(NonParallel))]
 public sealed class RapidResetTests : IAsyncLifetime
 {
@@ -48,7 +48,7 @@ public sealed class RapidResetTests : IAsyncLifetime
     [Theory]
     [InlineData("GET", "/")]
     [InlineData("PUT", "/bucket/key")]
-    public async Task Streams_that_are_reset_at_once_neither_stop_nor_fill_the_server(string method, string path)
+    public async Task Rapid_stream_resets_neither_stop_the_server_nor_exhaust_its_memory(string method, string path)
     {
         (await AskAsync()).ShouldBe(HttpStatusCode.Forbidden);
         var before = GC.GetTotalMemory(forceFullCollection: true);
@@ -62,14 +62,14 @@ public sealed class RapidResetTests : IAsyncLifetime
         var reading = ReadGoAwayAsync(tls);
         var flooding = FloodAsync(tls, method, path, reading);
 
-        // Others are served meanwhile, and afterwards.
+        // Other clients are served during and after the resets.
         do
         {
             (await AskAsync()).ShouldBe(HttpStatusCode.Forbidden);
         }
         while (!flooding.IsCompleted);
 
-        // The server takes it all, or ends the connection.
+        // The server either accepts all streams or closes the connection.
         if (await flooding < Streams)
         {
             await reading.WaitAsync(TestTimeout.Limit, Token);
@@ -80,7 +80,7 @@ public sealed class RapidResetTests : IAsyncLifetime
         (await AskAsync()).ShouldBe(HttpStatusCode.Forbidden);
     }
 
-    /// <summary>How many streams were opened before all were or the server had enough.</summary>
+    /// <summary>Returns the number of streams opened before the flood ended or the server closed the connection.</summary>
     private async Task<int> FloodAsync(SslStream tls, string method, string path, Task reading)
     {
         byte[] block =
@@ -106,7 +106,7 @@ public sealed class RapidResetTests : IAsyncLifetime
         return opened;
     }
 
-    /// <summary>Reads what comes, until the server ends the connection.</summary>
+    /// <summary>Reads until the server closes the connection.</summary>
     private static async Task ReadGoAwayAsync(SslStream tls)
     {
         var head = new byte[9];
@@ -146,6 +146,6 @@ public sealed class RapidResetTests : IAsyncLifetime
         return frame;
     }
 
-    /// <summary>A header of the static table with a value of its own, in HPACK.</summary>
+    /// <summary>Encodes an HPACK header with a name from the static table and a literal value.</summary>
     private static byte[] Literal(byte name, string value) => [name, (byte)value.Length, .. Encoding.ASCII.GetBytes(value)];
 }

@@ -24,7 +24,7 @@ public sealed class RenewedCertificateTests : IDisposable
     [Theory]
     [InlineData("rename")]
     [InlineData("link")]
-    public async Task New_connections_get_the_renewed_pair_while_a_download_goes_on_and_a_broken_pair_changes_nothing(string way)
+    public async Task Renewal_applies_to_new_connections_keeps_downloads_running_and_ignores_an_invalid_pair(string way)
     {
         var (first, second) = (Create("1"), Create("2"));
         var live = Path.Combine(_directory, "live");
@@ -54,7 +54,7 @@ public sealed class RenewedCertificateTests : IDisposable
         await (await ConnectAsync(server, second)).DisposeAsync();
         server.Log.Lines.ShouldContain(line => line.Contains("Loaded the renewed certificate", StringComparison.Ordinal));
 
-        // A certificate with the key of another one.
+        // A certificate with a mismatched key.
         Create("3");
         Create("4");
         File.Copy(Path.Combine(_directory, "4", "server.key"), Path.Combine(_directory, "3", "server.key"), overwrite: true);
@@ -81,7 +81,7 @@ public sealed class RenewedCertificateTests : IDisposable
         Directory.Move(link + ".new", link);
     }
 
-    // A change is taken at the second look that finds the same.
+    // A change is applied after two consecutive polls find the same files.
     private static void Look(TestServer server)
     {
         var renewal = server.Services.GetRequiredService<CertificateRenewal>();
@@ -89,7 +89,7 @@ public sealed class RenewedCertificateTests : IDisposable
         renewal.Check();
     }
 
-    /// <summary>Connects, which works only where the server shows that certificate.</summary>
+    /// <summary>Connects, and succeeds only if the server presents that certificate.</summary>
     private static async Task<SslStream> ConnectAsync(TestServer server, string thumbprint)
     {
         var socket = new TcpClient();

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Hosting;
 
-/// <summary>Random heads of requests against what must hold of all of them. <c>BLEEPSTORE_SEED</c> tries others.</summary>
+/// <summary>Checks invariants on random request lines and headers. <c>BLEEPSTORE_SEED</c> changes the seed.</summary>
 public sealed class RequestHeadModelTests(ITestOutputHelper output)
 {
     private const int Runs = 20_000;
@@ -20,7 +20,7 @@ public sealed class RequestHeadModelTests(ITestOutputHelper output)
     ];
 
     [Fact]
-    public void The_client_of_a_chain_is_the_last_address_that_no_trusted_proxy_has()
+    public void The_client_is_the_last_address_in_the_chain_that_is_not_a_trusted_proxy()
     {
         var random = Begin();
         var forwarded = Forwarded();
@@ -36,14 +36,14 @@ public sealed class RequestHeadModelTests(ITestOutputHelper output)
 
             forwarded.Resolve(context, isFromProxy: true);
 
-            // Where all are proxies, the first is as far as anybody knows.
+            // If every address is a proxy, the first one is the best available.
             var client = Array.FindLastIndex(chain, hop => !hop.IsProxy);
             context.Connection.RemoteIpAddress.ShouldBe(IPAddress.Parse(addresses[Math.Max(client, 0)]), $"run {run}: {string.Join(", ", addresses)}");
         }
     }
 
     [Fact]
-    public void Forwarded_headers_of_any_text_are_read_without_an_exception_and_give_a_scheme_and_a_host()
+    public void Arbitrary_forwarded_headers_yield_a_scheme_and_host_without_throwing()
     {
         var random = Begin();
         var forwarded = Forwarded();
@@ -67,7 +67,7 @@ public sealed class RequestHeadModelTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Bytes_of_a_head_are_always_read_and_mean_what_they_meant()
+    public void Arbitrary_request_bytes_are_decoded_without_changing_their_meaning()
     {
         var random = Begin();
         for (var run = 0; run < Runs; run++)
@@ -85,7 +85,7 @@ public sealed class RequestHeadModelTests(ITestOutputHelper output)
             var blank = bytes.Select(b => b is 0 or (byte)'\r' or (byte)'\n' ? (byte)' ' : b).ToArray();
             (Encoding.UTF8.GetBytes(value).SequenceEqual(blank) || Encoding.Latin1.GetBytes(value).SequenceEqual(blank)).ShouldBeTrue(shown);
 
-            // Decoded, a target is what it was; an escaped NUL alone is changed, into what the parser refuses.
+            // The decoded target is unchanged. Only an escaped NUL is rewritten, to a form that the parser rejects.
             var target = Read(HeaderEncoding.Targets, bytes);
             target.All(c => c is > ' ' and <= '~').ShouldBeTrue(shown);
             Unescape(target).ShouldBe(Unescape(Encoding.Latin1.GetString(bytes)), shown);
@@ -96,7 +96,7 @@ public sealed class RequestHeadModelTests(ITestOutputHelper output)
         }
     }
 
-    // As the web server does it: into a space that it measured before.
+    // Decode into a buffer that is sized in advance, as the web server does.
     private static string Read(HeaderEncoding encoding, byte[] bytes)
     {
         var chars = new char[encoding.GetCharCount(bytes)];

@@ -3,13 +3,13 @@ using BleepStore.Tests.QueryApi;
 
 namespace BleepStore.Tests.Hosting;
 
-/// <summary>A run that uses secrets of every kind, at the most talkative level: none of them stands in a line of the log.</summary>
+/// <summary>Uses every kind of secret at the most verbose log level, and verifies that none is logged.</summary>
 public sealed class SecretsInLogsTests
 {
     private const string CustomerKey = "pO3upElrwuEXSoFwCfnZPdSsmt/xWeFa0N9KgDijwVs=";
 
     [Fact]
-    public async Task No_secret_of_a_run_stands_in_its_log()
+    public async Task No_secret_appears_in_the_log()
     {
         await using var server = await TestServer.StartAsync(options => options
             .Set("auth.secret_key", "root-secret-4711").Set("logging.level", "debug").Set("encryption.allow_customer_keys_over_http", "true")

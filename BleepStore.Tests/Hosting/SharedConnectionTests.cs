@@ -9,7 +9,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Hosting;
 
-/// <summary>HTTP/2 connections that many requests share, as behind a proxy: an odd one of them ends none of the others.</summary>
+/// <summary>An unusual request must not abort other requests on a shared HTTP/2 connection, such as one from a proxy.</summary>
 public sealed class SharedConnectionTests : IAsyncLifetime
 {
     private const int Size = 200_000;
@@ -67,7 +67,7 @@ public sealed class SharedConnectionTests : IAsyncLifetime
     [InlineData(":path", "/shared/a%00 b")]
     [InlineData(":authority", "m\u00FCller")]
     [InlineData(":method", "G\u00CBT")]
-    public async Task A_header_that_is_not_UTF_8_ends_no_download_beside_it(string name, string value)
+    public async Task A_non_UTF_8_header_does_not_abort_a_concurrent_download(string name, string value)
     {
         using var socket = new TcpClient();
         await socket.ConnectAsync(IPAddress.Loopback, _server.Endpoint.Port, Token);
@@ -76,7 +76,7 @@ public sealed class SharedConnectionTests : IAsyncLifetime
             new SslClientAuthenticationOptions { TargetHost = "localhost", ApplicationProtocols = [SslApplicationProtocol.Http2] }, Token);
         await tls.WriteAsync((byte[])[.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, .. Frame(Settings, 0, 0, []), .. Request(1, (":path", _download))], Token);
 
-        // The window of a stream is 64 KiB: the download is in the middle until it is told to go on.
+        // The stream window is 64 KiB, so the download stalls until the window is updated.
         var downloaded = 0;
         while (downloaded < ushort.MaxValue)
         {
@@ -108,7 +108,7 @@ public sealed class SharedConnectionTests : IAsyncLifetime
     private static async Task<int> ReadDataAsync(SslStream tls, int stream)
         => (await ReadAsync(tls, frame => frame.Type == Data && frame.Stream == stream)).Length;
 
-    /// <summary>Reads up to a frame; none may end the connection or the download before it.</summary>
+    /// <summary>Reads up to a given frame. No earlier frame may end the connection or the download.</summary>
     private static async Task<(byte Type, int Stream, int Length)> ReadAsync(SslStream tls, Func<(byte Type, int Stream, int Length), bool> isWanted)
     {
         var head = new byte[9];
@@ -126,7 +126,7 @@ public sealed class SharedConnectionTests : IAsyncLifetime
         }
     }
 
-    /// <summary>A GET whose head has one field more, or another value of a field that each request has.</summary>
+    /// <summary>Builds a GET with an extra header, or with a different value for a standard header.</summary>
     private byte[] Request(int stream, (string Name, string Value) odd)
     {
         (string Name, string Value)[] fields = [(":method", "GET"), (":scheme", "https"), (":authority", _server.Endpoint.Authority), (":path", "/shared/none")];
@@ -134,7 +134,7 @@ public sealed class SharedConnectionTests : IAsyncLifetime
         return Frame(Headers, EndHeaders | EndStream, stream, [.. all.SelectMany(field => (byte[])[0, .. Literal(field.Name), .. Literal(field.Value)])]);
     }
 
-    /// <summary>A text in HPACK, its length as an integer of 7 bits and what is over.</summary>
+    /// <summary>Encodes an HPACK string literal, with its length as a 7-bit prefix integer.</summary>
     private static byte[] Literal(string text)
     {
         const int most = 127;

@@ -3,7 +3,7 @@ using BleepStore.Api.Server.Hosting;
 
 namespace BleepStore.Tests.Hosting;
 
-/// <summary>A start tells what somebody needs who sees it for the first time, and no secret of theirs.</summary>
+/// <summary>The startup banner shows what a new user needs, but no configured secret.</summary>
 public sealed class StartupBannerTests
 {
     private static readonly Uri S3 = new("http://127.0.0.1:9000/");
@@ -19,7 +19,7 @@ public sealed class StartupBannerTests
             "Keys     access key bleepstore, secret bleepstore-secret (defaults)"]);
 
     [Fact]
-    public void Keys_of_ones_own_are_not_shown()
+    public void Custom_keys_are_not_shown()
     {
         var lines = StartupBanner.ForTerminal(Load(("auth:secret_key", "my-own-secret"), ("metadata:engine", "memory"), ("storage:local:root_dir", "/disk/o")), S3, admin: null);
         lines.ShouldNotContain("my-own-secret");
@@ -30,7 +30,7 @@ public sealed class StartupBannerTests
     }
 
     [Fact]
-    public async Task The_log_tells_the_same()
+    public async Task The_log_contains_the_same_information()
     {
         await using var server = await TestServer.StartAsync(options => options.IsDurable = true);
         var log = string.Join('\n', server.Log.Lines);

@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Hosting;
 
-/// <summary>Every start is a recovery: what belongs together opens, what does not stops the start with a sentence.</summary>
+/// <summary>Every start is a recovery. Matching components open, and a mismatch fails startup with a clear error.</summary>
 public sealed class StoreOpenerTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("bleepstore-opening-").FullName;
@@ -34,7 +34,7 @@ public sealed class StoreOpenerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_second_server_on_the_same_data_is_told_who_holds_it()
+    public async Task A_second_server_on_the_same_data_reports_the_lock_holder()
     {
         await using var first = await StartAsync();
         var refusal = await Should.ThrowAsync<StartException>(() => StartAsync());
@@ -43,7 +43,7 @@ public sealed class StoreOpenerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_storage_root_of_another_store_stops_the_start_and_is_left_alone()
+    public async Task A_storage_root_of_another_store_fails_startup_and_is_left_unchanged()
     {
         await using (await StartAsync())
         {
@@ -94,7 +94,7 @@ public sealed class StoreOpenerTests : IDisposable
     }
 
     [Fact]
-    public async Task Metadata_that_names_another_backend_stops_the_start()
+    public async Task Metadata_that_names_another_backend_fails_startup()
     {
         await using (var first = await StartAsync())
         {
@@ -120,7 +120,7 @@ public sealed class StoreOpenerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_root_credential_that_was_replaced_is_root_no_more()
+    public async Task A_replaced_root_credential_is_no_longer_root()
     {
         await using (await StartAsync())
         {
@@ -136,7 +136,7 @@ public sealed class StoreOpenerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_user_removed_from_the_configuration_is_locked_out_and_comes_back_with_it()
+    public async Task A_user_removed_from_the_configuration_is_locked_out_until_added_again()
     {
         static void WithAnn(TestServerOptions options) => options.AddUser("ann", "ann-secret");
         await using (var first = await StartAsync(WithAnn))
@@ -156,7 +156,7 @@ public sealed class StoreOpenerTests : IDisposable
     }
 
     [Fact]
-    public async Task An_entry_with_an_account_is_a_user_without_rights()
+    public async Task An_entry_with_an_account_is_a_user_without_permissions()
     {
         await using var server = await StartAsync(options => options.AddUser("ann", "ann-secret").AddUser("eve", "eve-secret", account: "ann"));
         await server.CreateClient("ann", "ann-secret").PutBucketAsync("anns", Token);
@@ -167,7 +167,7 @@ public sealed class StoreOpenerTests : IDisposable
     }
 
     [Fact]
-    public async Task Configured_buckets_are_there_and_the_roots()
+    public async Task Configured_buckets_are_created_and_owned_by_the_root_account()
     {
         await using (await StartAsync(options => options.Set("server.buckets", "first-one,second-one")))
         {
@@ -180,7 +180,7 @@ public sealed class StoreOpenerTests : IDisposable
     }
 
     [Fact]
-    public async Task No_secret_stands_on_the_disk_in_the_clear()
+    public async Task No_secret_is_stored_on_disk_in_plaintext()
     {
         await using (await StartAsync(options => options.AddUser("ann", "ann-very-secret")))
         {

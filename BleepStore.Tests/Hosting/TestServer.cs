@@ -6,8 +6,8 @@ using BleepStore.Api.Server.Hosting;
 namespace BleepStore.Tests.Hosting;
 
 /// <summary>
-/// The whole server in this process on free ports, over memory or over a temporary directory; or, with <c>BLEEPSTORE_TEST_ENDPOINT</c>,
-/// <c>…_ACCESS_KEY</c> and <c>…_SECRET_KEY</c>, whatever runs there, for the tests that need no server of their own.
+/// A complete in-process server on free ports, backed by memory or a temporary directory. If <c>BLEEPSTORE_TEST_ENDPOINT</c>, <c>…_ACCESS_KEY</c> and
+/// <c>…_SECRET_KEY</c> are set, tests that need no dedicated server use that endpoint instead.
 /// </summary>
 public sealed class TestServer : IAsyncDisposable
 {
@@ -43,7 +43,7 @@ public sealed class TestServer : IAsyncDisposable
     /// <summary>Where S3 is served.</summary>
     public Uri Endpoint { get; }
 
-    /// <summary>Where the admin API is served; null when it is off or the server is not ours.</summary>
+    /// <summary>The admin API endpoint, or null if it is disabled or the server is external.</summary>
     public Uri? AdminEndpoint { get; }
 
     /// <summary>Access key of the root credential.</summary>
@@ -62,13 +62,13 @@ public sealed class TestServer : IAsyncDisposable
     /// <summary>An SDK client of the root credential, disposed with the server.</summary>
     public AmazonS3Client Client => _client ??= CreateClient(AccessKey, SecretKey);
 
-    /// <summary>What the server is made of.</summary>
+    /// <summary>The server's services.</summary>
     public IServiceProvider Services => Own.Services;
 
     internal BleepStoreServer Own => _server ?? throw new InvalidOperationException("The server under test is not of this process.");
 
     /// <summary>
-    /// Starts a server of this test's own, or aims at the one that the environment names when the test asks for nothing special.
+    /// Starts a dedicated server, or uses the external one from the environment if the test needs no custom options.
     /// </summary>
     public static async Task<TestServer> StartAsync(Action<TestServerOptions>? configure = null)
     {
@@ -121,7 +121,7 @@ public sealed class TestServer : IAsyncDisposable
     public HttpClient CreateAdminClient()
         => CreateHttpClient(AdminEndpoint ?? throw new InvalidOperationException("There is no admin listener."));
 
-    /// <summary>Stops in order, as after SIGTERM.</summary>
+    /// <summary>Stops the server gracefully, as SIGTERM does.</summary>
     public Task StopAsync(CancellationToken cancellationToken) => Own.StopAsync(cancellationToken);
 
     public async ValueTask DisposeAsync()

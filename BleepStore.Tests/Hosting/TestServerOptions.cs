@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Tests.Hosting;
 
-/// <summary>How a test wants its server. By default everything is in memory, on free ports, with the well-known credentials.</summary>
+/// <summary>Options for a test server. By default, it runs in memory on free ports with the well-known credentials.</summary>
 public sealed class TestServerOptions
 {
     private readonly Dictionary<string, string> _settings = new(StringComparer.Ordinal);
@@ -16,7 +16,7 @@ public sealed class TestServerOptions
     /// <summary>True for SQLite and local files in a temporary directory, deleted with the server.</summary>
     public bool IsDurable { get; set; }
 
-    /// <summary>A directory of the test's own for the durable engines, which outlives the server.</summary>
+    /// <summary>A directory for the durable engines. The test owns it, and it outlives the server.</summary>
     public string? DataDirectory { get; set; }
 
     /// <summary>The clock.</summary>
@@ -47,7 +47,7 @@ public sealed class TestServerOptions
         return this;
     }
 
-    /// <summary>Adds an entry of <c>auth.users</c>: an account of its own, or a user of <paramref name="account"/>.</summary>
+    /// <summary>Adds an <c>auth.users</c> entry, either as a separate account or as a user of <paramref name="account"/>.</summary>
     public TestServerOptions AddUser(string accessKey, string secretKey, string? id = null, string? account = null, string? email = null)
     {
         var index = _settings.Keys.Count(key => key.StartsWith("auth.users.", StringComparison.Ordinal) && key.EndsWith(".access_key", StringComparison.Ordinal));

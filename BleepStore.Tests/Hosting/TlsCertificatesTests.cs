@@ -11,7 +11,7 @@ public sealed class TlsCertificatesTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Fact]
-    public void A_renewed_pair_is_taken_once_it_holds_still()
+    public void A_renewed_pair_is_loaded_once_the_files_stop_changing()
     {
         Write("one");
         var certificates = Open();
@@ -25,7 +25,7 @@ public sealed class TlsCertificatesTests : IDisposable
     }
 
     [Fact]
-    public void A_pair_behind_a_link_is_taken_when_the_link_changes()
+    public void A_symlinked_pair_is_reloaded_when_the_link_changes()
     {
         var (first, second, live) = (Path.Combine(_directory, "1"), Path.Combine(_directory, "2"), Path.Combine(_directory, "live"));
         Write("one", Directory.CreateDirectory(first).FullName);
@@ -44,7 +44,7 @@ public sealed class TlsCertificatesTests : IDisposable
     [Theory]
     [InlineData("c.pem")]
     [InlineData("k.pem")]
-    public void A_pair_that_does_not_fit_or_ends_early_leaves_the_old_one_and_is_told_once(string file)
+    public void A_mismatched_or_truncated_pair_keeps_the_old_one_and_is_logged_once(string file)
     {
         Write("one");
         var certificates = Open();

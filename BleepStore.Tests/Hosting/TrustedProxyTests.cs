@@ -34,7 +34,7 @@ public sealed class TrustedProxyTests
     [InlineData("for=1.2.3.4;proto=https, for=192.0.2.7;proto=http", "192.0.2.7", "http", "inner:9000")]
     [InlineData("for=192.0.2.7;proto=https;by=\"a,b\", for=10.0.0.5;proto=http", "192.0.2.7", "https", "inner:9000")]
     [InlineData("for=_hidden;proto=https", null, "https", "inner:9000")]
-    public void The_header_of_RFC_7239_says_the_same(string header, string? client, string scheme, string host)
+    public void The_RFC_7239_Forwarded_header_gives_the_same_result(string header, string? client, string scheme, string host)
     {
         var context = Resolve([("Forwarded", header)]);
 
@@ -60,7 +60,7 @@ public sealed class TrustedProxyTests
     }
 
     [Fact]
-    public void One_kind_of_header_counts_so_that_a_client_cannot_add_the_other()
+    public void Only_one_header_type_is_used_so_a_client_cannot_inject_the_other()
     {
         var context = Resolve([("X-Forwarded-For", "192.0.2.7"), ("Forwarded", "for=10.0.0.1;proto=https")]);
 
@@ -78,7 +78,7 @@ public sealed class TrustedProxyTests
     [InlineData("fe80::/10", "fe80::1%3", true)]
     [InlineData("0.0.0.0/0", "192.0.2.1", true)]
     [InlineData("0.0.0.0/0", "2001:db8::1", false)]
-    public void A_network_holds_its_addresses_in_any_form(string network, string address, bool isIn)
+    public void A_network_matches_its_addresses_in_any_notation(string network, string address, bool isIn)
         => ForwardedHeadersResolver.Contains(ForwardedHeadersResolver.ParseNetworks([network]), NetworkAddress.Normalize(IPAddress.Parse(address))).ShouldBe(isIn);
 
     [Theory]
@@ -87,14 +87,14 @@ public sealed class TrustedProxyTests
     [InlineData("10.0.0.0/33")]
     [InlineData("10.0.0.0/")]
     [InlineData("*")]
-    public async Task What_is_no_address_stops_the_start(string text)
+    public async Task An_invalid_address_fails_startup(string text)
         => (await Should.ThrowAsync<ConfigurationException>(() => TestServer.StartAsync(options => options.Set("server.trusted_proxies", text))))
             .Message.ShouldContain("server.trusted_proxies");
 
     [Theory]
     [InlineData("127.0.0.0/8", 200, 200, "https://s3.example.com/secure/a")]
     [InlineData("10.0.0.0/8", 403, 403, "http://")]
-    public async Task A_policy_that_demands_TLS_lets_clients_of_a_trusted_proxy_in(string trusted, int overTls, int fromOffice, string location)
+    public async Task A_policy_that_requires_TLS_allows_clients_of_a_trusted_proxy(string trusted, int overTls, int fromOffice, string location)
     {
         await using var server = await TestServer.StartAsync(options => options.Set("auth.secret_key", "private-secret").Set("server.trusted_proxies", trusted).Set("server.buckets", "secure"));
         var token = TestContext.Current.CancellationToken;
@@ -123,7 +123,7 @@ public sealed class TrustedProxyTests
     [InlineData("s3.example.com", "127.0.0.1:9000", "s3.example.com", "443")]
     [InlineData("s3.example.com:443", "s3.example.com", null, "443")]
     [InlineData("s3.example.com", "s3.example.com", "other.example.com", null)]
-    public async Task The_host_that_was_signed_verifies_however_the_proxy_passes_it_on(string signed, string host, string? forwardedHost, string? port)
+    public async Task The_signed_host_verifies_however_the_proxy_forwards_it(string signed, string host, string? forwardedHost, string? port)
     {
         await using var server = await TestServer.StartAsync(options => options.Set("auth.secret_key", "private-secret").Set("server.trusted_proxies", "127.0.0.1"));
         var request = new TestRequest("GET", "/", signed);

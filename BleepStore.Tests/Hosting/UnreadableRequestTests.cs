@@ -3,7 +3,7 @@ using BleepStore.Tests.Http;
 
 namespace BleepStore.Tests.Hosting;
 
-/// <summary>What the web server refuses before the pipeline: it is answered all the same, or works.</summary>
+/// <summary>Requests that the web server would reject before the pipeline either get an error response or succeed.</summary>
 public sealed class UnreadableRequestTests(TestServerFixture fixture) : IClassFixture<TestServerFixture>
 {
     private const string End = "Host: x\r\nConnection: close\r\n";
@@ -22,7 +22,7 @@ public sealed class UnreadableRequestTests(TestServerFixture fixture) : IClassFi
     [InlineData("GET /bucket/gr\u00C3\u00B6\u00C3\u009Fe HTTP/1.1\r\n" + End + "\r\n", "404 NoSuchBucket")]
     [InlineData("GET /bucket/gr%C3%B6%C3%9Fe HTTP/1.1\r\n" + End + "\r\n", "404 NoSuchBucket")]
     [InlineData("GET /bucket/gr\u00F6\u00DFe HTTP/1.1\r\n" + End + "\r\n", "400 InvalidURI")]
-    public async Task A_request_that_cannot_be_read_gets_an_error_with_an_id(string request, string outcome)
+    public async Task An_unparsable_request_gets_an_error_with_a_request_ID(string request, string outcome)
     {
         var answer = await RawClient.SendAsync(fixture.Server.Endpoint, Encoding.Latin1.GetBytes(request), TestContext.Current.CancellationToken);
 
@@ -33,7 +33,7 @@ public sealed class UnreadableRequestTests(TestServerFixture fixture) : IClassFi
     }
 
     [Fact]
-    public async Task A_raw_target_works_on_a_connection_that_goes_on()
+    public async Task A_raw_target_works_on_a_persistent_connection()
     {
         using var connection = await RawConnection.OpenAsync(fixture.Server.Endpoint, TestContext.Current.CancellationToken);
         var requests = "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\nGET /\u00C3\u00B6 HTTP/1.1\r\nHost: x\r\n\r\nGET /healthz HTTP/1.1\r\n" + End + "\r\n";

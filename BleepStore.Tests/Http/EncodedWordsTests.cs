@@ -2,7 +2,7 @@ using BleepStore.Api.Wire.Protocol;
 
 namespace BleepStore.Tests.Http;
 
-/// <summary>Metadata beyond plain ASCII in the form that S3 gives it.</summary>
+/// <summary>Tests the encoding that S3 uses for non-ASCII metadata.</summary>
 public sealed class EncodedWordsTests
 {
     [Theory]
@@ -17,7 +17,7 @@ public sealed class EncodedWordsTests
     [InlineData("\u0001", "=?UTF-8?B?AQ==?=")]
     [InlineData("=?UTF-8?B?YQ==?=", "=?UTF-8?Q?=3D=3FUTF-8=3FB=3FYQ=3D=3D=3F=3D?=")]
     [InlineData("=?broken", "=?broken")]
-    public void Few_characters_beyond_ascii_stay_readable_and_many_become_base64(string value, string header)
+    public void Mostly_ASCII_text_stays_readable_and_other_text_uses_base64(string value, string header)
     {
         EncodedWords.Encode(value).ShouldBe(header);
         EncodedWords.Decode(header).ShouldBe(value);
@@ -27,7 +27,7 @@ public sealed class EncodedWordsTests
     [InlineData("\U0001F600")]
     [InlineData("a\u00F6 ")]
     [InlineData("readable \u00F6")]
-    public void Long_text_becomes_words_of_at_most_75_characters_and_is_the_same_again(string piece)
+    public void Long_text_round_trips_as_encoded_words_of_at_most_75_characters(string piece)
     {
         var value = string.Concat(Enumerable.Repeat(piece, 60)) + ".";
         var header = EncodedWords.Encode(value);

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace BleepStore.Tests.Http;
 
-/// <summary>Writes bytes to a socket and reads one answer: for requests that no HTTP client would send.</summary>
+/// <summary>Writes bytes to a socket and reads one response. Used for requests that no HTTP client would send.</summary>
 internal static class RawClient
 {
     public static async Task<RawClientResponse> SendAsync(Uri endpoint, ReadOnlyMemory<byte> request, CancellationToken cancellationToken, bool halfClose = false)
@@ -28,7 +28,7 @@ internal static class RawClient
         }
         catch (SocketException)
         {
-            // A server that refuses early may reset the connection; what it said before counts.
+            // A server that rejects a request early may reset the connection. Use the response received so far.
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
@@ -55,7 +55,7 @@ internal static class RawClient
         }
     }
 
-    // The server may keep the connection for a while, for the rest of a body that it has refused: the answer is there nevertheless.
+    // The server may keep the connection open to drain a rejected body, although the response is already complete.
     private static bool IsWhole(ReadOnlySpan<byte> received)
     {
         var end = received.IndexOf("\r\n\r\n"u8);
@@ -86,7 +86,7 @@ internal static class RawClient
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException or OperationCanceledException)
         {
-            // The server has closed already: its answer tells why.
+            // The server has already closed the connection. Its response gives the reason.
         }
     }
 }

@@ -4,8 +4,8 @@ using System.Xml.Linq;
 
 namespace BleepStore.Tests.Http;
 
-/// <summary>An HTTP answer as it came over the socket.</summary>
-/// <param name="Status">Status code; 0 when the connection was cut without an answer.</param>
+/// <summary>An HTTP response as it was read from the socket.</summary>
+/// <param name="Status">The status code, or 0 if the connection closed without a response.</param>
 /// <param name="Headers">Headers in order.</param>
 /// <param name="Body">The body without its framing.</param>
 internal sealed record RawClientResponse(int Status, IReadOnlyList<KeyValuePair<string, string>> Headers, byte[] Body)
@@ -31,13 +31,13 @@ internal sealed record RawClientResponse(int Status, IReadOnlyList<KeyValuePair<
     /// <summary>Texts of all elements of that name, in order.</summary>
     public IReadOnlyList<string> Elements(string name)
     {
-        // References to characters that XML forbids are part of the protocol, as the parsers of SDKs know.
+        // S3 sends character references that XML forbids, and SDK parsers accept them.
         using var source = new StringReader(Text);
         using var reader = XmlReader.Create(source, new XmlReaderSettings { CheckCharacters = false });
         return [.. XDocument.Load(reader).Descendants().Where(element => element.Name.LocalName == name).Select(element => element.Value)];
     }
 
-    /// <summary>Reads an answer that ended with the connection; interim answers are passed over.</summary>
+    /// <summary>Parses a response that ends when the connection closes. Skips interim responses.</summary>
     public static RawClientResponse Parse(byte[] bytes)
     {
         while (true)

@@ -2,7 +2,7 @@ using System.Net.Sockets;
 
 namespace BleepStore.Tests.Http;
 
-/// <summary>One TCP connection to a server, for what no HTTP client would send or show.</summary>
+/// <summary>A TCP connection for requests and responses that an HTTP client would not send or expose.</summary>
 internal sealed class RawConnection : IDisposable
 {
     private readonly TcpClient _client;
@@ -29,7 +29,7 @@ internal sealed class RawConnection : IDisposable
         return RawResponse.Parse(await connection.ReadToEndAsync(cancellationToken), request.Method);
     }
 
-    /// <summary>Writes; a server that has answered and closed already is no error here, its answer is read next.</summary>
+    /// <summary>Writes data. It is not an error if the server has already responded and closed the connection.</summary>
     public async Task WriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
     {
         try
@@ -41,13 +41,13 @@ internal sealed class RawConnection : IDisposable
         }
     }
 
-    /// <summary>Tells the server that nothing more comes; its answer can still be read.</summary>
+    /// <summary>Half-closes the connection. The response can still be read.</summary>
     public void EndWriting() => _client.Client.Shutdown(SocketShutdown.Send);
 
     /// <summary>Reads at most as many bytes as fit; 0 at the end.</summary>
     public ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken) => _stream.ReadAsync(buffer, cancellationToken);
 
-    /// <summary>Reads up to the first occurrence of a text, and returns all that came.</summary>
+    /// <summary>Reads up to the first occurrence of a string, and returns everything received.</summary>
     public async Task<byte[]> ReadUntilAsync(byte[] text, CancellationToken cancellationToken)
     {
         var bytes = new List<byte>();
@@ -78,7 +78,7 @@ internal sealed class RawConnection : IDisposable
         return RawResponse.Parse([.. all], method);
     }
 
-    /// <summary>Reads until the server closes, or cuts, the connection.</summary>
+    /// <summary>Reads until the server closes or resets the connection.</summary>
     public async Task<byte[]> ReadToEndAsync(CancellationToken cancellationToken)
     {
         using var all = new MemoryStream();

@@ -5,7 +5,7 @@ using System.Xml.Linq;
 
 namespace BleepStore.Tests.Http;
 
-/// <summary>A response as it came over the wire: nothing normalised, nothing hidden.</summary>
+/// <summary>A response exactly as it was received, without normalization.</summary>
 internal sealed class RawResponse
 {
     private RawResponse(int status, List<KeyValuePair<string, string>> headers, byte[] body, bool isWhole, bool wasContinued)
@@ -31,7 +31,7 @@ internal sealed class RawResponse
 
     public string Text => Encoding.UTF8.GetString(Body);
 
-    /// <summary>The body as XML; character references that XML 1.0 does not have are taken, as S3 sends them.</summary>
+    /// <summary>The body as XML. Accepts character references that XML 1.0 forbids, because S3 sends them.</summary>
     public XElement Xml
     {
         get
@@ -42,7 +42,7 @@ internal sealed class RawResponse
         }
     }
 
-    /// <summary>The code of the error document; null when the body is none.</summary>
+    /// <summary>The error code, or null if the body is not an error document.</summary>
     public string? ErrorCode => Body is [(byte)'<', ..] && Xml.Name.LocalName == "Error" ? Element("Code") : null;
 
     /// <summary>The header's value; several are joined by commas, null when there is none.</summary>
@@ -52,14 +52,14 @@ internal sealed class RawResponse
         return values.Count == 0 ? null : string.Join(",", values);
     }
 
-    /// <summary>Text of the first element of that name, wherever it stands; null when there is none.</summary>
+    /// <summary>Returns the text of the first element with that name at any depth, or null if there is none.</summary>
     public string? Element(string name) => Elements(name) is [var first, ..] ? first : null;
 
     /// <summary>Texts of all elements of that name.</summary>
     public IReadOnlyList<string> Elements(string name)
         => [.. Xml.DescendantsAndSelf().Where(element => element.Name.LocalName == name).Select(element => element.Value)];
 
-    /// <summary>Reads all bytes that a connection gave until its end.</summary>
+    /// <summary>Parses all bytes received on a connection.</summary>
     public static RawResponse Parse(byte[] bytes, string method)
     {
         var start = 0;

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace BleepStore.Tests.Http;
 
-/// <summary>A browser's form upload, built field after field, signed, spoiled, and written into a request.</summary>
+/// <summary>Builds a browser form upload, which a test can sign, corrupt and attach to a request.</summary>
 internal sealed class TestForm
 {
     public const string Boundary = "----form-boundary-7MA4YWxkTrZu0gW";
@@ -15,7 +15,7 @@ internal sealed class TestForm
 
     public string FileName { get; set; } = "photo.jpg";
 
-    /// <summary>Fields behind the file.</summary>
+    /// <summary>The fields that follow the file.</summary>
     public List<KeyValuePair<string, string>> Behind { get; } = [];
 
     public TestForm With(string name, string value)

@@ -8,12 +8,12 @@ using Microsoft.Extensions.Primitives;
 
 namespace BleepStore.Tests.Http;
 
-/// <summary>A request as raw text, to be signed, spoiled, and given to the verifier or written to a socket byte for byte.</summary>
+/// <summary>A raw request that a test can sign, corrupt, and pass to the verifier or write to a socket byte for byte.</summary>
 internal sealed class TestRequest(string method, string target, string host = "127.0.0.1:9000")
 {
     public string Method { get; set; } = method;
 
-    /// <summary>Path and query as they stand in the request line.</summary>
+    /// <summary>The path and query as they appear in the request line.</summary>
     public string Target { get; set; } = target;
 
     public string Host { get; set; } = host;
@@ -26,7 +26,7 @@ internal sealed class TestRequest(string method, string target, string host = "1
     /// <summary>The bucket when the host names it (virtual-host style); null for path style.</summary>
     public string? HostBucket { get; set; }
 
-    /// <summary>Where it comes from; null for nowhere.</summary>
+    /// <summary>The client address, or null if there is none.</summary>
     public IPAddress? RemoteAddress { get; set; }
 
     public bool IsTls { get; set; }

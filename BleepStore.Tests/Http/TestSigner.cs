@@ -6,8 +6,7 @@ using System.Text.RegularExpressions;
 namespace BleepStore.Tests.Http;
 
 /// <summary>
-/// Signs requests as a client would. Written from AWS's documentation alone and sharing no code with the server, so that the two prove each
-/// other; checked against AWS's published examples.
+/// Signs requests as a client would. It is based only on AWS's documentation, shares no code with the server, and is checked against AWS's published examples.
 /// </summary>
 internal sealed partial class TestSigner(string accessKey, string secret, string region = "us-east-1")
 {
@@ -25,7 +24,7 @@ internal sealed partial class TestSigner(string accessKey, string secret, string
 
     public string Terminator { get; init; } = "aws4_request";
 
-    /// <summary>How the text of headers becomes the bytes that are signed.</summary>
+    /// <summary>The encoding of header values for signing.</summary>
     public Encoding Text { get; init; } = Encoding.UTF8;
 
     /// <summary>False to sign the values of a repeated query parameter in request order, as <c>mc watch</c> does.</summary>
@@ -174,7 +173,7 @@ internal sealed partial class TestSigner(string accessKey, string secret, string
 
     private static string Recode(string text) => Escape(Uri.UnescapeDataString(text.Replace('+', ' ')));
 
-    // The framework leaves exactly the characters that S3 leaves.
+    // .NET leaves exactly the same characters unescaped as S3.
     private static string Escape(string text) => Uri.EscapeDataString(text);
 
     private static void Write(MemoryStream body, string text) => body.Write(Encoding.ASCII.GetBytes(text));

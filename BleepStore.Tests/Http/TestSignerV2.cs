@@ -15,7 +15,7 @@ internal sealed class TestSignerV2(string accessKey, string secret)
         "versioning", "versions", "website",
     ];
 
-    /// <summary>How the text of headers becomes the bytes that are signed.</summary>
+    /// <summary>The encoding of header values for signing.</summary>
     public Encoding Text { get; init; } = Encoding.UTF8;
 
     /// <summary>Adds <c>AWSAccessKeyId</c>, <c>Expires</c> and <c>Signature</c> to the query.</summary>

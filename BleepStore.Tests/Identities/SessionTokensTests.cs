@@ -7,7 +7,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Identities;
 
-/// <summary>Session tokens: what is sealed comes back, and nothing else is opened.</summary>
+/// <summary>Sealed session tokens round-trip, and any other token is rejected.</summary>
 public sealed class SessionTokensTests
 {
     private const string Context = "session-token";
@@ -43,7 +43,7 @@ public sealed class SessionTokensTests
     };
 
     [Fact]
-    public void What_is_sealed_comes_back_whole()
+    public void A_sealed_grant_round_trips()
     {
         var tokens = new SessionTokens(_rootKey);
         foreach (var grant in (SessionGrant[])[OfRole, OfRoot, OfRole with { Session = OfRole.Session with { Policies = [] } }])
@@ -58,7 +58,7 @@ public sealed class SessionTokensTests
     }
 
     [Fact]
-    public void Every_seal_is_another_and_shows_nothing()
+    public void Every_token_is_unique_and_reveals_nothing()
     {
         var tokens = new SessionTokens(_rootKey);
         var token = tokens.Encrypt(OfRole);
@@ -68,7 +68,7 @@ public sealed class SessionTokensTests
     }
 
     [Fact]
-    public void A_token_with_one_character_changed_left_out_or_added_is_none()
+    public void A_token_with_one_character_changed_removed_or_added_is_rejected()
     {
         var tokens = new SessionTokens(_rootKey);
         var token = tokens.Encrypt(OfRoot);
@@ -86,7 +86,7 @@ public sealed class SessionTokensTests
     }
 
     [Fact]
-    public void The_bits_that_the_last_character_has_to_spare_spell_no_second_token()
+    public void Unused_bits_in_the_last_character_do_not_yield_a_second_valid_token()
     {
         const string alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
         var tokens = new SessionTokens(_rootKey);
@@ -98,7 +98,7 @@ public sealed class SessionTokensTests
     }
 
     [Fact]
-    public void What_another_key_or_another_purpose_sealed_is_none()
+    public void A_token_sealed_with_another_key_or_purpose_is_rejected()
     {
         var token = new SessionTokens(_rootKey).Encrypt(OfRole);
         new SessionTokens(RootKey.Generate()).TryOpen(token).ShouldBeNull();
@@ -112,7 +112,7 @@ public sealed class SessionTokensTests
     [InlineData("{")]
     [InlineData("[]")]
     [InlineData("{\"Key\":1}")]
-    public void What_is_sealed_and_is_no_grant_is_none(string json)
+    public void A_sealed_payload_that_is_not_a_grant_is_rejected(string json)
     {
         var tokens = new SessionTokens(_rootKey);
         tokens.TryOpen(Seal(Deflate(json))).ShouldBeNull();
@@ -121,7 +121,7 @@ public sealed class SessionTokensTests
     }
 
     [Fact]
-    public void What_unpacks_to_more_than_a_grant_is_none()
+    public void A_payload_that_decompresses_beyond_the_size_of_a_grant_is_rejected()
     {
         var tokens = new SessionTokens(_rootKey);
         var json = Encoding.UTF8.GetString(Inflate(_rootKey.Unwrap(Base64Url.DecodeFromChars(tokens.Encrypt(OfRoot)), Context)));

@@ -5,7 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Integrity;
 
-/// <summary>A check of a sound store finds nothing, changes nothing, and keeps its hands off a store that is in use.</summary>
+/// <summary>A check of an intact store finds nothing and changes nothing. A store that is in use is rejected.</summary>
 [Slow]
 public sealed class CleanStoreTests : IDisposable
 {
@@ -16,7 +16,7 @@ public sealed class CleanStoreTests : IDisposable
     public void Dispose() => _bed.Dispose();
 
     [Fact]
-    public async Task After_any_work_a_store_is_clean()
+    public async Task A_store_is_clean_after_any_workload()
     {
         var seed = Seeds.Of("BLEEPSTORE_SEED", 20261126);
         TestContext.Current.SendDiagnosticMessage($"seed {seed}");
@@ -69,13 +69,13 @@ public sealed class CleanStoreTests : IDisposable
     }
 
     [Fact]
-    public async Task A_store_whose_process_was_killed_is_read_with_its_journal_which_stays()
+    public async Task The_store_of_a_killed_process_is_read_with_its_WAL_which_is_preserved()
     {
         using var copy = new IntegrityFixture();
         await _bed.ServeAsync(async client =>
         {
             await IntegrityFixture.PutAsync(client, "a");
-            // As a kill leaves it: no checkpoint, no farewell.
+            // Simulate a kill: no checkpoint and no clean shutdown.
             CopyDirectory(_bed.Data, copy.Data);
         });
         File.Exists(copy.Database + "-wal").ShouldBeTrue();
@@ -91,7 +91,7 @@ public sealed class CleanStoreTests : IDisposable
     [InlineData("fsck")]
     [InlineData("fsck", "--repair")]
     [InlineData("scrub")]
-    public async Task A_store_in_use_is_refused_with_who_has_it_and_what_to_do(string command, params string[] arguments)
+    public async Task A_store_in_use_is_rejected_with_the_lock_holder_and_a_remedy(string command, params string[] arguments)
     {
         await using var server = await _bed.StartAsync();
         var (exitCode, output, errors) = await _bed.RunAsync(command, arguments);
@@ -105,7 +105,7 @@ public sealed class CleanStoreTests : IDisposable
     [Theory]
     [InlineData("fsck")]
     [InlineData("fsck", "--repair")]
-    public async Task Where_no_store_is_none_is_made(string command, params string[] arguments)
+    public async Task A_check_does_not_create_a_missing_store(string command, params string[] arguments)
     {
         var (exitCode, _, errors) = await _bed.RunAsync(command, arguments);
         exitCode.ShouldBe(ExitCodes.StoreUnavailable);
@@ -117,7 +117,7 @@ public sealed class CleanStoreTests : IDisposable
     [InlineData("scrub", "--rate", "fast", "bleepstore: --rate = fast: must be a number of bytes per second")]
     [InlineData("fsck", "--config", "/nowhere.yaml", "bleepstore: --config = /nowhere.yaml: no such file.")]
     [InlineData("fsck", "--rapair", "", "bleepstore: ")]
-    public async Task A_wrong_command_line_is_one_line_and_ends_with_2(string command, string option, string value, string line)
+    public async Task An_invalid_command_line_prints_one_line_and_exits_2(string command, string option, string value, string line)
     {
         var (exitCode, _, errors) = await _bed.RunAsync(command, value.Length > 0 ? [option, value] : [option]);
         exitCode.ShouldBe(ExitCodes.Usage);
@@ -138,7 +138,7 @@ public sealed class CleanStoreTests : IDisposable
     }
 }
 
-/// <summary>Shortcuts to what a server under test is made of.</summary>
+/// <summary>Shortcuts to the services of a test server.</summary>
 internal static class ServerParts
 {
     public static async Task<(long Objects, long Bytes)> CountAsync(this IServiceProvider services)

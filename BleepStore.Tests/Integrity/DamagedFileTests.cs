@@ -7,7 +7,7 @@ using BleepStore.Storage.Local.Packs;
 
 namespace BleepStore.Tests.Integrity;
 
-/// <summary>Files of blobs that rotted, were cut or lost: both checks say whose they are, and nothing else.</summary>
+/// <summary>For corrupt, truncated or missing blob files, scrub and fsck report exactly the affected objects.</summary>
 public sealed class DamagedFileTests : IDisposable
 {
     private const int Frame = 64 * 1024;
@@ -15,7 +15,7 @@ public sealed class DamagedFileTests : IDisposable
 
     private readonly IntegrityFixture _bed = new();
 
-    /// <summary>A place in each region of a blob's file: from its start, or negative from its end.</summary>
+    /// <summary>An offset in each region of a blob file. Negative offsets count from the end.</summary>
     public static TheoryData<string, long> Regions => new()
     {
         { "first frame", 0 },
@@ -53,7 +53,7 @@ public sealed class DamagedFileTests : IDisposable
     }
 
     [Fact]
-    public async Task Damage_of_a_blob_in_a_pack_is_found_and_looking_writes_nothing()
+    public async Task Corruption_of_a_packed_blob_is_found_without_writing_anything()
     {
         await _bed.ServeAsync(async client =>
         {
@@ -64,7 +64,7 @@ public sealed class DamagedFileTests : IDisposable
         var packs = Path.Combine(_bed.Objects, "packs");
         foreach (var table in Directory.GetFiles(packs, "*.idx"))
         {
-            // It is derived: a check reads the pack and does not make it anew.
+            // This file is derived from the pack. A check reads the pack without rebuilding it.
             File.Delete(table);
         }
 
@@ -101,7 +101,7 @@ public sealed class DamagedFileTests : IDisposable
         (await _bed.CheckAsync("fsck", "--repair")).Kinds.ShouldAllBe(kind => kind == "blob-missing");
         _bed.Snapshot(packs).ShouldBe(before);
 
-        // The upkeep of a server does both within milliseconds of its start.
+        // A server's background maintenance does both within milliseconds of startup.
         var options = ConfigurationLoader.Load(null, _bed.Environment, new Dictionary<string, SourcedValue>());
         await using var store = await StoreOpener.OpenForCheckAsync(options, mayRepair: true, new HostEnvironmentValues(), Token);
         await Task.Delay(500, Token);
@@ -114,7 +114,7 @@ public sealed class DamagedFileTests : IDisposable
         await _bed.ServeAsync(client => IntegrityFixture.PutAsync(client, "a", length: 70_000));
         var table = Directory.GetFiles(Path.Combine(_bed.Objects, "packs"), "*.idx").ShouldHaveSingleItem();
         File.Delete(table);
-        // Links are refused.
+        // Symbolic links are rejected.
         File.CreateSymbolicLink(table, "/nowhere");
         (await _bed.CheckAsync("fsck", "--deep")).ShouldBeClean();
         (await _bed.CheckAsync("fsck", "--repair")).ShouldBeClean();
@@ -125,7 +125,7 @@ public sealed class DamagedFileTests : IDisposable
     [InlineData((long)IntegrityFixture.BlobBytes)]
     [InlineData(-1L)]
     [InlineData(+1L)]
-    public async Task A_cut_or_lengthened_file_is_found_by_both(long change)
+    public async Task A_truncated_or_extended_file_is_found_by_both_checks(long change)
     {
         var file = await _bed.ServeOneObjectAsync();
         using (var stream = new FileStream(file, FileMode.Open, FileAccess.ReadWrite))
@@ -138,7 +138,7 @@ public sealed class DamagedFileTests : IDisposable
     }
 
     [Fact]
-    public async Task A_lost_file_is_missed_by_both_and_never_repaired_away()
+    public async Task A_missing_file_is_reported_by_both_checks_and_repair_keeps_its_object()
     {
         var file = await _bed.ServeOneObjectAsync();
         File.Delete(file);
@@ -149,7 +149,7 @@ public sealed class DamagedFileTests : IDisposable
     }
 
     [Fact]
-    public async Task A_file_that_may_not_be_read_is_no_crash()
+    public async Task An_unreadable_file_does_not_crash_the_check()
     {
         var file = await _bed.ServeOneObjectAsync();
         File.Delete(file);
@@ -196,7 +196,7 @@ public sealed class DamagedFileTests : IDisposable
     }
 
     [Fact]
-    public async Task People_get_one_line_for_each_finding_and_a_verdict()
+    public async Task Text_output_has_one_line_per_finding_and_a_summary()
     {
         var file = await _bed.ServeOneObjectAsync("two\nlines");
         File.Delete(file);
@@ -214,7 +214,7 @@ public sealed class DamagedFileTests : IDisposable
     [Theory]
     [InlineData("fsck")]
     [InlineData("scrub")]
-    public async Task A_check_without_the_root_key_says_what_it_cannot_see(string command)
+    public async Task A_check_without_the_root_key_reports_what_it_cannot_verify(string command)
     {
         await _bed.ServeOneObjectAsync();
         var whole = await _bed.CheckAsync(command);

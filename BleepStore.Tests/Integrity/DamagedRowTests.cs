@@ -2,7 +2,7 @@ using Amazon.S3;
 
 namespace BleepStore.Tests.Integrity;
 
-/// <summary>Bytes that the metadata store keeps itself: a flipped bit or a lost row is found as in a file.</summary>
+/// <summary>A flipped bit or a missing row in inline object data is detected, as it is in a file.</summary>
 public sealed class DamagedRowTests : IDisposable
 {
     private readonly IntegrityFixture _bed = new();
@@ -16,7 +16,7 @@ public sealed class DamagedRowTests : IDisposable
     [InlineData("UPDATE inline_bodies SET body = substr(body, 1, length(body) - 1)", "blob-damaged")]
     [InlineData("UPDATE inline_bodies SET body = x''", "blob-damaged")]
     [InlineData("DELETE FROM inline_bodies", "blob-missing")]
-    public async Task Damage_of_an_inline_row_is_found_by_both_and_is_an_error_to_readers(string sql, string kind)
+    public async Task Corruption_of_an_inline_row_is_found_by_both_checks_and_fails_reads(string sql, string kind)
     {
         await _bed.ServeAsync(client => IntegrityFixture.PutAsync(client, "small", length: 1000));
         _bed.BlobFiles().ShouldBeEmpty();

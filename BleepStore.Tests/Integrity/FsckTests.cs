@@ -4,7 +4,7 @@ using BleepStore.Metadata.Sqlite;
 
 namespace BleepStore.Tests.Integrity;
 
-/// <summary>Rows that contradict each other or the disk: found exactly, and repaired only where nothing can be lost.</summary>
+/// <summary>Rows that contradict each other or the disk are reported exactly, and repaired only if no data can be lost.</summary>
 public sealed class FsckTests : IDisposable
 {
     private readonly IntegrityFixture _bed = new();
@@ -44,7 +44,7 @@ public sealed class FsckTests : IDisposable
         repaired.Findings.Count(finding => finding["repaired"]!.GetValue<bool>()).ShouldBe(3);
         (await _bed.CheckAsync("fsck", "--deep")).ShouldBeClean();
 
-        // A start sweeps the boot that wrote them.
+        // Startup sweeps the blobs of the boot that wrote them.
         await _bed.ServeAsync(client => client.ListBucketsAsync(Token));
         _bed.BlobFiles().Length.ShouldBe(3);
         (await _bed.CheckAsync("fsck", "--deep")).ShouldBeClean();
@@ -64,7 +64,7 @@ public sealed class FsckTests : IDisposable
     }
 
     [Fact]
-    public async Task What_restored_metadata_does_not_name_is_kept()
+    public async Task Blobs_unknown_to_restored_metadata_are_kept()
     {
         await _bed.ServeOneObjectAsync("before");
         var backup = await File.ReadAllBytesAsync(_bed.Database, Token);
@@ -79,7 +79,7 @@ public sealed class FsckTests : IDisposable
     }
 
     [Fact]
-    public async Task A_lost_record_is_found_by_what_still_belongs_to_it_and_costs_no_blob()
+    public async Task A_lost_record_is_found_through_its_remaining_rows_and_no_blob_is_deleted()
     {
         var file = await _bed.ServeOneObjectAsync();
         var orphan = await _bed.AddOrphanAsync(boot: 1);
@@ -89,7 +89,7 @@ public sealed class FsckTests : IDisposable
         repaired.Findings[1]["key"]!.GetValue<string>().ShouldBe("a");
         repaired.ExitCode.ShouldBe(ExitCodes.DamageFound);
 
-        // Where records were lost, what no row names may be all that is left.
+        // If records were lost, an unreferenced blob may be the only remaining data.
         _bed.BlobFiles().ShouldBe([file, orphan], ignoreOrder: true);
     }
 
@@ -109,7 +109,7 @@ public sealed class FsckTests : IDisposable
     }
 
     [Fact]
-    public async Task An_object_of_no_bucket_and_an_owner_row_of_another_object_are_found()
+    public async Task An_object_without_a_bucket_and_a_mismatched_owner_row_are_found()
     {
         await _bed.ServeAsync(async client =>
         {
@@ -123,7 +123,7 @@ public sealed class FsckTests : IDisposable
     }
 
     [Fact]
-    public async Task Sound_bytes_under_the_wrong_record_are_found_by_their_checksums_alone()
+    public async Task Intact_data_under_the_wrong_record_is_found_only_by_its_checksums()
     {
         await _bed.ServeAsync(client => IntegrityFixture.PutAsync(client, "a"));
         await using (var store = new SqliteMetadataStore(new SqliteMetadataOptions { Path = _bed.Data, ReserveBytes = 0 }))
@@ -146,7 +146,7 @@ public sealed class FsckTests : IDisposable
     }
 
     [Fact]
-    public async Task Part_rows_out_of_order_end_the_check_instead_of_turning_it_in_a_circle()
+    public async Task Out_of_order_part_rows_end_the_check_instead_of_causing_an_infinite_loop()
     {
         await _bed.ServeAsync(client => IntegrityFixture.PutPartsAsync(client, "a", 2, listed: [1, 2]));
         _bed.ExecuteSql("UPDATE parts SET part_number = 9 WHERE part_number = 2");
@@ -157,7 +157,7 @@ public sealed class FsckTests : IDisposable
     }
 
     [Fact]
-    public async Task A_database_that_cannot_be_read_is_damage_and_no_crash()
+    public async Task An_unreadable_database_is_reported_as_corruption_without_a_crash()
     {
         await _bed.ServeAsync(async client =>
         {

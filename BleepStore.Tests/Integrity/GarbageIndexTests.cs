@@ -6,7 +6,7 @@ using BleepStore.Tests.Background;
 
 namespace BleepStore.Tests.Integrity;
 
-/// <summary>What waits to be collected is known however much it is, and is read once, in pages.</summary>
+/// <summary>The index covers any amount of pending garbage and reads it once, in pages.</summary>
 public sealed class GarbageIndexTests : IAsyncDisposable
 {
     private const int Count = 2500;
@@ -21,7 +21,7 @@ public sealed class GarbageIndexTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _metadata.DisposeAsync();
 
     [Fact]
-    public async Task Garbage_beyond_a_page_is_known_and_a_doubt_reads_only_what_came_since()
+    public async Task Garbage_spanning_several_pages_is_indexed_and_a_miss_reads_only_new_entries()
     {
         var bucket = new BucketRecord { Name = "bucket", Region = "us-east-1", OwnerId = "owner", Acl = Acl };
         await _metadata.ExecuteAsync(new CreateBucket { Time = DateTimeOffset.UnixEpoch, Bucket = bucket }, Token);
@@ -44,7 +44,7 @@ public sealed class GarbageIndexTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Of_a_completed_upload_only_the_parts_wait_that_its_object_does_not_have()
+    public async Task Only_the_unused_parts_of_a_completed_upload_are_garbage()
     {
         await using var bed = await GarbageFixture.CreateAsync();
         await bed.PutPartsAsync("key", count: 3);
@@ -62,7 +62,7 @@ public sealed class GarbageIndexTests : IAsyncDisposable
 
     private static UInt128 Id(int blob) => new(1, (ulong)blob);
 
-    /// <summary>Puts the one object, which makes garbage of the blobs it had.</summary>
+    /// <summary>Overwrites the object, which turns its previous blobs into garbage.</summary>
     private async Task PutAsync(IEnumerable<int> blobs)
     {
         var segments = blobs.Select(blob => new Segment(SegmentKind.Blob, Id(blob), "memory", Locator: "", Length: 1, StoredLength: 33));

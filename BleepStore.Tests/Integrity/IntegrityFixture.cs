@@ -11,12 +11,12 @@ using BleepStore.Tests.Hosting;
 
 namespace BleepStore.Tests.Integrity;
 
-/// <summary>A store directory that servers fill, tests damage, and the commands check as a user runs them.</summary>
+/// <summary>A store directory that a server fills, a test corrupts, and the CLI commands check.</summary>
 internal sealed class IntegrityFixture : IDisposable
 {
     public const string Bucket = "photos";
 
-    /// <summary>Large enough to be a file of its own whatever small blobs share.</summary>
+    /// <summary>Large enough to get its own file instead of being packed.</summary>
     public const int BlobBytes = (5 * 64 * 1024) + 100;
 
     private readonly string _directory = Directory.CreateTempSubdirectory("bleepstore-check-").FullName;
@@ -27,7 +27,7 @@ internal sealed class IntegrityFixture : IDisposable
 
     public string Database => Path.Combine(Data, "metadata.db");
 
-    /// <summary>What tells a command where the store is.</summary>
+    /// <summary>The settings that point a command to the store.</summary>
     public Dictionary<string, string> Environment => new()
     {
         ["BLEEPSTORE__METADATA__SQLITE__PATH"] = Database,
@@ -47,14 +47,14 @@ internal sealed class IntegrityFixture : IDisposable
         configure?.Invoke(options);
     });
 
-    /// <summary>Lets a server do some work and stops it.</summary>
+    /// <summary>Starts a server, runs a workload and stops the server.</summary>
     public async Task ServeAsync(Func<AmazonS3Client, Task> work)
     {
         await using var server = await StartAsync();
         await work(server.Client);
     }
 
-    /// <summary>A store with one object of one blob, whose file is returned.</summary>
+    /// <summary>Stores one object with a single blob, and returns the blob's file.</summary>
     public async Task<string> ServeOneObjectAsync(string key = "a")
     {
         await ServeAsync(client => PutAsync(client, key));
@@ -67,7 +67,7 @@ internal sealed class IntegrityFixture : IDisposable
         await client.PutObjectAsync(new PutObjectRequest { BucketName = Bucket, Key = key, InputStream = content }, Token);
     }
 
-    /// <summary>Uploads parts of 5 MiB, a smaller last one, and completes with those that are listed; none leaves the upload open.</summary>
+    /// <summary>Uploads 5 MiB parts and a smaller last part, then completes with the listed parts. If none are listed, the upload stays open.</summary>
     public static async Task PutPartsAsync(AmazonS3Client client, string key, int count, params int[] listed)
     {
         var upload = await client.InitiateMultipartUploadAsync(new InitiateMultipartUploadRequest { BucketName = Bucket, Key = key }, Token);
@@ -111,7 +111,7 @@ internal sealed class IntegrityFixture : IDisposable
         stream.WriteByte((byte)(value ^ 0x10));
     }
 
-    /// <summary>Changes rows behind the store's back.</summary>
+    /// <summary>Changes rows directly in the database.</summary>
     public void ExecuteSql(string sql)
     {
         using var database = SqliteDatabase.Open(Database, TimeSpan.FromSeconds(1));
@@ -126,7 +126,7 @@ internal sealed class IntegrityFixture : IDisposable
         return new BlobId(0, 1, ulong.Parse(sequenceBase, CultureInfo.InvariantCulture) + 1).ToString();
     }
 
-    /// <summary>Names and digests of all files but the locks, which name their last holder.</summary>
+    /// <summary>Returns the names and digests of all files except lock files, which record their last holder.</summary>
     public string[] Snapshot(string? directory = null)
         => [.. Directory.GetFileSystemEntries(directory ?? Data, "*", SearchOption.AllDirectories)
             .Where(path => Path.GetFileName(path) is not ("lock" or "store.lock" or "metadata.db-shm"))
@@ -151,7 +151,7 @@ internal sealed class IntegrityFixture : IDisposable
         return (exitCode, output.ToString(), errors.ToString());
     }
 
-    /// <summary>Writes a blob's file that no row names, as a write that was cut off before its command leaves one.</summary>
+    /// <summary>Writes an unreferenced blob file, like one left by a write that was interrupted before its commit.</summary>
     public async Task<string> AddOrphanAsync(uint boot, ulong sequence = 4711)
     {
         var id = new BlobId(0, boot, sequence).ToString();
@@ -162,13 +162,13 @@ internal sealed class IntegrityFixture : IDisposable
     }
 }
 
-/// <summary>What a check said.</summary>
+/// <summary>The output of a check.</summary>
 /// <param name="ExitCode">Its exit code.</param>
 /// <param name="Findings">The lines of findings.</param>
 /// <param name="Summary">The last line.</param>
 internal sealed record CheckOutcome(int ExitCode, IReadOnlyList<JsonObject> Findings, JsonObject Summary)
 {
-    /// <summary>The words of what was found.</summary>
+    /// <summary>The kinds of the findings.</summary>
     public IEnumerable<string> Kinds => Findings.Select(finding => finding["kind"]!.GetValue<string>());
 
     public void ShouldBeClean()
@@ -178,7 +178,7 @@ internal sealed record CheckOutcome(int ExitCode, IReadOnlyList<JsonObject> Find
         Summary["state"]!.GetValue<string>().ShouldBe("done");
     }
 
-    /// <summary>Damage of one kind at one object and nothing else.</summary>
+    /// <summary>Verifies that the only finding is one kind of corruption in one object.</summary>
     public JsonObject ShouldFind(string kind, string? key = null, string? blob = null)
     {
         var finding = Findings.ShouldHaveSingleItem();

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Integrity;
 
-/// <summary>The checks of a server over stores of a test's own.</summary>
+/// <summary>Creates the server's integrity checks over stores that a test supplies.</summary>
 internal static class IntegrityParts
 {
     public static IntegrityChecks Checks(IMetadataStore metadata, TimeProvider time)

@@ -16,7 +16,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace BleepStore.Tests.Integrity;
 
 /// <summary>
-/// Whatever happens on a running server between any two steps of a check, and however fast it is collected, is no finding: every step is tried.
+/// Concurrent changes and garbage collection between any two steps of a check must not produce a finding. Every step is tested.
 /// </summary>
 [Slow]
 public sealed class InterruptedCheckTests : IAsyncDisposable
@@ -49,7 +49,7 @@ public sealed class InterruptedCheckTests : IAsyncDisposable
     [InlineData("put part again")]
     [InlineData("delete bucket")]
     [InlineData("all")]
-    public async Task Nothing_is_found_whenever_others_come_between(string action)
+    public async Task Concurrent_changes_at_any_step_produce_no_findings(string action)
     {
         var calls = int.MaxValue;
         for (var before = 1; before <= calls; before++)
@@ -68,7 +68,7 @@ public sealed class InterruptedCheckTests : IAsyncDisposable
         }
     }
 
-    /// <summary>Runs a check that is interrupted before one of its calls; the answer is how many calls it made.</summary>
+    /// <summary>Runs a check that is interrupted before one of its calls. Returns the number of calls that it made.</summary>
     private async Task<int> CheckAsync(int before, Func<Task> action, bool scrub)
     {
         var interruption = new Interruption(before, action);
@@ -82,7 +82,7 @@ public sealed class InterruptedCheckTests : IAsyncDisposable
         }
         else
         {
-            // The boot of all blobs is over, so that being in flight excuses none.
+            // All blobs belong to a finished boot, so none can be skipped as in flight.
             var settings = new FsckSettings(new NodeBoot(Node: 0, Boot: 2));
             await new Fsck(metadata, storage, reader, _readers, TimeProvider.System).RunAsync(settings, run, Token);
         }

@@ -2,7 +2,7 @@ using System.Reflection;
 
 namespace BleepStore.Tests.Integrity;
 
-/// <summary>A store that lets others work between two calls of whoever uses it: before the call of a chosen number something happens.</summary>
+/// <summary>A store proxy that runs an action before a chosen call, to simulate concurrent work.</summary>
 #pragma warning disable CA1852 // The proxy is a subclass made at run time.
 internal class InterruptedStore : DispatchProxy
 #pragma warning restore CA1852
@@ -10,7 +10,7 @@ internal class InterruptedStore : DispatchProxy
     private object _inner = null!;
     private Interruption _interruption = null!;
 
-    /// <summary>The store as the one who is interrupted sees it.</summary>
+    /// <summary>Wraps a store for the caller that is interrupted.</summary>
     public static T Around<T>(T inner, Interruption interruption)
         where T : class
     {
@@ -27,7 +27,7 @@ internal class InterruptedStore : DispatchProxy
     }
 }
 
-/// <summary>Counts calls and runs something before those that are due.</summary>
+/// <summary>Counts calls and runs an action before the selected ones.</summary>
 internal sealed class Interruption(Func<int, bool> isDue, Func<Task> action)
 {
     /// <summary>Interrupts once, before the call of that number.</summary>

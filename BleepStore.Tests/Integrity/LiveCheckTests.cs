@@ -9,7 +9,7 @@ using BleepStore.Tests.Hosting;
 
 namespace BleepStore.Tests.Integrity;
 
-/// <summary>Checks of a running server over its admin API: they find damage, and nothing that writes and deletes in flight explain.</summary>
+/// <summary>Checks through the admin API of a running server find corruption, but do not report in-flight writes and deletes.</summary>
 [Slow]
 public sealed class LiveCheckTests : IDisposable
 {
@@ -22,7 +22,7 @@ public sealed class LiveCheckTests : IDisposable
     public void Dispose() => _bed.Dispose();
 
     [Fact]
-    public async Task A_scrub_starts_once_stops_and_goes_on_where_it_was()
+    public async Task A_scrub_starts_once_stops_and_resumes_at_its_position()
     {
         await using var server = await StartAsync();
         using var admin = AdminClient(server);
@@ -32,7 +32,7 @@ public sealed class LiveCheckTests : IDisposable
             await IntegrityFixture.PutAsync(server.Client, $"key-{i}", i, length: i == 0 ? 5000 : 300_000);
         }
 
-        // The first object takes seconds, any of the others minutes: a scrub that is not stopped does not end in the time of this test.
+        // The first object takes seconds and each other one takes minutes, so the scrub cannot finish during this test.
         var started = await SendAsync(admin, HttpMethod.Post, "/admin/scrub?rate=2KiB", HttpStatusCode.Accepted);
         started["scrub"]!["state"]!.GetValue<string>().ShouldBe("running");
         await SendAsync(admin, HttpMethod.Post, "/admin/scrub", HttpStatusCode.Conflict);
@@ -52,7 +52,7 @@ public sealed class LiveCheckTests : IDisposable
     }
 
     [Fact]
-    public async Task Damage_is_found_logged_with_its_object_and_counted()
+    public async Task Corruption_is_found_logged_with_its_object_and_counted()
     {
         await using var server = await StartAsync();
         using var admin = AdminClient(server);
@@ -83,7 +83,7 @@ public sealed class LiveCheckTests : IDisposable
     [InlineData(3, "bytes=0-10")]
     [InlineData((2 * 64 * 1024) + 1, "bytes=0-")]
     [InlineData(-1, "bytes=0-10")]
-    public async Task Every_read_that_meets_damage_is_counted_once(int position, string range)
+    public async Task Every_read_of_corrupt_data_is_counted_once(int position, string range)
     {
         await using var server = await StartAsync();
         await IntegrityFixture.PutAsync(server.Client, "rotten");
@@ -105,7 +105,7 @@ public sealed class LiveCheckTests : IDisposable
     }
 
     [Fact]
-    public async Task Writes_and_deletes_in_flight_are_no_findings()
+    public async Task In_flight_writes_and_deletes_produce_no_findings()
     {
         await using (var earlier = await StartAsync())
         {

@@ -8,13 +8,13 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Integrity;
 
-/// <summary>A check leaves the disk to the requests, and comes when it is due.</summary>
+/// <summary>Tests the rate limit and the schedule of checks.</summary>
 public sealed class PacingTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Reading_waits_for_its_rate_and_saves_no_credit_for_long()
+    public async Task Reads_are_rate_limited_and_unused_credit_is_capped()
     {
         var time = new ObservedTimeProvider();
         var pace = new Throttle(bytesPerSecond: 1000, time);
@@ -25,7 +25,7 @@ public sealed class PacingTests
         time.Advance(TimeSpan.FromSeconds(0.2));
         await first;
 
-        // An hour without reading is no licence for 3.6 MB at once.
+        // An idle hour does not allow a burst of 3.6 MB.
         time.Advance(TimeSpan.FromHours(1));
         await pace.WaitAsync(1, Token);
         pace.WaitAsync(2000, Token).AsTask().IsCompleted.ShouldBeFalse();

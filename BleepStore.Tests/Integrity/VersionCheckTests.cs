@@ -6,7 +6,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Integrity;
 
-/// <summary>Noncurrent versions are checked as the current ones are: their bytes, their owner rows, their counters and their order.</summary>
+/// <summary>Noncurrent versions are checked like current ones: their data, owner rows, counters and order.</summary>
 public sealed class VersionCheckTests : IDisposable
 {
     private readonly IntegrityFixture _bed = new();
@@ -17,7 +17,7 @@ public sealed class VersionCheckTests : IDisposable
 
     [Fact]
     [Slow]
-    public async Task After_any_work_with_versions_a_store_is_clean()
+    public async Task A_store_is_clean_after_any_versioned_workload()
     {
         var seed = Seeds.Of("BLEEPSTORE_SEED", 20261126);
         TestContext.Current.SendDiagnosticMessage($"seed {seed}");
@@ -50,7 +50,7 @@ public sealed class VersionCheckTests : IDisposable
     }
 
     [Fact]
-    public async Task A_damaged_old_version_is_found_by_its_version_id()
+    public async Task A_corrupt_old_version_is_reported_with_its_version_ID()
     {
         var id = await ServeTwoVersionsAsync();
         IntegrityFixture.FlipBit(_bed.BlobFiles()[0], 5000);
@@ -74,7 +74,7 @@ public sealed class VersionCheckTests : IDisposable
     }
 
     [Fact]
-    public async Task The_bytes_of_old_versions_count()
+    public async Task Counters_include_the_size_of_old_versions()
     {
         await ServeTwoVersionsAsync();
         _bed.ExecuteSql(string.Create(CultureInfo.InvariantCulture, $"UPDATE bucket_counters SET bytes = bytes - {IntegrityFixture.BlobBytes}"));
@@ -101,7 +101,7 @@ public sealed class VersionCheckTests : IDisposable
         var newest = "";
         await _bed.ServeAsync(async client => newest = (await client.GetObjectMetadataAsync(IntegrityFixture.Bucket, "key", Token)).VersionId);
 
-        // The rows change places.
+        // Swap the rows.
         _bed.ExecuteSql(string.Create(
             CultureInfo.InvariantCulture,
             $"""

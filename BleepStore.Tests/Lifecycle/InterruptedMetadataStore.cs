@@ -3,7 +3,7 @@ using BleepStore.Metadata;
 
 namespace BleepStore.Tests.Lifecycle;
 
-/// <summary>A store in which something else happens right before the first command of a kind: what a race does now and then.</summary>
+/// <summary>Simulates a race by running an action just before the first command of a given type.</summary>
 public class InterruptedMetadataStore : DispatchProxy
 {
     private IMetadataStore _inner = null!;
@@ -22,7 +22,7 @@ public class InterruptedMetadataStore : DispatchProxy
     {
         if (args is [{ } command, ..] && command.GetType() == _command && Interlocked.Exchange(ref _interruption, null) is { } interruption)
         {
-            // The memory engine has done it when it returns.
+            // The in-memory engine completes synchronously.
             interruption().IsCompletedSuccessfully.ShouldBeTrue();
         }
 

@@ -3,7 +3,7 @@ using BleepStore.Api.Rules.Expiration;
 
 namespace BleepStore.Tests.Lifecycle;
 
-/// <summary>Days are counted from the moment and rounded up to midnight; short days have midnights of their own.</summary>
+/// <summary>Days are added to a timestamp and rounded up to midnight. Shortened days are rounded to their own boundaries.</summary>
 public sealed class LifecycleCalendarTests
 {
     [Theory]
@@ -19,7 +19,7 @@ public sealed class LifecycleCalendarTests
         => new LifecycleCalendar(TimeSpan.FromSeconds(10)).DueAt(At("2026-01-15T10:30:03Z"), 2).ShouldBe(At("2026-01-15T10:30:30Z"));
 
     [Fact]
-    public void More_days_than_time_has_never_come()
+    public void A_day_count_beyond_the_maximum_date_is_never_due()
         => LifecycleCalendar.Real.DueAt(At("2026-01-15T10:30:00Z"), int.MaxValue).ShouldBe(DateTimeOffset.MaxValue);
 
     private static DateTimeOffset At(string text) => DateTimeOffset.Parse(text, CultureInfo.InvariantCulture);

@@ -7,7 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Lifecycle;
 
-/// <summary>Ways to be rid of locked versions that go past their delete requests: rules with tiny days, and whoever owns everything.</summary>
+/// <summary>Locked versions cannot be removed indirectly, either by lifecycle rules with shortened days or by the root user.</summary>
 public sealed class LifecycleLockTests : IAsyncLifetime
 {
     private const string Mode = "x-amz-object-lock-mode";
@@ -25,7 +25,7 @@ public sealed class LifecycleLockTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _host.DisposeAsync();
 
     [Fact]
-    public async Task Rules_of_tiny_days_and_the_root_leave_every_locked_version()
+    public async Task Neither_lifecycle_rules_nor_the_root_user_remove_a_locked_version()
     {
         var bucket = TestBucket.Unmade(_host);
         (await bucket.SendAsync("PUT", null, "", null, ("x-amz-bucket-object-lock-enabled", "true"))).Status.ShouldBe(200);
@@ -38,7 +38,7 @@ public sealed class LifecycleLockTests : IAsyncLifetime
         var free = await PutAsync(bucket, "free");
         (await bucket.PutDocumentAsync("lifecycle", Rules)).Status.ShouldBe(200);
 
-        // Once it is gone that is not locked, the rule has passed over all the others, and it passes again.
+        // Once the unlocked version is gone, the rule has evaluated all the others. It then runs again.
         await UntilAsync(async () => await StatusAsync(bucket, "free", free) == 404);
         await Task.Delay(TimeSpan.FromSeconds(1), TestContext.Current.CancellationToken);
         foreach (var (key, version) in locked)
@@ -58,7 +58,7 @@ public sealed class LifecycleLockTests : IAsyncLifetime
         (await StatusAsync(bucket, "compliance", locked["compliance"])).ShouldBe(200);
         (await StatusAsync(bucket, "held", locked["held"])).ShouldBe(200);
 
-        // What is let go, the rule takes.
+        // The rule deletes a version once its lock is released.
         (await bucket.SendAsync(
             "PUT", "held", $"legal-hold&versionId={locked["held"]}", "<LegalHold><Status>OFF</Status></LegalHold>"u8.ToArray(), Md5("<LegalHold><Status>OFF</Status></LegalHold>")))
             .Status.ShouldBe(200);

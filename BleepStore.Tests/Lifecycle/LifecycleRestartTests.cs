@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace BleepStore.Tests.Lifecycle;
 
 /// <summary>
-/// A pass of lifecycle rules that was cut off goes on where it was. What it has passed by is seen by objects that become due behind it: they wait for
+/// An interrupted lifecycle pass resumes at its saved position. The tests detect this with objects that become due behind that position, which must wait for
 /// the next pass.
 /// </summary>
 public abstract class LifecycleRestartTests<TEngine> : StoreTest<TEngine>
@@ -24,7 +24,7 @@ public abstract class LifecycleRestartTests<TEngine> : StoreTest<TEngine>
     private readonly FakeTimeProvider _time = new(new DateTimeOffset(2026, 3, 1, 0, 0, 0, TimeSpan.Zero));
 
     [Fact]
-    public async Task A_pass_that_was_cut_off_goes_on_where_it_was_and_the_next_one_begins_anew()
+    public async Task An_interrupted_pass_resumes_and_the_next_pass_starts_from_the_beginning()
     {
         await ConfigureAsync(Tagged);
         await PutManyAsync(1000);
@@ -39,7 +39,7 @@ public abstract class LifecycleRestartTests<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task With_versions_a_place_is_never_within_a_key()
+    public async Task The_saved_position_is_never_between_the_versions_of_a_key()
     {
         await ExecuteAsync(new SetBucketVersioning { Time = Now(), Bucket = Bucket, BucketId = BucketId, IsEnabled = true });
         await ConfigureAsync("<Rule><ID>r</ID><Status>Enabled</Status><Filter/><NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays><NewerNoncurrentVersions>3</NewerNoncurrentVersions></NoncurrentVersionExpiration></Rule>");
@@ -64,7 +64,7 @@ public abstract class LifecycleRestartTests<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_pass_goes_on_among_uploads_too()
+    public async Task A_pass_also_resumes_among_multipart_uploads()
     {
         await ConfigureAsync("<Rule><ID>abort</ID><Status>Enabled</Status><Filter/><AbortIncompleteMultipartUpload><DaysAfterInitiation>1</DaysAfterInitiation></AbortIncompleteMultipartUpload></Rule>" + Tagged);
         for (var number = 0; number < 600; number++)
@@ -84,7 +84,7 @@ public abstract class LifecycleRestartTests<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_place_of_other_rules_is_void_and_the_bucket_is_begun_anew()
+    public async Task A_position_saved_for_other_rules_is_discarded_and_the_bucket_is_rescanned()
     {
         await ConfigureAsync(Tagged);
         await PutManyAsync(1000);
@@ -97,7 +97,7 @@ public abstract class LifecycleRestartTests<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task Rules_that_change_during_a_pass_begin_their_bucket_anew()
+    public async Task Changing_the_rules_during_a_pass_restarts_the_bucket()
     {
         await ConfigureAsync(Tagged);
         await PutManyAsync(1000);
@@ -110,7 +110,7 @@ public abstract class LifecycleRestartTests<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_place_in_a_bucket_that_is_gone_leads_to_the_next_bucket_and_one_of_its_name_is_begun_anew()
+    public async Task A_position_in_a_deleted_bucket_moves_to_the_next_bucket_and_a_recreated_bucket_is_rescanned()
     {
         await ConfigureAsync(Tagged);
         await PutManyAsync(300);
@@ -133,7 +133,7 @@ public abstract class LifecycleRestartTests<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
-    public async Task A_pass_that_is_over_within_a_second_writes_no_place()
+    public async Task A_pass_shorter_than_a_second_saves_no_position()
     {
         await ConfigureAsync(Tagged);
         await PutManyAsync(600);
@@ -152,7 +152,7 @@ public abstract class LifecycleRestartTests<TEngine> : StoreTest<TEngine>
     private LifecycleWorker NewWork()
         => new(Store, LifecycleSettings.Default, new LifecycleCounts(), NoCrashPoints.Instance, _time, NullLogger<LifecycleWorker>.Instance);
 
-    /// <summary>A process that ends as soon as its place is as wanted.</summary>
+    /// <summary>Simulates a process that exits as soon as its saved position matches the condition.</summary>
     private Task CutOffAsync(Predicate<LifecyclePlace> isWanted) => StepAsync(NewWork(), isWanted);
 
     private async Task StepAsync(LifecycleWorker work, Predicate<LifecyclePlace> isWanted, int steps = 100)

@@ -7,7 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Lifecycle;
 
-/// <summary>Lifecycle rules as clients see them: the headers that announce them, and objects that are gone when their short days are over.</summary>
+/// <summary>Tests lifecycle rules from the client side: response headers, and expiration with shortened days.</summary>
 public sealed class LifecycleServerTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>
 {
     private const string Rules = "<LifecycleConfiguration><Rule><ID>late rule</ID><Filter><Prefix>a</Prefix></Filter><Status>Enabled</Status><Expiration><Days>9</Days></Expiration></Rule>"
@@ -16,7 +16,7 @@ public sealed class LifecycleServerTests(MemoryApiHost fixture) : IClassFixture<
         + "</LifecycleConfiguration>";
 
     [Fact]
-    public async Task Answers_tell_when_an_object_expires_and_by_which_rule()
+    public async Task Responses_report_when_an_object_expires_and_by_which_rule()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         (await bucket.PutAsync("a1", "x")).Header("x-amz-expiration").ShouldBeNull();
@@ -34,7 +34,7 @@ public sealed class LifecycleServerTests(MemoryApiHost fixture) : IClassFixture<
     }
 
     [Fact]
-    public async Task Answers_tell_when_an_upload_is_aborted()
+    public async Task Responses_report_when_an_upload_will_be_aborted()
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
         await bucket.PutDocumentAsync("lifecycle", Rules);
@@ -46,7 +46,7 @@ public sealed class LifecycleServerTests(MemoryApiHost fixture) : IClassFixture<
     }
 
     [Fact]
-    public async Task With_short_days_objects_are_gone_by_themselves()
+    public async Task Objects_expire_automatically_with_shortened_days()
     {
         await using var host = await S3TestHost.StartAsync(
             TestEngines.Durable, services => services.AddSingleton(new LifecycleSettings(IsEnabled: true, TimeSpan.FromMilliseconds(200))));
@@ -56,7 +56,7 @@ public sealed class LifecycleServerTests(MemoryApiHost fixture) : IClassFixture<
         await bucket.PutDocumentAsync(
             "lifecycle",
             "<LifecycleConfiguration><Rule><ID>r</ID><Prefix>old/</Prefix><Status>Enabled</Status><Expiration><Days>1</Days></Expiration></Rule></LifecycleConfiguration>");
-        // It is counted a moment after it is gone.
+        // The counter is updated shortly after the deletion.
         var counts = host.Services.GetRequiredService<LifecycleCounts>();
         using var limit = new CancellationTokenSource(TestTimeout.Limit);
         while (counts.Of(LifecycleAction.Expire) == 0)
@@ -72,7 +72,7 @@ public sealed class LifecycleServerTests(MemoryApiHost fixture) : IClassFixture<
 
     private static string Header(string date, int days, string rule) => $"expiry-date=\"{Midnight(date, days)}\", rule-id=\"{rule}\"";
 
-    // The midnight after so many days of the moment of an answer.
+    // Returns the first midnight that is the given number of days after a response.
     private static string Midnight(string date, int days)
         => DateTimeOffset.Parse(date, CultureInfo.InvariantCulture).UtcDateTime.Date.AddDays(days + 1).ToString("R", CultureInfo.InvariantCulture);
 }

@@ -14,7 +14,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Lifecycle;
 
-/// <summary>What lifecycle rules do as the days go by, on a clock that the tests turn.</summary>
+/// <summary>Tests lifecycle rules over time with a fake clock.</summary>
 public sealed class LifecycleWorkerTests : IAsyncDisposable
 {
     private static readonly AccessControlList s_acl = new("owner", []);
@@ -30,7 +30,7 @@ public sealed class LifecycleWorkerTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _metadata.DisposeAsync();
 
     [Fact]
-    public async Task Objects_expire_at_the_midnight_after_their_days_and_only_those_the_rule_is_about()
+    public async Task Only_matching_objects_expire_at_the_midnight_after_their_days()
     {
         await CreateAsync(Rule("<Filter><Prefix>old/</Prefix></Filter><Expiration><Days>2</Days></Expiration>"));
         await PutAsync("old/1");
@@ -51,7 +51,7 @@ public sealed class LifecycleWorkerTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Tags_and_size_decide_too()
+    public async Task Rules_filter_by_tags_and_size()
     {
         await CreateAsync(
             Rule("<Filter><And><Tag><Key>a</Key><Value>1</Value></Tag><Tag><Key>b</Key><Value>2</Value></Tag></And></Filter><Expiration><Days>1</Days></Expiration>", "tags")
@@ -69,7 +69,7 @@ public sealed class LifecycleWorkerTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_date_is_kept_and_a_rule_that_is_off_does_nothing()
+    public async Task An_expiration_date_is_honored_and_a_disabled_rule_does_nothing()
     {
         await CreateAsync(
             Rule("<Filter><Prefix>a</Prefix></Filter><Expiration><Date>2026-01-03T00:00:00Z</Date></Expiration>", "date")
@@ -85,7 +85,7 @@ public sealed class LifecycleWorkerTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task With_versions_objects_expire_to_markers_old_versions_go_and_markers_last()
+    public async Task Versioned_expiration_adds_markers_then_removes_old_versions_and_finally_markers()
     {
         await CreateAsync(
             Rule("<Filter/><Expiration><Days>3</Days></Expiration><NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>"), isVersioned: true);
@@ -127,7 +127,7 @@ public sealed class LifecycleWorkerTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_marker_goes_when_nothing_lies_behind_it_and_not_before()
+    public async Task A_delete_marker_is_removed_only_when_no_versions_remain()
     {
         await CreateAsync(Rule("<Filter/><Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>"), isVersioned: true);
         await PutAsync("behind");
@@ -175,7 +175,7 @@ public sealed class LifecycleWorkerTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Many_objects_go_in_many_steps_and_each_step_is_small()
+    public async Task Many_objects_are_deleted_in_small_batches()
     {
         await CreateAsync(Rule("<Filter/><Expiration><Days>1</Days></Expiration>"));
         for (var i = 0; i < 600; i++)
@@ -189,7 +189,7 @@ public sealed class LifecycleWorkerTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_newer_version_that_is_removed_after_they_were_counted_still_leaves_as_many_as_the_rule_keeps()
+    public async Task Deleting_a_newer_version_concurrently_still_leaves_the_configured_number_of_versions()
     {
         await CreateAsync(
             Rule("<Filter/><NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays><NewerNoncurrentVersions>3</NewerNoncurrentVersions></NoncurrentVersionExpiration>"),
@@ -214,7 +214,7 @@ public sealed class LifecycleWorkerTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task What_a_command_failed_to_do_is_tried_again_before_the_pass_goes_on()
+    public async Task A_failed_command_is_retried_before_the_pass_continues()
     {
         _metadata = new MemoryMetadataStore(maxBytes: 1 << 20);
         await CreateAsync(Rule("<Filter><Prefix>a/</Prefix></Filter><Expiration><Days>1</Days></Expiration>"), isVersioned: true);
@@ -246,7 +246,7 @@ public sealed class LifecycleWorkerTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Switched_off_the_rules_do_nothing()
+    public async Task Rules_do_nothing_when_lifecycle_processing_is_disabled()
     {
         await CreateAsync(Rule("<Filter/><Expiration><Days>1</Days></Expiration>"));
         await PutAsync("key");
@@ -257,7 +257,7 @@ public sealed class LifecycleWorkerTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_day_can_be_short()
+    public async Task The_length_of_a_day_is_configurable()
     {
         await CreateAsync(Rule("<Filter/><Expiration><Days>3</Days></Expiration>"));
         await PutAsync("key");

@@ -9,7 +9,7 @@ using BleepStore.Tests.Storage;
 
 namespace BleepStore.Tests.Migration;
 
-/// <summary>Stores that move: their metadata to another engine, their buckets to another server.</summary>
+/// <summary>Tests moving metadata to another engine and buckets to another server.</summary>
 public sealed class MoveTests
 {
     private const string Bucket = "moved";
@@ -19,7 +19,7 @@ public sealed class MoveTests
     [Theory]
     [InlineData("local")]
     [InlineData("postgres")]
-    public async Task A_store_is_the_same_after_its_metadata_moved_to_another_engine(string engine)
+    public async Task A_store_is_unchanged_after_its_metadata_moves_to_another_engine(string engine)
     {
         var file = Path.GetTempFileName();
         await using var server = await ServerProcess.StartAsync(Token);
@@ -40,7 +40,7 @@ public sealed class MoveTests
         await RunAsync(server, new Dictionary<string, string?>(), "meta", "export", file, "--include-credentials");
         for (var round = 0; round < 2; round++)
         {
-            // Twice is once.
+            // The import is idempotent.
             await RunAsync(server, settings, "meta", "import", file);
         }
 
@@ -52,7 +52,7 @@ public sealed class MoveTests
     }
 
     [Fact]
-    public async Task A_bucket_of_another_server_is_the_same_here()
+    public async Task A_bucket_imported_from_another_server_matches_its_source()
     {
         await using var source = await ServerProcess.StartAsync(Token);
         await using var target = await ServerProcess.StartAsync(Token);
@@ -66,12 +66,12 @@ public sealed class MoveTests
         (await RunAsync(target, variables, [.. command, "--dry-run"])).ShouldContain("import: 0 versions would be copied");
         (await DescribeAsync(client, withTimes: true)).ShouldBe(before);
 
-        // What is there is not copied again.
+        // Existing objects are not copied again.
         (await RunAsync(target, variables, command)).ShouldContain(" 0 ");
         (await DescribeAsync(client, withTimes: true)).ShouldBe(before);
     }
 
-    /// <summary>Makes versions, a delete marker, tags, metadata, a small body, a large one and one of parts.</summary>
+    /// <summary>Creates versions, a delete marker, tags, metadata, and small, large and multipart objects.</summary>
     private static async Task<string> FillAsync(ServerProcess server)
     {
         using var client = TwoServers.ClientOf(server);
@@ -98,7 +98,7 @@ public sealed class MoveTests
         return await DescribeAsync(client, withTimes: true);
     }
 
-    /// <summary>All that a client sees of the bucket.</summary>
+    /// <summary>Describes everything that a client can see in the bucket.</summary>
     private static async Task<string> DescribeAsync(AmazonS3Client client, bool withTimes)
     {
         var lines = new List<string>();

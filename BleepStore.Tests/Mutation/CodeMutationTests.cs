@@ -4,10 +4,9 @@ using BleepStore.Api.Rules.Policies;
 namespace BleepStore.Tests.Mutation;
 
 /// <summary>
-/// Every instruction at the heart of the policy engine and of the signer that can be turned round is turned round, one at a time, and the tests must
-/// notice. Those that no test can notice stand in <see cref="ExplainedMutants"/>. <c>-explicit only</c> tries all that authenticates and authorises:
-/// what is read of signatures and tokens, the bodies that are signed, policies, lists, what a bucket says against being public, and the decision between
-/// all who have a say. Each area has processes of its own, so that all of them fit into the memory of one.
+/// Inverts each invertible instruction in the core of the policy engine and the signer, one at a time, and requires a test to fail. Equivalent mutants are
+/// listed in <see cref="ExplainedMutants"/>. <c>-explicit only</c> covers all authentication and authorization code: signature and token parsing, signed
+/// bodies, policies, ACLs, Block Public Access and the final access decision. Each area runs in separate processes to limit memory use.
 /// </summary>
 public sealed class CodeMutationTests(ITestOutputHelper output)
 {
@@ -20,11 +19,11 @@ public sealed class CodeMutationTests(ITestOutputHelper output)
     private const string Versions = "Api.MemoryVersioningTests Api.MemoryVersionSubresourceTests Api.MemoryCopyTests Api.MemoryObjectWriteTests";
 
     [Fact]
-    public Task Every_change_of_the_heart_of_the_policy_engine_is_noticed()
+    public Task Every_mutant_of_the_policy_engine_core_is_detected()
         => NoticeAsync(["Rules.Policies.PolicyDocument.Evaluate", "Rules.Policies.PolicyStatement.Match", "Rules.Policies.PolicyPatterns.Matches"], "Policies.PolicyDocumentTests Policies.PolicyParserTests", workers: 1);
 
     [Fact]
-    public Task Every_change_of_the_heart_of_the_signer_is_noticed() => NoticeAsync(["Authentication.Signatures.SignatureV4.Matches"], "Auth.AwsExampleTests Auth.FormSignatureTests Auth.SignedFormsTests", workers: 1);
+    public Task Every_mutant_of_the_signer_core_is_detected() => NoticeAsync(["Authentication.Signatures.SignatureV4.Matches"], "Auth.AwsExampleTests Auth.FormSignatureTests Auth.SignedFormsTests", workers: 1);
 
     [Theory(Explicit = true)]
     [InlineData("Authentication.Signatures.SignatureV4.", Signer)]
@@ -41,7 +40,7 @@ public sealed class CodeMutationTests(ITestOutputHelper output)
     [InlineData("Authentication.Signatures.FormSignature.", Forms)]
     [InlineData("Authentication.Signatures.VerifiedRequest.", Signer + " " + Forms + " QueryApi.StsTests Api.MemoryPostObjectTests Api.PostObjectAttackTests")]
     [InlineData("Authentication.Identities.SessionTokens.", "Identities.SessionTokensTests")]
-    public Task Every_change_of_the_signer_is_noticed(string area, string tests) => NoticeAsync([area], tests);
+    public Task Every_mutant_of_the_signer_is_detected(string area, string tests) => NoticeAsync([area], tests);
 
     [Theory(Explicit = true)]
     [InlineData("Authentication.Signatures.ChunkSignatures.", Bodies)]
@@ -52,7 +51,7 @@ public sealed class CodeMutationTests(ITestOutputHelper output)
     [InlineData("Wire.Bodies.RequestBody.", Bodies)]
     [InlineData("Wire.Bodies.BodyDigests.", Bodies + " Api.UnnamedAlgorithmTests")]
     [InlineData("Wire.Bodies.ExpectedDigests.", Bodies)]
-    public Task Every_change_of_what_verifies_bodies_is_noticed(string area, string tests) => NoticeAsync([area], tests);
+    public Task Every_mutant_of_body_verification_is_detected(string area, string tests) => NoticeAsync([area], tests);
 
     [Theory(Explicit = true)]
     [InlineData("Rules.Policies.PolicyParser.", Policy)]
@@ -70,7 +69,7 @@ public sealed class CodeMutationTests(ITestOutputHelper output)
     [InlineData("Rules.Policies.ConditionOperator.", Policy)]
     [InlineData("Rules.Policies.ConditionValue.", Policy)]
     [InlineData("Rules.Policies.ConditionKey.", Policy)]
-    public Task Every_change_of_the_policy_engine_is_noticed(string area, string tests) => NoticeAsync([area], tests);
+    public Task Every_mutant_of_the_policy_engine_is_detected(string area, string tests) => NoticeAsync([area], tests);
 
     [Theory(Explicit = true)]
     [InlineData("Authorization.AccessRules.", "Auth.AccessRulesTests")]
@@ -90,7 +89,7 @@ public sealed class CodeMutationTests(ITestOutputHelper output)
     [InlineData("Rules.Acl.AclRestrictions.", Lists)]
     [InlineData("Rules.Configurations.PublicAccessBlock.", Lists)]
     [InlineData("Rules.Configurations.OwnershipControls.", Lists)]
-    public Task Every_change_of_the_authoriser_is_noticed(string area, string tests) => NoticeAsync([area], tests);
+    public Task Every_mutant_of_the_authorizer_is_detected(string area, string tests) => NoticeAsync([area], tests);
 
     private async Task NoticeAsync(string[] methods, string tests, int workers = 2)
     {
@@ -105,7 +104,7 @@ public sealed class CodeMutationTests(ITestOutputHelper output)
         string.Join('\n', unexplained).ShouldBeEmpty();
     }
 
-    /// <summary>Tries changes until none is left, and gives those that nothing noticed.</summary>
+    /// <summary>Runs the remaining mutants and returns the survivors.</summary>
     private async Task<List<IlMutant>> TryAsync(ConcurrentQueue<IlMutant> left, string[] classes)
     {
         await using var process = new MutantProcess(classes);

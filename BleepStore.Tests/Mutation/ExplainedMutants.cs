@@ -1,6 +1,6 @@
 namespace BleepStore.Tests.Mutation;
 
-/// <summary>The changes that no test can tell from the original, by name, and why.</summary>
+/// <summary>The mutants that no test can distinguish from the original, with the reason for each.</summary>
 internal static class ExplainedMutants
 {
     public static readonly IReadOnlyDictionary<string, string> All = new Dictionary<string, string>(StringComparer.Ordinal)

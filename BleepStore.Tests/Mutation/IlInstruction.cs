@@ -4,9 +4,9 @@ using System.Reflection.Metadata.Ecma335;
 
 namespace BleepStore.Tests.Mutation;
 
-/// <summary>One instruction of a compiled method, as far as a change of it has to know.</summary>
-/// <param name="Code">What it does.</param>
-/// <param name="Position">Where it stands in the file.</param>
+/// <summary>One IL instruction, with the details needed to mutate it.</summary>
+/// <param name="Code">The opcode.</param>
+/// <param name="Position">The offset in the file.</param>
 /// <param name="Member">Name of the field or method it uses; empty for none.</param>
 internal readonly record struct IlInstruction(OpCode Code, int Position, string Member)
 {
@@ -17,14 +17,14 @@ internal readonly record struct IlInstruction(OpCode Code, int Position, string 
 
     public bool IsConstant => Code.Value is >= 0x15 and <= 0x20;
 
-    /// <summary>The instruction that one byte stands for.</summary>
+    /// <summary>Returns the opcode for a byte.</summary>
     public static OpCode Of(byte code) => s_codes[code];
 
     /// <summary>All instructions of a method's body.</summary>
-    /// <param name="metadata">Of the assembly.</param>
+    /// <param name="metadata">The assembly's metadata.</param>
     /// <param name="bytes">The assembly.</param>
-    /// <param name="start">Where the first instruction stands in it.</param>
-    /// <param name="length">Of all of them, in bytes.</param>
+    /// <param name="start">The offset of the first instruction.</param>
+    /// <param name="length">The length of all instructions in bytes.</param>
     public static List<IlInstruction> Read(MetadataReader metadata, byte[] bytes, int start, int length)
     {
         var instructions = new List<IlInstruction>();

@@ -6,28 +6,28 @@ using System.Text.RegularExpressions;
 
 namespace BleepStore.Tests.Mutation;
 
-/// <summary>One change of one instruction of a compiled assembly: a branch taken the other way, a comparison or a constant turned round.</summary>
+/// <summary>A mutation of one IL instruction that inverts a branch, a comparison or a constant.</summary>
 /// <param name="Method">Type and method.</param>
-/// <param name="Number">Which of the method's changes it is, from 0.</param>
+/// <param name="Number">The zero-based index among the method's mutants.</param>
 /// <param name="Change">What is changed into what.</param>
-/// <param name="Position">Where the instruction stands in the file.</param>
-/// <param name="Code">Its new operation code; all that are exchanged have one byte.</param>
-/// <param name="Source">Where it was written.</param>
+/// <param name="Position">The instruction's offset in the file.</param>
+/// <param name="Code">The new opcode. All mutated opcodes are one byte long.</param>
+/// <param name="Source">The source location.</param>
 internal sealed partial record IlMutant(string Method, int Number, string Change, int Position, byte Code, string Source)
 {
     private static readonly Dictionary<byte, byte> s_opposites = FindOpposites();
 
-    /// <summary>Members that compilers write for records and enumerators, and initialisers of fields, which hold no decision.</summary>
+    /// <summary>Generated members of records and enumerators, and field initializers. They contain no decisions.</summary>
     private static readonly HashSet<string> s_written =
     [
         "Equals", "GetHashCode", "ToString", "PrintMembers", "op_Equality", "op_Inequality", ".cctor",
         "System.Collections.Generic.IEnumerable<System.String>.GetEnumerator", "System.IDisposable.Dispose",
     ];
 
-    /// <summary>The name that the table of survivors knows it by.</summary>
+    /// <summary>The name used in the table of survivors.</summary>
     public string Name => string.Create(CultureInfo.InvariantCulture, $"{Method} {Number} {Change}");
 
-    /// <summary>The assembly with this change.</summary>
+    /// <summary>Returns the assembly with this mutation applied.</summary>
     public byte[] Apply(byte[] assembly)
     {
         var changed = (byte[])assembly.Clone();
@@ -36,8 +36,8 @@ internal sealed partial record IlMutant(string Method, int Number, string Change
     }
 
     /// <summary>
-    /// All changes of the methods that are asked for. What compilers make of lambdas, local functions, iterators and async methods counts as the
-    /// method that it was written in, without what it takes to be resumed.
+    /// Returns all mutants of the selected methods. Code generated for lambdas, local functions, iterators and async methods is attributed to the containing
+    /// method. State machine resumption code is excluded.
     /// </summary>
     public static IReadOnlyList<IlMutant> Find(byte[] assembly, SourceLines lines, Func<string, bool> isWanted)
     {
@@ -81,7 +81,7 @@ internal sealed partial record IlMutant(string Method, int Number, string Change
         return mutants;
     }
 
-    /// <summary>The method that a method was written in: itself for nearly all.</summary>
+    /// <summary>Returns the containing source method, which is usually the method itself.</summary>
     private static (string Space, string Name) FindOrigin(MetadataReader metadata, MethodDefinition method)
     {
         var parts = new List<string> { metadata.GetString(method.Name) };
@@ -99,7 +99,7 @@ internal sealed partial record IlMutant(string Method, int Number, string Change
         return (metadata.GetString(type.Namespace), string.Join('.', origin is null ? named : named.Append(origin.Groups["name"].Value)));
     }
 
-    // The number of the place to go on at is local 0 and a field; whether what is awaited is there already only saves time.
+    // The state number is stored in local 0 and in a field. The check for an already completed awaiter is only an optimization.
     private static bool IsOfResumption(List<IlInstruction> instructions, int at)
     {
         IlInstruction At(int index) => index >= 0 && index < instructions.Count ? instructions[index] : default;

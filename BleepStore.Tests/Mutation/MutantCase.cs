@@ -2,15 +2,15 @@ using System.Reflection;
 
 namespace BleepStore.Tests.Mutation;
 
-/// <summary>One case of a test class of copies: its name, and what it takes to run it.</summary>
+/// <summary>One test case from the reloaded test assembly.</summary>
 /// <param name="Name">Class, method, and the number of the row.</param>
 /// <param name="Method">The test.</param>
-/// <param name="Arguments">Those of the row.</param>
+/// <param name="Arguments">The arguments of the row.</param>
 internal sealed record MutantCase(string Name, MethodInfo Method, object?[] Arguments)
 {
-    /// <summary>Runs the case on an instance of its own, as the runner does.</summary>
+    /// <summary>Runs the case on a new instance, as the test runner does.</summary>
     /// <param name="type">The test class.</param>
-    /// <param name="fixtures">What its constructor takes.</param>
+    /// <param name="fixtures">The constructor arguments.</param>
     public async Task RunAsync(Type type, object[] fixtures)
     {
         var instance = Activator.CreateInstance(type, fixtures)!;
@@ -47,7 +47,7 @@ internal sealed record MutantCase(string Name, MethodInfo Method, object?[] Argu
         }
     }
 
-    /// <summary>The arguments as the method takes them: defaults added, the last ones gathered where it takes any number.</summary>
+    /// <summary>Adapts the arguments to the method by adding defaults and collecting a params array.</summary>
     private object?[] Pack()
     {
         var parameters = Method.GetParameters();

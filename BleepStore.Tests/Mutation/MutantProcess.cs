@@ -4,16 +4,16 @@ using System.Text.Json;
 
 namespace BleepStore.Tests.Mutation;
 
-/// <summary>A <see cref="MutantWorker"/> and its process, which is started again when a change ended it or took too long or too much.</summary>
+/// <summary>The process of a <see cref="MutantWorker"/>. It is restarted if a mutant crashes it, times out or uses too much memory.</summary>
 internal sealed class MutantProcess(IReadOnlyList<string> testClasses) : IAsyncDisposable
 {
-    /// <summary>What notices the changes that no test outlives.</summary>
+    /// <summary>The result reported for a mutant that crashes or hangs the process.</summary>
     public const string End = "the end of the process";
 
-    /// <summary>What a worker may fill, in bytes and hexadecimal: a change that collects without end ends there.</summary>
+    /// <summary>The worker's heap limit in bytes, in hexadecimal. It stops mutants that allocate without bound.</summary>
     private const string HeapLimit = "20000000";
 
-    /// <summary>A worker larger than this is replaced: not everything that a copy of the server leaves behind can be told to go.</summary>
+    /// <summary>A worker above this size is replaced, because server copies cannot be unloaded completely.</summary>
     private const long LargestWorker = 512L << 20;
 
     private static readonly TimeSpan s_longestStart = TimeSpan.FromMinutes(3);
@@ -21,13 +21,13 @@ internal sealed class MutantProcess(IReadOnlyList<string> testClasses) : IAsyncD
     private Process? _process;
     private TimeSpan _patience;
 
-    /// <summary>Names of the cases that pass unchanged, and of those that do not, which only pass in the runner itself.</summary>
+    /// <summary>The cases that pass without a mutation, and those that are excluded because they pass only in the real test runner.</summary>
     public (IReadOnlyList<string> Passed, IReadOnlyList<string> LeftOut) Cases { get; private set; }
 
-    /// <summary>The largest that a worker was, in bytes.</summary>
+    /// <summary>The peak size of any worker, in bytes.</summary>
     public long Largest { get; private set; }
 
-    /// <summary>Starts the process where there is none.</summary>
+    /// <summary>Starts the process if it is not running.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         if (_process is not null)
@@ -35,7 +35,7 @@ internal sealed class MutantProcess(IReadOnlyList<string> testClasses) : IAsyncD
             return;
         }
 
-        // Each copy is compiled anew and runs once: compiling well costs more than it saves.
+        // Each copy is JIT-compiled and runs only once, so optimization costs more than it saves.
         var start = new ProcessStartInfo(Path.Combine(AppContext.BaseDirectory, "BleepStore.Tests"), [MutantWorker.Word, .. testClasses])
         {
             UseShellExecute = false,
@@ -46,7 +46,7 @@ internal sealed class MutantProcess(IReadOnlyList<string> testClasses) : IAsyncD
         };
         _process = Process.Start(start) ?? throw new InvalidOperationException($"{start.FileName} did not start.");
 
-        // A full stack is told at length.
+        // Discard stderr, because a stack overflow prints a long trace.
         _process.ErrorDataReceived += (_, _) => { };
         _process.BeginErrorReadLine();
         var started = Stopwatch.GetTimestamp();
@@ -55,11 +55,11 @@ internal sealed class MutantProcess(IReadOnlyList<string> testClasses) : IAsyncD
         var lists = JsonSerializer.Deserialize<string[][]>(answer)!;
         Cases = (lists[0], lists[1]);
 
-        // In the first run everything is compiled for the first time; those after it are no slower.
+        // The first run includes all initial compilation, so later runs are no slower.
         _patience = TimeSpan.FromSeconds(5) + (3 * Stopwatch.GetElapsedTime(started));
     }
 
-    /// <summary>What noticed the change: a case, or the end of the process; null when nothing did.</summary>
+    /// <summary>Returns what detected the mutant, either a case or the process exit. Returns null if the mutant survived.</summary>
     public async Task<string?> TryAsync(IlMutant mutant, CancellationToken cancellationToken)
     {
         await StartAsync(cancellationToken);
@@ -94,7 +94,7 @@ internal sealed class MutantProcess(IReadOnlyList<string> testClasses) : IAsyncD
         }
     }
 
-    /// <summary>The answer; null when there is none in time or ever.</summary>
+    /// <summary>Returns the worker's response, or null if it times out or exits.</summary>
     private async Task<string?> AskAsync(string line, TimeSpan patience, CancellationToken cancellationToken)
     {
         try

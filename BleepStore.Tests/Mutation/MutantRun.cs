@@ -7,7 +7,7 @@ using Xunit.v3;
 
 namespace BleepStore.Tests.Mutation;
 
-/// <summary>Runs the cases of test classes against a changed copy of the server's assembly, loaded beside the real one.</summary>
+/// <summary>Runs test classes against a mutated copy of the server assembly, which is loaded alongside the original.</summary>
 internal sealed class MutantRun(byte[] server, IReadOnlyList<string> testClasses)
 {
     private static readonly string s_server = typeof(PolicyDocument).Assembly.GetName().Name!;
@@ -20,7 +20,7 @@ internal sealed class MutantRun(byte[] server, IReadOnlyList<string> testClasses
     public static byte[] Server { get; } = File.ReadAllBytes(typeof(PolicyDocument).Assembly.Location);
 
     /// <summary>Names of the cases that pass and fail; with <paramref name="stopAtFirst"/> only until one fails.</summary>
-    /// <param name="isWanted">Tells by their names which cases to run.</param>
+    /// <param name="isWanted">Selects the cases to run by name.</param>
     public async Task<(IReadOnlyList<string> Passed, IReadOnlyList<string> Failed)> RunAsync(Func<string, bool> isWanted, bool stopAtFirst)
     {
         var context = new Copies(server);
@@ -66,7 +66,7 @@ internal sealed class MutantRun(byte[] server, IReadOnlyList<string> testClasses
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            // No fixture, no tests: what is changed was noticed by all of them.
+            // If the fixture fails, all of its tests count as detecting the mutant.
             if (isWanted(type.Name))
             {
                 _failed.Add(type.Name);
@@ -119,7 +119,7 @@ internal sealed class MutantRun(byte[] server, IReadOnlyList<string> testClasses
         {
             await using var tracker = new DisposalTracker();
 
-            // Members are read from the copy: what is asked by the attribute alone answers nothing for a type that the runner did not find itself.
+            // Read the members from the copy. The attribute returns no data for a type that the runner did not discover.
             rows.AddRange(attribute is MemberDataAttribute member
                 ? ReadMember(member.MemberType ?? type, member.MemberName).Cast<ITheoryDataRow>().Select(row => row.GetData())
                 : (await attribute.GetData(method, tracker)).Select(row => row.GetData()));
@@ -131,7 +131,7 @@ internal sealed class MutantRun(byte[] server, IReadOnlyList<string> testClasses
     private static IEnumerable ReadMember(Type type, string name)
         => (IEnumerable)(type.GetProperty(name) is { } property ? property.GetValue(obj: null) : type.GetMethod(name)!.Invoke(obj: null, []))!;
 
-    /// <summary>Takes what tests tell and keeps nothing of it.</summary>
+    /// <summary>Discards test output.</summary>
     private sealed class Silence : ITestOutputHelper
     {
         public string Output => "";
@@ -153,7 +153,7 @@ internal sealed class MutantRun(byte[] server, IReadOnlyList<string> testClasses
         }
     }
 
-    /// <summary>The changed server, and these tests once more, bound to it.</summary>
+    /// <summary>Loads the mutated server and a second copy of the tests that is bound to it.</summary>
     private sealed class Copies(byte[] server) : AssemblyLoadContext(isCollectible: true)
     {
         protected override Assembly? Load(AssemblyName assemblyName)

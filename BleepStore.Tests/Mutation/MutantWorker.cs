@@ -5,22 +5,22 @@ using System.Threading.Channels;
 namespace BleepStore.Tests.Mutation;
 
 /// <summary>
-/// Tries changes one after the other in a process of its own: what runs in circles, fills the memory or the stack ends with the process. A line says
-/// where the change is and what is put there, or asks for the unchanged copy, whose failing cases count for nothing afterwards; a line answers each.
+/// Runs mutants in a separate process, to contain infinite loops, memory exhaustion and stack overflows. Each input line gives a position and a new opcode, or
+/// requests the unmodified baseline, whose failing cases are then ignored. Each gets one response line.
 /// </summary>
 internal sealed class MutantWorker(IReadOnlyList<string> testClasses)
 {
     /// <summary>The program's first argument that starts a worker; the test classes follow.</summary>
     public const string Word = "try-changes";
 
-    /// <summary>The line that has the unchanged copy run.</summary>
+    /// <summary>The input line that runs the unmodified copy.</summary>
     public const string Unchanged = "unchanged";
 
     private readonly HashSet<string> _leftOut = new(StringComparer.Ordinal);
 
     public async Task<int> RunAsync(TextReader input)
     {
-        // Tests may write what they like, elsewhere.
+        // Keep test output out of the response stream.
         await using var answers = Console.Out;
         Console.SetOut(TextWriter.Null);
         Console.SetError(TextWriter.Null);
@@ -31,7 +31,7 @@ internal sealed class MutantWorker(IReadOnlyList<string> testClasses)
             await answers.WriteLineAsync((await AnswerAsync(line.Split(' '))).AsMemory(), CancellationToken.None);
             await answers.FlushAsync(CancellationToken.None);
 
-            // Copies that are done with go before the next one comes.
+            // Unload finished copies before loading the next one.
             for (var i = 0; i < 2; i++)
             {
                 GC.Collect();
@@ -57,7 +57,7 @@ internal sealed class MutantWorker(IReadOnlyList<string> testClasses)
         return run.Failed is [var first, ..] ? first : "";
     }
 
-    // Whoever started this process may end while a change runs in circles.
+    // The parent process may exit while a mutant is in an infinite loop.
     private static void Read(TextReader input, ChannelWriter<string> lines)
     {
         while (input.ReadLine() is { } line)

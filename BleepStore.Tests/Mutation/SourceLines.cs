@@ -3,14 +3,14 @@ using System.Reflection.Metadata;
 
 namespace BleepStore.Tests.Mutation;
 
-/// <summary>Tells where in the source an instruction of a compiled assembly was written.</summary>
+/// <summary>Maps an IL instruction to its source location.</summary>
 internal sealed class SourceLines(string assembly) : IDisposable
 {
     private readonly MetadataReaderProvider _symbols = MetadataReaderProvider.FromPortablePdbStream(File.OpenRead(Path.ChangeExtension(assembly, ".pdb")));
 
     /// <summary>File and line.</summary>
     /// <param name="method">The method the instruction is in.</param>
-    /// <param name="offset">Its place there.</param>
+    /// <param name="offset">The instruction's offset in the method.</param>
     public string Find(MethodDefinitionHandle method, int offset)
     {
         var symbols = _symbols.GetMetadataReader();

@@ -11,17 +11,17 @@ using BleepStore.Tests.Metadata;
 
 namespace BleepStore.Tests.Crash.Recording;
 
-/// <summary>Opens a data directory as the next start does after a loss of power, and holds it against what clients were told.</summary>
+/// <summary>Opens a data directory as the next start would after a power loss, and verifies it against the acknowledged requests.</summary>
 internal sealed class CrashDisk(string directory, History history, long moment)
 {
-    /// <summary>Two directories deep, and no other is made beside them, whose syncs would help.</summary>
+    /// <summary>Two levels deep and without sibling directories, whose syncs could hide a missing one.</summary>
     public static string MetadataPath(string data) => Path.Combine(data, "store", "metadata", "metadata.db");
 
     public static string RootKeyPath(string data) => Path.Combine(data, "keys", "root.key");
 
     public static string StoragePath(string data) => Path.Combine(data, "objects");
 
-    /// <summary>Starts, sweeps and collects to the end, and holds what is left against what was told. Whatever is not as promised is thrown.</summary>
+    /// <summary>Opens the store, runs the sweep and garbage collection to completion, and throws if the result contradicts the history.</summary>
     public async Task CheckAsync(CancellationToken cancellationToken)
     {
         var options = new TestServerOptions { DataDirectory = directory };
@@ -53,7 +53,7 @@ internal sealed class CrashDisk(string directory, History history, long moment)
         }
     }
 
-    /// <summary>What is wrapped by the root key opens, and after a start nothing needs a key before it.</summary>
+    /// <summary>Verifies that every wrapped secret can be unwrapped, and that none needs a previous root key after startup.</summary>
     private async Task CheckSecretsAsync(OpenedStore store, CancellationToken cancellationToken)
     {
         foreach (var told in history.Secrets.Where(secret => secret.Answered <= moment))
@@ -108,7 +108,7 @@ internal sealed class CrashDisk(string directory, History history, long moment)
         await CheckEventsAsync(store, listed.Values, cancellationToken);
     }
 
-    /// <summary>Nobody took the events, so every change that is there has its own.</summary>
+    /// <summary>No events were delivered, so every surviving change must have its event.</summary>
     private static async Task CheckEventsAsync(OpenedStore store, IEnumerable<ObjectRecord> objects, CancellationToken cancellationToken)
     {
         var told = new HashSet<(string Key, long Order)>();

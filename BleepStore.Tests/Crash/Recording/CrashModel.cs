@@ -1,13 +1,13 @@
 namespace BleepStore.Tests.Crash.Recording;
 
 /// <summary>
-/// A file system that takes the records of a trace one by one and knows, at every moment, what a loss of power cannot take and what it may.
+/// A file system model that applies trace records one at a time and tracks which changes are durable and which a power loss can discard.
 /// </summary>
 /// <remarks>
-/// Stricter than any one file system, so that the store relies on nothing that only one of them gives. Content is durable once a sync of that file,
-/// begun after the change, has ended; fdatasync covers the size. A name is durable once its directory was synced so: a sync of the new file does
-/// not do it. A rename is atomic. What a failed sync covered is lost, though the process and those after it still read it; and where a file had no
-/// bytes before, what they write over it is lost, too, until the page cache has forgotten the file.
+/// The model is stricter than any real file system, so that the store cannot rely on the guarantees of a particular one. Content is durable when a sync of the
+/// file that began after the change has ended; fdatasync covers the size. A name is durable only after such a sync of its directory. A rename is atomic. Data
+/// covered by a failed sync is lost, although this and later processes can still read it. If that range was previously unwritten, later writes to it are also
+/// lost until the file is evicted from the page cache.
 /// </remarks>
 internal sealed class CrashModel
 {
@@ -18,10 +18,10 @@ internal sealed class CrashModel
 
     public ModelFile Root { get; } = new(isDirectory: true, path: "");
 
-    /// <summary>Changes of names that are not durable, in order.</summary>
+    /// <summary>Directory changes that are not yet durable, in order.</summary>
     public IReadOnlyList<PendingNames> PendingNames => _pendingNames;
 
-    /// <summary>The latest change of names that is durable: a journal holds all before it.</summary>
+    /// <summary>The latest durable directory change. A journaling file system also preserves all earlier ones.</summary>
     public long LastDurableNames { get; private set; } = -1;
 
     public void Apply(TraceRecord record)
@@ -55,7 +55,7 @@ internal sealed class CrashModel
 
                 break;
             case TraceOperation.SyncFail:
-                // Names are the journal's of the file system, which stops altogether when it cannot write them.
+                // Only content is lost. Names are in the file system's journal, and a failed journal write stops the whole file system.
                 _syncs.Remove(record.Number, out var failed);
                 failed.File.LoseContent(failed.Sequence);
                 break;
@@ -108,7 +108,7 @@ internal sealed class CrashModel
         foreach (var (directory, name, file) in change.Effects)
         {
             Set(directory.Names, name, file);
-            // What happened to the same name before is overtaken, also where another directory's sync made this durable.
+            // This supersedes earlier changes to the same name, even if the sync of another directory made it durable.
             foreach (var earlier in _pendingNames.TakeWhile(earlier => earlier != change))
             {
                 earlier.Effects.RemoveAll(effect => effect.Directory == directory && effect.Name == name);

@@ -1,14 +1,13 @@
 namespace BleepStore.Tests.Crash.Recording;
 
-/// <summary>A disk to be made: the power fails after a record.</summary>
-/// <param name="Number">Number of the disk: with the recording it says everything.</param>
+/// <summary>A disk state to generate, in which the power fails after a given record.</summary>
+/// <param name="Number">The disk's number. Together with the recording, it reproduces the disk.</param>
 /// <param name="Record">Index of the last record.</param>
 /// <param name="Seed">Decides what survives.</param>
 internal readonly record struct CrashPoint(int Number, int Record, int Seed);
 
 /// <summary>
-/// Chooses where in a trace the power fails: at every kind of moment, and more often where a promise or a sync is young, in a start, and where
-/// names change.
+/// Chooses where in a trace the power fails. Any record can be chosen, with a bias toward acknowledgments, syncs, startups and directory changes.
 /// </summary>
 internal sealed class CrashPlan
 {
@@ -22,7 +21,7 @@ internal sealed class CrashPlan
     public CrashPlan(IReadOnlyList<TraceRecord> trace, History history, int seed)
     {
         _seed = seed;
-        // Before that there was no power to fail.
+        // Earlier records only describe the initial state.
         var first = Enumerable.Range(0, trace.Count).First(index => trace[index].Operation == TraceOperation.Durable);
         _all = [.. Enumerable.Range(first, trace.Count - first)];
         var answers = history.Answers().ToHashSet();
@@ -50,6 +49,6 @@ internal sealed class CrashPlan
         return new CrashPoint(number, Math.Clamp(record, _all[0], _all[^1]), random.Next());
     }
 
-    // Not HashCode, which is another one in every process.
+    // HashCode is not used, because it is randomized per process.
     private static int HashOf(int seed, int number) => unchecked((seed * 486_187_739) + (number * 16_777_619));
 }

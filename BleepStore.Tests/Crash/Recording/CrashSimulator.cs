@@ -2,8 +2,8 @@ using System.Diagnostics;
 
 namespace BleepStore.Tests.Crash.Recording;
 
-/// <summary>A disk that is not as promised.</summary>
-/// <param name="Point">Which one.</param>
+/// <summary>A disk state that violates a durability guarantee.</summary>
+/// <param name="Point">The point of the power loss.</param>
 /// <param name="Loss">What survived on it.</param>
 /// <param name="Error">What is wrong.</param>
 internal sealed record CrashFault(CrashPoint Point, PowerLoss Loss, Exception Error)
@@ -11,10 +11,10 @@ internal sealed record CrashFault(CrashPoint Point, PowerLoss Loss, Exception Er
     public override string ToString() => $"disk {Point.Number}, power lost after record {Point.Record}, survived: {Loss}: {Error.Message}";
 }
 
-/// <summary>Makes disks of a recording, one after the other, and checks each.</summary>
+/// <summary>Generates disk states from a recording and checks each one.</summary>
 internal sealed class CrashSimulator : IDisposable
 {
-    // Of so many disks one is started a second time: a recovery that was done can be done again.
+    // One in this many disks is started twice, to verify that recovery is repeatable.
     private const int StartsAgain = 4;
 
     private readonly string _directory;
@@ -27,7 +27,7 @@ internal sealed class CrashSimulator : IDisposable
         _directory = directory;
         _seed = seed;
         Recording = recording;
-        // In memory, where there is such a place: a disk is written once and read once.
+        // Use a memory file system if available, because each disk is written and read only once.
         var memory = Directory.Exists("/dev/shm") ? "/dev/shm" : Path.GetTempPath();
         _disks = Directory.CreateDirectory(Path.Combine(memory, Path.GetFileName(directory) + "-disks")).FullName;
     }
@@ -43,14 +43,14 @@ internal sealed class CrashSimulator : IDisposable
         return new CrashSimulator(directory, await ServerRecording.MakeAsync(directory, seed, cancellationToken), seed);
     }
 
-    /// <summary>A bench for disks of rotations of the root key.</summary>
+    /// <summary>Creates a simulator for root key rotations.</summary>
     public static async Task<CrashSimulator> RecordRotationsAsync(int seed, CancellationToken cancellationToken)
     {
         var directory = Directory.CreateTempSubdirectory("bleepstore-crash-").FullName;
         return new CrashSimulator(directory, await RotationRecording.MakeAsync(directory, seed, cancellationToken), seed);
     }
 
-    /// <summary>A bench for disks of a store that went on after a failed sync: see <see cref="LostSyncRecording"/>.</summary>
+    /// <summary>Creates a simulator for a store that restarted after a failed sync. See <see cref="LostSyncRecording"/>.</summary>
     public static async Task<CrashSimulator> RecordLostSyncAsync(int seed, string pattern, bool isAtStop, CancellationToken cancellationToken)
     {
         var directory = Directory.CreateTempSubdirectory("bleepstore-crash-").FullName;
@@ -72,7 +72,7 @@ internal sealed class CrashSimulator : IDisposable
             + $"{trace.Count} records of {trace[^1].End / 1e6:F1} MB: {string.Join(", ", kinds)}";
     }
 
-    /// <summary>The trace replayed to its end, with nothing lost, must be what the server left: else a call passed by the recorder.</summary>
+    /// <summary>Verifies that a lossless replay of the trace matches the server's files. A difference means that the recorder missed a call.</summary>
     public void CheckEnd()
     {
         var model = new CrashModel();
@@ -85,7 +85,7 @@ internal sealed class CrashSimulator : IDisposable
         Directory.Delete(made, recursive: true);
     }
 
-    /// <summary>Checks the disk of a moment, with nothing lost, against another history than what clients were told.</summary>
+    /// <summary>Checks the lossless disk state at a given moment against an altered history.</summary>
     public async Task CheckAsync(History history, long moment, CancellationToken cancellationToken)
     {
         var model = new CrashModel();
@@ -95,18 +95,18 @@ internal sealed class CrashSimulator : IDisposable
         await new CrashDisk(disk, history, moment).CheckAsync(cancellationToken);
     }
 
-    /// <summary>The first disk, in the order of the trace, that is not as promised; null when all are.</summary>
-    /// <param name="trace">The recording's, or that of a broken server made of it.</param>
+    /// <summary>Returns the first failing disk in trace order, or null if all pass.</summary>
+    /// <param name="trace">The recorded trace, or a mutation of it that simulates a broken server.</param>
     /// <param name="from">Number of the first disk.</param>
-    /// <param name="count">How many.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <param name="count">The number of disks.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     public Task<CrashFault?> FindFaultAsync(List<TraceRecord> trace, int from, int count, CancellationToken cancellationToken)
         => FindFaultAsync(trace, from, count, moment: null, cancellationToken);
 
-    /// <summary>Loses the power once, and again while the next server recovers: the first such disk that is not as promised.</summary>
+    /// <summary>Simulates a power loss and a second one during recovery. Returns the first failing disk.</summary>
     /// <param name="number">Number of the disk that the server finds.</param>
-    /// <param name="count">How many disks are made of its recovery.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <param name="count">The number of disks to generate from the recovery.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     public async Task<CrashFault?> FindFaultOfRecoveryAsync(int number, int count, CancellationToken cancellationToken)
     {
         var point = new CrashPlan(Recording.Trace, Recording.History, _seed).At(number);
@@ -155,7 +155,7 @@ internal sealed class CrashSimulator : IDisposable
         return null;
     }
 
-    /// <summary>Keeps the recording and the disk as it was before it was opened; what to tell whoever has to find the fault.</summary>
+    /// <summary>Saves the recording and the unopened disk for debugging, and returns the failure message.</summary>
     public string Keep(CrashFault fault)
     {
         var kept = Directory.CreateTempSubdirectory("bleepstore-crash-kept-").FullName;

@@ -3,7 +3,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Crash.Recording;
 
-/// <summary>Records into one trace what servers do to the files below a root, one server after the other: <c>recorder.c</c>.</summary>
+/// <summary>Records the file operations of successive servers below a root directory into one trace. See <c>recorder.c</c>.</summary>
 internal sealed class FileRecorder
 {
     private readonly string _library;
@@ -18,14 +18,14 @@ internal sealed class FileRecorder
 
     public string TracePath { get; }
 
-    /// <summary>Length of the trace: whatever was done before now ends at or before it.</summary>
+    /// <summary>The current length of the trace. Every earlier operation ends at or before this position.</summary>
     public long Position => new FileInfo(TracePath).Length;
 
     private string KillFile => TracePath + ".kill";
 
     private string FailFile => TracePath + ".fail";
 
-    /// <summary>Makes the recorder; library and trace are put into <paramref name="directory"/>, outside of the root.</summary>
+    /// <summary>Builds the recorder. The library and trace are stored in <paramref name="directory"/>, outside the root.</summary>
     public static async Task<FileRecorder> CompileAsync(string directory, string root, CancellationToken cancellationToken)
     {
         var source = Path.Combine(RepositoryPaths.Root, "BleepStore.Tests", "Crash", "Recording", "recorder.c");
@@ -35,7 +35,7 @@ internal sealed class FileRecorder
 
     /// <summary>The environment of a server that is to be recorded.</summary>
     /// <param name="killAfter">Number of the change after which it is killed; null for none.</param>
-    /// <param name="killPath">Path below the root whose making kills it; null for none.</param>
+    /// <param name="killPath">A path below the root whose creation kills the server, or null for none.</param>
     public Dictionary<string, string?> Environment(int? killAfter = null, string? killPath = null) => new()
     {
         ["LD_PRELOAD"] = _library,
@@ -46,22 +46,22 @@ internal sealed class FileRecorder
     };
 
     /// <summary>
-    /// Kills the server as SIGKILL does, at its next change. From outside it could die between a change and its record, and the trace would lack
-    /// what the disk has.
+    /// Kills the server at its next file change, as SIGKILL does. An external kill could occur between a change and its record, which would leave the trace
+    /// incomplete.
     /// </summary>
     public void Kill() => File.WriteAllBytes(KillFile, []);
 
-    /// <summary>From now on syncs of files fail whose path below the root matches a pattern of the shell.</summary>
+    /// <summary>Makes syncs fail for files whose path below the root matches a glob pattern.</summary>
     public void FailSyncs(string pattern)
     {
-        // Renamed into place: a pattern is read whole or not at all.
+        // Rename into place, so that a partial pattern is never read.
         File.WriteAllText(FailFile + ".new", pattern);
         File.Move(FailFile + ".new", FailFile, overwrite: true);
     }
 
-    /// <summary>Syncs end well again.</summary>
+    /// <summary>Lets syncs succeed again.</summary>
     public void HealSyncs() => File.Delete(FailFile);
 
-    /// <summary>Lets servers live again.</summary>
+    /// <summary>Cancels the kill request, so that the next server can run.</summary>
     public void Spare() => File.Delete(KillFile);
 }

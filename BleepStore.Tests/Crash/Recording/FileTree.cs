@@ -1,9 +1,9 @@
 namespace BleepStore.Tests.Crash.Recording;
 
-/// <summary>Compares what two directories hold.</summary>
+/// <summary>Compares the contents of two directories.</summary>
 internal static class FileTree
 {
-    /// <summary>What is not alike; SQLite's index of its journal, made anew at every start, and the reserve aside.</summary>
+    /// <summary>Returns the differences. Ignores the reserve file and SQLite's WAL index, which is rebuilt at every start.</summary>
     public static List<string> Differences(string expected, string actual)
     {
         var (there, here) = (FilesOf(expected), FilesOf(actual));

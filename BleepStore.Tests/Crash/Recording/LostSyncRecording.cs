@@ -6,17 +6,17 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Crash.Recording;
 
-/// <summary>A server that ends because a sync failed, and another that goes on with its files: what it reads there may not be on the disk.</summary>
+/// <summary>Records a server that exits after a failed sync, and a second server that reads its files, including data that never reached the disk.</summary>
 internal static class LostSyncRecording
 {
     private const int MostRequests = 200;
     private static readonly int[] Sizes = [100, 3_000, 30_000, 300_000];
 
-    /// <summary>Records.</summary>
+    /// <summary>Creates the recording.</summary>
     /// <param name="directory">An empty directory.</param>
     /// <param name="pattern">Paths of the files whose sync fails.</param>
     /// <param name="isAtStop">True when it fails while the server closes its store.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     public static async Task<ServerRecording> MakeAsync(string directory, string pattern, bool isAtStop, CancellationToken cancellationToken)
     {
         var (data, recorder) = await ServerRecording.PrepareAsync(directory, cancellationToken);

@@ -1,13 +1,13 @@
 namespace BleepStore.Tests.Crash.Recording;
 
-/// <summary>A file or directory of the model: what is durable of it, and what a loss of power may still take.</summary>
+/// <summary>A file or directory in the model, with its durable state and its pending changes.</summary>
 internal sealed class ModelFile(bool isDirectory, string path)
 {
     private const long PageSize = 4096;
 
     public bool IsDirectory => isDirectory;
 
-    /// <summary>The path it was made under.</summary>
+    /// <summary>The path at which it was created.</summary>
     public string Path => path;
 
     /// <summary>Durable content of a file.</summary>
@@ -25,7 +25,7 @@ internal sealed class ModelFile(bool isDirectory, string path)
     // Pages whose first write failed.
     private readonly HashSet<long> _lostPages = [];
 
-    /// <summary>Takes a change of the content. Of a write over lost pages the size alone remains.</summary>
+    /// <summary>Applies a content change. A write over lost pages preserves only the size.</summary>
     public void Change(long sequence, TraceRecord change)
     {
         if (change.Operation == TraceOperation.Truncate)
@@ -50,7 +50,7 @@ internal sealed class ModelFile(bool isDirectory, string path)
         }
     }
 
-    /// <summary>Loses what was changed before <paramref name="sequence"/>: a sync of it failed.</summary>
+    /// <summary>Discards the changes before <paramref name="sequence"/>, because their sync failed.</summary>
     public void LoseContent(long sequence)
     {
         var covered = Pending.TakeWhile(change => change.Sequence < sequence).Count();
@@ -66,7 +66,7 @@ internal sealed class ModelFile(bool isDirectory, string path)
         Pending.RemoveRange(0, covered);
     }
 
-    /// <summary>The page cache shows what the disk holds again.</summary>
+    /// <summary>Evicts the file from the page cache, so that reads match the disk again.</summary>
     public void Forget() => _lostPages.Clear();
 
     /// <summary>Makes what was changed before <paramref name="sequence"/> durable.</summary>
@@ -97,17 +97,17 @@ internal sealed class ModelFile(bool isDirectory, string path)
 }
 
 /// <summary>A change of a file's content that is not durable yet.</summary>
-/// <param name="Sequence">Place of the record in the trace.</param>
+/// <param name="Sequence">The record's position in the trace.</param>
 /// <param name="Change">The record.</param>
 internal readonly record struct PendingChange(long Sequence, TraceRecord Change);
 
-/// <summary>What a change of names does to one of them.</summary>
+/// <summary>The effect of a directory change on one name.</summary>
 /// <param name="Directory">The directory.</param>
 /// <param name="Name">The name.</param>
-/// <param name="File">What it names from now on; null for nothing.</param>
+/// <param name="File">The file that the name now refers to, or null if the name was removed.</param>
 internal readonly record struct NameEffect(ModelFile Directory, string Name, ModelFile? File);
 
-/// <summary>A change of names, atomic as on every journalling file system, that is not durable yet.</summary>
-/// <param name="Sequence">Place of the record in the trace.</param>
-/// <param name="Effects">One, or two of a rename.</param>
+/// <summary>A directory change that is not yet durable. It is atomic, as on any journaling file system.</summary>
+/// <param name="Sequence">The record's position in the trace.</param>
+/// <param name="Effects">One effect, or two for a rename.</param>
 internal sealed record PendingNames(long Sequence, List<NameEffect> Effects);

@@ -1,37 +1,36 @@
 namespace BleepStore.Tests.Crash.Recording;
 
-/// <summary>What a loss of power leaves of changes of names that no sync made durable.</summary>
+/// <summary>Which unsynced directory changes survive a power loss.</summary>
 internal enum NameSurvival
 {
     None,
     All,
 
-    /// <summary>All up to a moment, as a journal does.</summary>
+    /// <summary>All changes up to some point, as on a journaling file system.</summary>
     Prefix,
 
-    /// <summary>Any of them, as POSIX allows.</summary>
+    /// <summary>Any subset, as POSIX allows.</summary>
     Subset,
 }
 
-/// <summary>What a loss of power leaves of changes of contents that no sync made durable.</summary>
+/// <summary>Which unsynced content changes survive a power loss.</summary>
 internal enum ContentSurvival
 {
     None,
     All,
 
-    /// <summary>The new size alone, over zeros: blocks that were allocated and never written.</summary>
+    /// <summary>Only the new size, filled with zeros, as if blocks were allocated but never written.</summary>
     SizeOnly,
 
-    /// <summary>Of each file all changes up to one.</summary>
+    /// <summary>For each file, all changes up to some point.</summary>
     Prefix,
 
-    /// <summary>Of each sector all writes up to one, whatever came of its neighbours: writes torn and reordered.</summary>
+    /// <summary>For each sector independently, all writes up to some point. This tears and reorders writes.</summary>
     Sectors,
 }
 
 /// <summary>
-/// One legal state of the disk after a loss of power. A sector is written whole; of several writes to one sector the disk holds those up to some
-/// moment, as the cache held them then.
+/// One valid disk state after a power loss. Sector writes are atomic, and each sector holds the content that the page cache had at some moment.
 /// </summary>
 internal sealed class PowerLoss(NameSurvival names, ContentSurvival contents, int seed)
 {
@@ -40,7 +39,7 @@ internal sealed class PowerLoss(NameSurvival names, ContentSurvival contents, in
     private readonly Random _random = new(seed);
     private readonly double _chance = (seed & 3) switch { 0 => 0.1, 1 => 0.5, 2 => 0.9, _ => 0.98 };
 
-    /// <summary>Kinds and chances by a seed.</summary>
+    /// <summary>Derives the kinds of loss and their probabilities from a seed.</summary>
     public static PowerLoss Of(int seed)
     {
         var random = new Random(seed);
@@ -95,7 +94,7 @@ internal sealed class PowerLoss(NameSurvival names, ContentSurvival contents, in
                 continue;
             }
 
-            // A file of two names has one content.
+            // Hard links share the same content.
             if (!contentsOf.TryGetValue(file, out var bytes))
             {
                 contentsOf[file] = bytes = file.Pending.Count == 0 ? file.Bytes : Survivor(file);
@@ -143,7 +142,7 @@ internal sealed class PowerLoss(NameSurvival names, ContentSurvival contents, in
                 case TraceOperation.Truncate when change.Length > sizes[^1]:
                     sizes.Add(change.Length);
                     break;
-                // Blocks were freed: what was written to this file later went to others, and is not there where the freeing is not.
+                // Later writes went to newly allocated blocks, so they are lost if the deallocation is lost.
                 case TraceOperation.Truncate or TraceOperation.Punch when !KeepsShape():
                     return Sized(bytes, sizes);
                 case TraceOperation.Truncate:

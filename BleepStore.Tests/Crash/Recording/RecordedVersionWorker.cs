@@ -8,21 +8,21 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Tests.Crash.Recording;
 
 /// <summary>
-/// Changes versions in a bucket of its own, one request at a time, and writes down what the bucket holds after each: puts, copies, uploads, delete
-/// markers, removals, tags; and either suspends versions now and then, or retains and holds some of them.
+/// Changes versions in its own bucket, one request at a time, and records the bucket's state after each. It uses puts, copies, uploads, delete markers,
+/// deletions and tags. It also either suspends versioning occasionally or sets retention and legal holds.
 /// </summary>
 internal sealed class RecordedVersionWorker(CrashClient client, FileRecorder recorder, bool locks, int seed)
 {
     private const int KeyCount = 3;
 
-    // Every disk has to hold them all.
+    // Kept small, because every simulated disk contains all versions.
     private const int MostVersions = 10;
     private const int PutsBeforeVersions = 4;
     private static readonly DateTimeOffset RetainUntil = new(2096, 1, 1, 0, 0, 0, TimeSpan.Zero);
     private static readonly (string Name, string Value) Bypass = ("x-amz-bypass-governance-retention", "true");
     private static readonly int[] Sizes = [0, 700, 4_096, 4_097, 5_000, 70_001];
 
-    // Made first, so that no recording lacks a kind, however its lives go.
+    // These run first, so that every recording has each kind of change regardless of when the server is killed.
     private static readonly Func<RecordedVersionWorker, CancellationToken, Task>[] SuspendingKinds =
     [
         (worker, token) => worker.PutAsync(KeyOf(0), token),
@@ -55,17 +55,17 @@ internal sealed class RecordedVersionWorker(CrashClient client, FileRecorder rec
 
     public List<VersionChange> Changes { get; } = [];
 
-    /// <summary>True once a change of every kind was made and answered.</summary>
+    /// <summary>True once every kind of change has been acknowledged.</summary>
     public bool HasMadeEveryKind => Volatile.Read(ref _kindsMade) == _kinds.Length;
 
-    /// <summary>Makes the bucket.</summary>
+    /// <summary>Creates the bucket.</summary>
     public Task CreateAsync(CancellationToken cancellationToken)
         => ChangeAsync(
             _state,
             HttpStatusCode.OK,
             () => client.SendAsync("PUT", $"/{client.Name}", [], cancellationToken, locks ? [("x-amz-bucket-object-lock-enabled", "true")] : []));
 
-    /// <summary>Finds out what a request without an answer came to; then makes requests until the connection breaks or it is told to stop.</summary>
+    /// <summary>Resolves any unanswered request, then sends requests until the connection breaks or the worker is stopped.</summary>
     public async Task RunAsync(Func<bool> goesOn, CancellationToken cancellationToken)
     {
         try
@@ -83,7 +83,7 @@ internal sealed class RecordedVersionWorker(CrashClient client, FileRecorder rec
         }
     }
 
-    /// <summary>Tags, locks and the like are asked for again; else the bucket is read, which must be as before the request, or as after it.</summary>
+    /// <summary>Retries an idempotent request, such as a tag or lock change. Otherwise, verifies that the bucket has its state from before or after the request.</summary>
     private async Task SettleAsync(CancellationToken cancellationToken)
     {
         if (_again is { } again)
@@ -109,7 +109,7 @@ internal sealed class RecordedVersionWorker(CrashClient client, FileRecorder rec
         (_again, _unknown) = (null, null);
     }
 
-    /// <summary>An object version but for its lock: no request without an answer changes that and nothing else.</summary>
+    /// <summary>Reads a version without its lock, because unanswered lock changes are retried instead.</summary>
     private async Task<KnownVersion> ReadAsync(string key, string id, CancellationToken cancellationToken)
     {
         var body = (await client.SendAsync("GET", $"/{client.Name}/{key}?versionId={id}", [], cancellationToken)).Expect(HttpStatusCode.OK).Body;
@@ -228,7 +228,7 @@ internal sealed class RecordedVersionWorker(CrashClient client, FileRecorder rec
             HttpStatusCode.OK,
             () => SendAsync("PUT", "?versioning", $"<VersioningConfiguration><Status>{versioning}</Status></VersioningConfiguration>", cancellationToken));
 
-    /// <summary>A request that does the same when it is made twice.</summary>
+    /// <summary>Sends an idempotent request.</summary>
     private async Task RepeatAsync(BucketVersions after, HttpStatusCode success, Func<Task<CrashResponse>> send)
     {
         _again = () => ChangeAsync(after, success, send);

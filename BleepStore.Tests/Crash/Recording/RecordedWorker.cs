@@ -3,12 +3,12 @@ using System.Net;
 
 namespace BleepStore.Tests.Crash.Recording;
 
-/// <summary>Makes requests of all kinds to keys of its own, one at a time, and writes down when each was sent and when its success was told.</summary>
+/// <summary>Sends all kinds of requests for its own keys, one at a time, and records when each was sent and acknowledged.</summary>
 internal sealed class RecordedWorker(int number, CrashClient client, FileRecorder recorder, int seed)
 {
     private const int KeyCount = 6;
 
-    // Around the thresholds at which bytes are kept in another way, and without any bytes at all.
+    // Sizes around the thresholds between storage formats, plus an empty body.
     private static readonly int[] Sizes = [0, 1, 700, 4_096, 4_097, 5_000, 5_000, 65_536, 70_001, 300_000];
 
     private readonly Random _random = new(seed);
@@ -21,7 +21,7 @@ internal sealed class RecordedWorker(int number, CrashClient client, FileRecorde
 
     public List<UploadHistory> Uploads { get; } = [];
 
-    /// <summary>Reads what requests without an answer came to; then makes requests until the connection breaks or it is told to stop.</summary>
+    /// <summary>Resolves unanswered requests, then sends requests until the connection breaks or the worker is stopped.</summary>
     public async Task RunAsync(Func<bool> goesOn, CancellationToken cancellationToken)
     {
         try
@@ -66,14 +66,14 @@ internal sealed class RecordedWorker(int number, CrashClient client, FileRecorde
         }
     }
 
-    /// <summary>An upload of one or two parts that is completed with all or the last of them, aborted, or left.</summary>
+    /// <summary>Uploads one or two parts, then completes the upload with all parts or only the last, aborts it, or leaves it open.</summary>
     private async Task UploadAsync(string key, CancellationToken cancellationToken)
     {
         var id = await client.CreateUploadAsync(key, cancellationToken);
         var upload = new UploadHistory(key, id, recorder.Position, [], EndStart: null);
         Uploads.Add(upload);
         var place = Uploads.Count - 1;
-        // Only the last part may be small. One such object shows all there is to see, and every disk has to hold it.
+        // Only the last part may be small. One large object is enough, and every simulated disk must contain it.
         var isLarge = number == 0 && !_hasLargeUpload;
         var bodies = new[] { NewBody(isLarge ? 5 << 20 : Sizes[_random.Next(1, Sizes.Length)]), NewBody(Sizes[_random.Next(1, Sizes.Length)]) };
         var parts = new List<(int Number, string ETag)>();

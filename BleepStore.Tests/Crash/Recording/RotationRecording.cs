@@ -7,8 +7,8 @@ using BleepStore.Tests.Processes;
 namespace BleepStore.Tests.Crash.Recording;
 
 /// <summary>
-/// Lives of a real server that rotates its root key while access keys are made. Each but the first dies at some change of a rotation, at none that has
-/// a name.
+/// Records a real server that repeatedly rotates its root key while access keys are created. After the first rotation, the server is killed at random file
+/// changes instead of at named crash points.
 /// </summary>
 internal static class RotationRecording
 {
@@ -22,7 +22,7 @@ internal static class RotationRecording
         await using var server = await ServerProcess.StartAsync(OptionsOf(recorder, data), cancellationToken);
         using var client = new CrashClient { Endpoint = server.S3Url, Name = "sealing" };
         await client.CreateBucketAsync(cancellationToken);
-        // What is encrypted needs a key of the store, which is wrapped like secrets.
+        // An encrypted object needs a store key, which is wrapped like a secret.
         (await client.SendAsync("PUT", $"/{client.Name}/sealed", [1, 2, 3], cancellationToken, ("x-amz-server-side-encryption", "AES256"))).Expect(HttpStatusCode.OK);
         var storeKeyAnswered = recorder.Position;
         var secrets = new List<KnownSecret>();
@@ -63,18 +63,18 @@ internal static class RotationRecording
         recorder.Spare();
     }
 
-    /// <summary>Makes keys until the server dies: it does at its next change, and these are some.</summary>
+    /// <summary>Creates keys until the server exits. These writes also trigger the kill, which waits for the next file change.</summary>
     private static async Task AddKeysAsync(ServerProcess server, FileRecorder recorder, List<KnownSecret> secrets)
     {
         while (await TryAddKeyAsync(server, recorder, secrets))
         {
-            // On to the next.
+            // Repeat until a request fails.
         }
     }
 
     private static async Task<bool> TryAddKeyAsync(ServerProcess server, FileRecorder recorder, List<KnownSecret> secrets)
     {
-        // The trace only grows, so it is another name each time.
+        // The trace only grows, so each name is unique.
         var user = string.Create(CultureInfo.InvariantCulture, $"user-{recorder.Position}");
         if ((await RunAsync(server, "user", "create", user)).ExitCode != 0)
         {

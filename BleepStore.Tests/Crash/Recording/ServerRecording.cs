@@ -3,7 +3,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Crash.Recording;
 
-/// <summary>Several lives of a real server on one data directory, all their changes to files, and what their clients were told.</summary>
+/// <summary>Several runs of a real server on one data directory, with all file changes and client acknowledgments.</summary>
 internal sealed class ServerRecording(List<TraceRecord> trace, History history)
 {
     private const int Workers = 6;
@@ -16,12 +16,12 @@ internal sealed class ServerRecording(List<TraceRecord> trace, History history)
     public History History => history;
 
     /// <summary>
-    /// Records. Lives end by a kill in the midst of requests, by a kill at a change of the start, and once in good order, so that blobs are swept,
-    /// collected, and the journal folded.
+    /// Creates the recording. Runs end with a kill during requests, with a kill during startup, and once with a clean shutdown. This covers the sweep, garbage
+    /// collection and a WAL checkpoint.
     /// </summary>
-    /// <param name="directory">An empty directory that takes the trace, the history and the data.</param>
-    /// <param name="seed">Decides the requests.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <param name="directory">An empty directory for the trace, the history and the data.</param>
+    /// <param name="seed">Determines the requests.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     public static async Task<ServerRecording> MakeAsync(string directory, int seed, CancellationToken cancellationToken)
     {
         var random = new Random(seed);
@@ -68,10 +68,10 @@ internal sealed class ServerRecording(List<TraceRecord> trace, History history)
         return new ServerRecording(Recording.Trace.Load(recorder.TracePath), history);
     }
 
-    /// <summary>Records a first start that dies as soon as it made something, and a second one that goes on with what the first left.</summary>
+    /// <summary>Records a first start that is killed as soon as it creates a path, and a second start on the remaining files.</summary>
     /// <param name="directory">An empty directory.</param>
-    /// <param name="killPath">Path whose making kills the first server.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <param name="killPath">The path whose creation kills the first server.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     public static async Task<ServerRecording> MakeOfStartsAsync(string directory, string killPath, CancellationToken cancellationToken)
     {
         var (data, recorder) = await PrepareAsync(directory, cancellationToken);
@@ -89,7 +89,7 @@ internal sealed class ServerRecording(List<TraceRecord> trace, History history)
         return new ServerRecording(trace, new History(bucketAnswered, [change], [], []));
     }
 
-    /// <summary>Records one start of a server on what lies in a directory already, until nothing is left for it to do.</summary>
+    /// <summary>Records one start on an existing directory, until the server is idle.</summary>
     public static async Task<List<TraceRecord>> MakeOfRecoveryAsync(string directory, string data, CancellationToken cancellationToken)
     {
         var recorder = await FileRecorder.CompileAsync(directory, data, cancellationToken);
@@ -105,10 +105,10 @@ internal sealed class ServerRecording(List<TraceRecord> trace, History history)
         return Recording.Trace.Load(recorder.TracePath);
     }
 
-    /// <summary>Where the data of a recording is, recorded and nothing else.</summary>
+    /// <summary>Returns the data directory of a recording, which is the only recorded directory.</summary>
     public static string DataOf(string directory) => Path.Combine(directory, "data");
 
-    /// <summary>Keeps trace and history for whoever has to find a fault.</summary>
+    /// <summary>Saves the trace and the history for debugging.</summary>
     public static void Keep(string directory, string to)
     {
         Directory.CreateDirectory(to);
@@ -118,7 +118,7 @@ internal sealed class ServerRecording(List<TraceRecord> trace, History history)
         }
     }
 
-    /// <summary>The directory of the data, which is recorded. That of the root key is the operator's, who makes it before.</summary>
+    /// <summary>Prepares the recorded data directory. The root key's directory is created in advance, as an operator would do.</summary>
     public static async Task<(string Data, FileRecorder Recorder)> PrepareAsync(string directory, CancellationToken cancellationToken)
     {
         var data = Directory.CreateDirectory(DataOf(directory)).FullName;
@@ -126,7 +126,7 @@ internal sealed class ServerRecording(List<TraceRecord> trace, History history)
         return (data, await FileRecorder.CompileAsync(directory, data, cancellationToken));
     }
 
-    /// <summary>What a recorded server is started with.</summary>
+    /// <summary>Returns the options of a recorded server.</summary>
     public static ServerProcessOptions OptionsOf(FileRecorder recorder, string data, int? killAfter, string? killPath = null) => new()
     {
         DataDirectory = Path.GetDirectoryName(data),
@@ -137,7 +137,7 @@ internal sealed class ServerRecording(List<TraceRecord> trace, History history)
             ["BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR"] = CrashDisk.StoragePath(data),
             ["BLEEPSTORE__STORAGE__MIN_FREE"] = "0",
 
-            // Nobody listens there, so every event stays in the outbox.
+            // Nothing listens at this address, so every event stays in the outbox.
             ["BLEEPSTORE__QUEUE__ENABLED"] = "true",
             ["BLEEPSTORE__QUEUE__REDIS__URL"] = "redis://127.0.0.1:1",
         },
@@ -149,7 +149,7 @@ internal sealed class ServerRecording(List<TraceRecord> trace, History history)
     private static Task<int> DieAsync(ServerProcess server, CancellationToken cancellationToken)
         => server.WaitForExitAsync(TestTimeout.Limit, cancellationToken);
 
-    // Until so many requests were answered and it may end, and then to the end of the process.
+    // Runs until enough requests are acknowledged and the run may end, then until the process exits.
     private static async Task LiveAsync(
         ServerProcess server, FileRecorder recorder, Func<Func<bool>, Task>[] runs, Func<bool> mayEnd, bool isOrderly, CancellationToken cancellationToken)
     {

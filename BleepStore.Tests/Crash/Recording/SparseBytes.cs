@@ -1,6 +1,6 @@
 namespace BleepStore.Tests.Crash.Recording;
 
-/// <summary>The bytes of a file, zeros where nothing was written; copies share what neither changes.</summary>
+/// <summary>The content of a sparse file. Unwritten ranges are zeros, and clones are copy-on-write.</summary>
 internal sealed class SparseBytes
 {
     private const int ChunkSize = 16 * 1024;
@@ -40,7 +40,7 @@ internal sealed class SparseBytes
         }
     }
 
-    /// <summary>Makes zeros of what lies in a range; the length stays.</summary>
+    /// <summary>Zeroes a range without changing the length.</summary>
     public void Clear(long offset, long length)
     {
         for (var end = Math.Min(offset + length, (long)_chunks.Count * ChunkSize); offset < end;)
@@ -57,7 +57,7 @@ internal sealed class SparseBytes
         }
     }
 
-    /// <summary>Cuts, or extends by zeros.</summary>
+    /// <summary>Truncates the content or extends it with zeros.</summary>
     public void SetLength(long length)
     {
         if (length < Length)

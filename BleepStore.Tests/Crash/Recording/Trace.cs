@@ -3,13 +3,13 @@ using System.Text;
 
 namespace BleepStore.Tests.Crash.Recording;
 
-/// <summary>What one record of the recorder says. The numbers are those of <c>trace.h</c>.</summary>
+/// <summary>The type of a trace record. The values match <c>trace.h</c>.</summary>
 internal enum TraceOperation
 {
     /// <summary>A process began; <see cref="TraceRecord.Inode"/> is the root's.</summary>
     Start = 1,
 
-    /// <summary>Everything so far is on the disk: what the first process found there.</summary>
+    /// <summary>Everything so far is durable. It is the initial state that the first process found.</summary>
     Durable = 2,
 
     Create = 3,
@@ -17,7 +17,7 @@ internal enum TraceOperation
     Write = 5,
     Truncate = 6,
 
-    /// <summary>Room for a range, and a size that holds it.</summary>
+    /// <summary>Space was allocated for a range, extending the size if needed.</summary>
     Allocate = 7,
 
     /// <summary>A range became a hole of zeros; the size stays.</summary>
@@ -33,23 +33,23 @@ internal enum TraceOperation
     /// <summary>A change that the model has no rule for.</summary>
     Unmodelled = 15,
 
-    /// <summary>A sync failed: the kernel takes what it covered for written, goes on showing it, and never writes it.</summary>
+    /// <summary>A sync failed. The kernel marks the affected pages clean and keeps serving them, but never writes them.</summary>
     SyncFail = 16,
 
-    /// <summary>The page cache dropped what it showed of a file.</summary>
+    /// <summary>A file was evicted from the page cache.</summary>
     Forget = 17,
 }
 
-/// <summary>One change of a file, a directory or what is durable of it.</summary>
+/// <summary>One change to a file, a directory or their durability.</summary>
 /// <param name="Operation">What happened.</param>
-/// <param name="Inode">The file system's number of the file, unique among those that exist.</param>
-/// <param name="Number">Which sync of its process; the process's id at a start.</param>
+/// <param name="Inode">The inode number, which is unique among existing files.</param>
+/// <param name="Number">The sync's number within its process, or the process ID for a start.</param>
 /// <param name="Offset">Where the range begins.</param>
 /// <param name="Length">Length of the range, or the new size.</param>
-/// <param name="Path">Path below the root; empty where the inode says it.</param>
+/// <param name="Path">The path below the root, or empty if the inode identifies the file.</param>
 /// <param name="Other">The new path of a rename or link.</param>
 /// <param name="Data">Bytes written.</param>
-/// <param name="End">Length of the trace once this was recorded: its place in time.</param>
+/// <param name="End">The trace length after this record, which serves as its timestamp.</param>
 internal sealed record TraceRecord(
     TraceOperation Operation, ulong Inode, ulong Number, long Offset, long Length, string Path, string Other, ReadOnlyMemory<byte> Data, long End);
 

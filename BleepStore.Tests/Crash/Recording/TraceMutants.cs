@@ -4,22 +4,22 @@ using BleepStore.Storage;
 namespace BleepStore.Tests.Crash.Recording;
 
 /// <summary>
-/// Turns the trace of a correct server into that of a broken one. What was synced, and in which order, is all that a loss of power can tell
-/// between them: leaving syncs out, or moving them, is the broken server.
+/// Turns the trace of a correct server into that of a broken one. A power loss exposes only what was synced and in which order, so omitting or moving syncs is
+/// enough to simulate the bug.
 /// </summary>
 internal static class TraceMutants
 {
     private const string Journal = ".db-wal";
     private const string Database = ".db";
 
-    /// <summary>Those syncs do nothing.</summary>
+    /// <summary>Removes the matching syncs.</summary>
     public static List<TraceRecord> WithoutSyncs(List<TraceRecord> trace, Func<TraceSync, bool> matches)
     {
         var syncs = new TraceSyncs(trace);
         return syncs.Without(syncs.All.Where(matches));
     }
 
-    /// <summary>Syncs of those directories do nothing where nothing but removals came before them.</summary>
+    /// <summary>Removes the syncs of the matching directories that follow only deletions.</summary>
     public static List<TraceRecord> WithoutSyncsOfDeletes(List<TraceRecord> trace, Func<string, bool> matches)
     {
         var syncs = new TraceSyncs(trace);
@@ -47,7 +47,7 @@ internal static class TraceMutants
     }
 
     /// <summary>
-    /// <c>synchronous=NORMAL</c>: SQLite then syncs its journal only before it folds it into the database, and after the header that begins it anew.
+    /// Simulates <c>synchronous=NORMAL</c>, with which SQLite syncs the WAL only before a checkpoint and after it rewrites the WAL header.
     /// </summary>
     public static List<TraceRecord> SynchronousNormal(List<TraceRecord> trace)
     {
@@ -82,18 +82,18 @@ internal static class TraceMutants
     }
 
     /// <summary>
-    /// The command before the blob: the server commits the row that names a blob and only then syncs the blob's bytes and its name. Each such sync is
-    /// moved behind that of the journal that made the row durable; the answer comes after both, as it did.
+    /// Simulates a server that commits a blob's row before it syncs the blob's data and name. Each such sync moves after the WAL sync that made the row
+    /// durable. The response still follows both.
     /// </summary>
     /// <param name="trace">The trace of the correct server.</param>
-    /// <param name="isBlobPath">Where blobs are.</param>
+    /// <param name="isBlobPath">Identifies blob paths.</param>
     public static List<TraceRecord> CommandBeforeBlob(List<TraceRecord> trace, Func<string, bool> isBlobPath)
     {
         var syncs = new TraceSyncs(trace);
         var moved = new SortedDictionary<int, List<int>>();
         foreach (var sync in syncs.All.Where(sync => isBlobPath(sync.Path)))
         {
-            // A sync that covers several blobs is behind the last of their commits.
+            // A sync that covers several blobs moves after the last of their commits.
             var commits = BlobsOf(trace, sync).Select(blob => FindCommit(trace, syncs, blob, sync)).ToList();
             if (sync.End is { } end && commits.Count > 0 && commits.Max() is { } commit)
             {
@@ -112,7 +112,7 @@ internal static class TraceMutants
             }
 
             var late = moved.GetValueOrDefault(index, []);
-            // An answer after the commit came after these too.
+            // A response that followed the commit also follows the moved syncs.
             var end = trace[index].End;
             result.Add(late.Count == 0 ? trace[index] : trace[index] with { End = end - 1 });
             result.AddRange(late.Select((from, place) => trace[from] with { End = place == late.Count - 1 ? end : end - 1 }));
@@ -148,7 +148,7 @@ internal static class TraceMutants
         return named;
     }
 
-    /// <summary>Where the sync of the journal ended that made the first row with that blob's id durable; null where none did.</summary>
+    /// <summary>Returns the end of the WAL sync that made the blob's first row durable, or null if there is none.</summary>
     private static int? FindCommit(List<TraceRecord> trace, TraceSyncs syncs, BlobId blob, TraceSync after)
     {
         var id = new byte[16];

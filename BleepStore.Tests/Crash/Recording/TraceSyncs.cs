@@ -1,13 +1,13 @@
 namespace BleepStore.Tests.Crash.Recording;
 
 /// <summary>One sync of a trace.</summary>
-/// <param name="Begin">Index of the record of its beginning.</param>
-/// <param name="End">Index of that of its end; null where the process died before.</param>
-/// <param name="Path">Path that the file or directory was made under.</param>
-/// <param name="IsDirectory">True of a directory.</param>
+/// <param name="Begin">The index of the record that begins the sync.</param>
+/// <param name="End">The index of the record that ends the sync, or null if the process exited first.</param>
+/// <param name="Path">The path at which the file or directory was created.</param>
+/// <param name="IsDirectory">True for a directory.</param>
 internal readonly record struct TraceSync(int Begin, int? End, string Path, bool IsDirectory);
 
-/// <summary>What a trace says by inode, by path.</summary>
+/// <summary>Resolves the inodes in a trace to paths.</summary>
 internal sealed class TraceSyncs
 {
     private readonly List<TraceRecord> _trace;
@@ -44,10 +44,10 @@ internal sealed class TraceSyncs
         }
     }
 
-    /// <summary>All syncs in the order of their beginning.</summary>
+    /// <summary>All syncs, ordered by start.</summary>
     public List<TraceSync> All { get; } = [];
 
-    /// <summary>The path that the file of a record was made under, or the path that the record itself names.</summary>
+    /// <summary>Returns the path at which a record's file was created, or the path in the record itself.</summary>
     public string PathAt(int index) => _paths[index];
 
     /// <summary>The trace without some of its syncs.</summary>

@@ -4,21 +4,21 @@ namespace BleepStore.Tests.Crash.Recording;
 
 /// <summary>A version or delete marker as a client knows it.</summary>
 /// <param name="Key">The key.</param>
-/// <param name="Id">The version id; null as long as nobody was told.</param>
-/// <param name="Content">Its bytes as <see cref="History"/> writes them; null of a delete marker.</param>
+/// <param name="Id">The version ID, or null if no response has reported it.</param>
+/// <param name="Content">The content in the format of <see cref="History"/>, or null for a delete marker.</param>
 /// <param name="Tag">Value of its tag; null for none.</param>
-/// <param name="Lock">What keeps it.</param>
+/// <param name="Lock">The retention and legal hold.</param>
 internal sealed record KnownVersion(string Key, string? Id, string? Content, string? Tag, ObjectLock Lock)
 {
     public bool IsMarker => Content is null;
 }
 
-/// <summary>All that a bucket with versions holds: by key, and of each key the newest first. Not changed: every request makes another one.</summary>
+/// <summary>An immutable state of a versioned bucket, ordered by key and then newest first.</summary>
 /// <param name="Versioning">Whether the bucket keeps versions.</param>
 /// <param name="Versions">Versions and delete markers.</param>
 internal sealed record BucketVersions(VersioningState Versioning, List<KnownVersion> Versions)
 {
-    /// <summary>After a version or delete marker was put: it is the newest of its key, and where versions are not enabled it takes the place of the null one.</summary>
+    /// <summary>Returns the state with a new latest version or delete marker. If versioning is not enabled, it replaces the null version.</summary>
     public BucketVersions Put(KnownVersion version)
     {
         var isNull = Versioning != VersioningState.Enabled;
@@ -33,10 +33,10 @@ internal sealed record BucketVersions(VersioningState Versioning, List<KnownVers
     public BucketVersions Replace(KnownVersion before, KnownVersion after)
         => this with { Versions = [.. Versions.Select(version => version == before ? after : version)] };
 
-    /// <summary>The same with the id that an answer told of the one version that has none.</summary>
+    /// <summary>Assigns the ID from a response to the only version that has none.</summary>
     public BucketVersions WithId(string? id) => this with { Versions = [.. Versions.Select(version => version with { Id = version.Id ?? id })] };
 
-    /// <summary>True when a bucket that holds <paramref name="actual"/> is as this one; an id that nobody was told may be any.</summary>
+    /// <summary>Returns whether <paramref name="actual"/> matches this state. An unknown ID matches any ID.</summary>
     public bool IsAs(BucketVersions? actual)
         => actual is not null && actual.Versioning == Versioning && actual.Versions.Count == Versions.Count
             && Versions.Zip(actual.Versions).All(pair => pair.First with { Id = pair.First.Id ?? pair.Second.Id } == pair.Second);
@@ -44,9 +44,9 @@ internal sealed record BucketVersions(VersioningState Versioning, List<KnownVers
     public override string ToString() => $"{Versioning}:\n  {string.Join("\n  ", Versions)}";
 }
 
-/// <summary>One change of a bucket with versions that a client asked for, or what it found there after a restart. A bucket has one client.</summary>
+/// <summary>A change to a versioned bucket that its only client requested, or the state that the client read after a restart.</summary>
 /// <param name="Bucket">Name of the bucket.</param>
 /// <param name="Start">Length of the trace when the request was sent.</param>
-/// <param name="Answered">Length of the trace once success was told; null where it never was.</param>
+/// <param name="Answered">The trace length when the request was acknowledged, or null if it never was.</param>
 /// <param name="After">What the bucket holds after it.</param>
 internal sealed record VersionChange(string Bucket, long Start, long? Answered, BucketVersions After);

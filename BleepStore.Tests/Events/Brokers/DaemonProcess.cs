@@ -6,10 +6,10 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Events.Brokers;
 
-/// <summary>A server program of others in the foreground. It is killed when the tests end, whatever happens.</summary>
+/// <summary>A third-party server that runs in the foreground. It is always killed when the tests end.</summary>
 internal sealed class DaemonProcess : IAsyncDisposable
 {
-    /// <summary>Erlang takes five seconds of a processor that is its own, and a minute of one that many share.</summary>
+    /// <summary>Erlang starts in five seconds on an idle CPU, but can take a minute on a busy one.</summary>
     private static readonly TimeSpan StartLimit = 3 * TestTimeout.Limit;
 
     private static readonly ConcurrentDictionary<DaemonProcess, Process> Running = new();
@@ -24,7 +24,7 @@ internal sealed class DaemonProcess : IAsyncDisposable
             ProcessSignal.Send(process.Id, ProcessSignal.Kill);
     };
 
-    /// <summary>Starts it; nothing of this process's environment but the path is inherited.</summary>
+    /// <summary>Starts the process. It inherits no environment variable except PATH.</summary>
     public DaemonProcess(ToolCommand command)
     {
         _command = command;
@@ -50,7 +50,7 @@ internal sealed class DaemonProcess : IAsyncDisposable
         _process.BeginErrorReadLine();
     }
 
-    /// <summary>Waits until the program answers; one that ends first fails with what it wrote.</summary>
+    /// <summary>Waits until the process responds. If it exits first, fails with its output.</summary>
     public async Task WaitUntilAsync(Func<Task<bool>> answers, CancellationToken cancellationToken)
     {
         var started = Stopwatch.GetTimestamp();
@@ -62,7 +62,7 @@ internal sealed class DaemonProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits until the port takes connections.</summary>
+    /// <summary>Waits until the port accepts connections.</summary>
     public Task WaitForPortAsync(int port, CancellationToken cancellationToken) => WaitUntilAsync(
         async () =>
         {

@@ -6,8 +6,8 @@ using Confluent.Kafka;
 namespace BleepStore.Tests.Events.Brokers;
 
 /// <summary>
-/// The mock cluster of librdkafka, in the process of the tests, for want of a Kafka that Debian has: real sockets and Kafka's protocol, and memory instead of
-/// disks. To kill it is to close all connections. Read by a consumer of librdkafka.
+/// The in-process mock cluster of librdkafka, used because Debian has no Kafka package. It speaks the Kafka protocol over real sockets and stores data in
+/// memory. A kill closes all connections. A librdkafka consumer reads the events.
 /// </summary>
 internal sealed partial class KafkaMockCluster : IBroker
 {
@@ -37,10 +37,10 @@ internal sealed partial class KafkaMockCluster : IBroker
 
     public Task<IReadOnlyList<ReceivedEvent>> ReadAsync(string name, CancellationToken cancellationToken) => Task.Run<IReadOnlyList<ReceivedEvent>>(() => Read(name), cancellationToken);
 
-    /// <summary>Answers the next request to publish with this error.</summary>
+    /// <summary>Fails the next produce request with this error.</summary>
     public void RefuseNext(ErrorCode error) => rd_kafka_mock_push_request_errors_array(_cluster, ProduceRequest, 1, [(int)error]);
 
-    /// <summary>Answers whoever asks for a topic with this error.</summary>
+    /// <summary>Fails requests for a topic with this error.</summary>
     public void Close(string topic, ErrorCode error) => rd_kafka_mock_topic_set_error(_cluster, topic, (int)error);
 
     public Task KillAsync()

@@ -3,7 +3,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Events.Brokers;
 
-/// <summary>Debian's rabbitmq-server, with a daemon for the names of Erlang's nodes of its own; read by pika.</summary>
+/// <summary>Debian's rabbitmq-server with a private Erlang port mapper (epmd). Events are read with pika.</summary>
 internal sealed class RabbitMqBroker : IBroker
 {
     private const string Program = "/usr/lib/rabbitmq/bin/rabbitmq-server";
@@ -104,7 +104,7 @@ internal sealed class RabbitMqBroker : IBroker
             ["RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS"] = "-kernel inet_dist_use_interface {127,0,0,1} +S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none",
             ["ERL_CRASH_DUMP"] = _data.Join("crash"),
 
-            // Then the script becomes the server, instead of waiting for it.
+            // This makes the script exec the server instead of waiting for it.
             ["RUNNING_UNDER_SYSTEMD"] = "true",
         },
     });

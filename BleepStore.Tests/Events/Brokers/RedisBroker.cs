@@ -4,7 +4,7 @@ using BleepStore.Tests.Processes;
 
 namespace BleepStore.Tests.Events.Brokers;
 
-/// <summary>Debian's redis-server, which syncs its log before it answers; read by redis-cli.</summary>
+/// <summary>Debian's redis-server, which syncs its append-only file before it responds. Events are read with redis-cli.</summary>
 internal sealed class RedisBroker : IBroker
 {
     public const string Password = "p@ss:word/1";

@@ -4,7 +4,7 @@ using BleepStore.Tests.Events.Brokers;
 
 namespace BleepStore.Tests.Events.Brokers;
 
-/// <summary>One broker of each kind for all tests, started by the first that asks and stopped when all have ended.</summary>
+/// <summary>One shared broker of each kind, started on first use and stopped after all tests.</summary>
 public sealed class SharedBrokers : IAsyncDisposable
 {
     private readonly Lock _lock = new();

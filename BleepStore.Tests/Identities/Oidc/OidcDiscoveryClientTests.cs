@@ -9,7 +9,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Identities.Oidc;
 
-/// <summary>Where providers' documents are fetched from, and whose certificates are believed.</summary>
+/// <summary>Tests which addresses discovery may fetch from, and which certificates it trusts.</summary>
 public sealed class OidcDiscoveryClientTests
 {
     private const string Owner = "owner";
@@ -17,7 +17,7 @@ public sealed class OidcDiscoveryClientTests
     private static readonly OidcDiscoveryClient Documents = new(new OidcSettings(Owner, []));
 
     [Fact]
-    public async Task Only_who_runs_the_store_may_have_this_machine_asked()
+    public async Task Only_the_store_owner_can_use_a_loopback_provider_by_default()
     {
         await using var provider = await TestProvider.StartAsync();
         var registered = new OidcProvider(provider.Url);
@@ -29,7 +29,7 @@ public sealed class OidcDiscoveryClientTests
     }
 
     [Fact]
-    public async Task Keys_elsewhere_on_this_machine_are_not_asked_for()
+    public async Task Keys_are_not_fetched_from_another_loopback_endpoint()
     {
         await using var provider = await TestProvider.StartAsync();
         await using var other = await TestProvider.StartAsync();
@@ -41,7 +41,7 @@ public sealed class OidcDiscoveryClientTests
     }
 
     [Fact]
-    public async Task A_certificate_that_no_authority_knows_needs_its_thumbprint()
+    public async Task An_untrusted_certificate_needs_its_thumbprint()
     {
         using var authority = Authority();
         using var server = Server(authority);
@@ -52,7 +52,7 @@ public sealed class OidcDiscoveryClientTests
     }
 
     [Fact]
-    public void A_thumbprint_of_an_authority_vouches_for_what_it_signed_and_not_for_what_is_sent_beside_it()
+    public void A_CA_thumbprint_trusts_only_certificates_that_the_CA_signed()
     {
         using var authority = Authority();
         using var impostor = Authority();
@@ -84,7 +84,7 @@ public sealed class OidcDiscoveryClientTests
     [InlineData("64:ff9b::a00:1", false)]
     [InlineData("fd00::1", false)]
     [InlineData("fe80::1", false)]
-    public void Inner_addresses_are_told_from_public_ones(string address, bool isPublic) => PublicAddresses.Contains(IPAddress.Parse(address)).ShouldBe(isPublic);
+    public void Private_addresses_are_distinguished_from_public_ones(string address, bool isPublic) => PublicAddresses.Contains(IPAddress.Parse(address)).ShouldBe(isPublic);
 
     private static async Task ShouldFailAsync(OidcDiscoveryClient documents, string account, OidcProvider provider, WebIdentityError fault)
         => (await Should.ThrowAsync<WebIdentityException>(() => documents.FetchKeySetAsync(account, provider))).Error.ShouldBe(fault);

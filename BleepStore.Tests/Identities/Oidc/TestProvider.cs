@@ -12,13 +12,13 @@ using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Tests.Identities.Oidc;
 
-/// <summary>An OpenID Connect provider on this machine: publishes its keys and makes out tokens.</summary>
+/// <summary>A loopback OpenID Connect provider that publishes its keys and issues tokens.</summary>
 internal sealed class TestProvider : IAsyncDisposable
 {
     public const string ClientId = "sts.example.com";
     private static int _count;
 
-    // Ports come back, and with them the names of providers that a store knows already.
+    // Ports are reused, so a port alone could repeat the name of an already registered provider.
     private readonly string _path = string.Create(CultureInfo.InvariantCulture, $"/realms/Test{Interlocked.Increment(ref _count)}");
 
     private readonly WebApplication _app;
@@ -32,22 +32,22 @@ internal sealed class TestProvider : IAsyncDisposable
         KeysUrl = Url + "/keys";
     }
 
-    /// <summary>What it calls itself.</summary>
+    /// <summary>The issuer URL.</summary>
     public string Url { get; }
 
-    /// <summary>The same as ARNs and condition keys have it.</summary>
+    /// <summary>The issuer as it appears in ARNs and condition keys.</summary>
     public string Name => Url[(Url.IndexOf("://", StringComparison.Ordinal) + 3)..];
 
-    /// <summary>Where its discovery document says that the keys are.</summary>
+    /// <summary>The key set URL in the discovery document.</summary>
     public string KeysUrl { get; set; }
 
-    /// <summary>The key that it signs with; the only one that it publishes.</summary>
+    /// <summary>The signing key, which is the only published key.</summary>
     public TestProviderKey Key { get; set; } = TestProviderKey.CreateDefault();
 
-    /// <summary>How often its keys were asked for.</summary>
+    /// <summary>The number of key set requests.</summary>
     public int Fetches => _fetches;
 
-    /// <summary>Answers in place of what it publishes, when set.</summary>
+    /// <summary>If set, overrides the provider's responses.</summary>
     public Func<HttpContext, Task>? Instead { get; set; }
 
     public static async Task<TestProvider> StartAsync(X509Certificate2Collection? chain = null)
@@ -69,7 +69,7 @@ internal sealed class TestProvider : IAsyncDisposable
         return provider = new TestProvider(app, isTls: chain is not null);
     }
 
-    /// <summary>What a token of now says; a test changes what it is about.</summary>
+    /// <summary>The claims of a currently valid token, for a test to modify.</summary>
     public JsonObject Claims(string subject = "user-of-test")
     {
         var now = TimeProvider.System.GetUtcNow().ToUnixTimeSeconds();

@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 
 namespace BleepStore.Tests.Identities.Oidc;
 
-/// <summary>A key that a test's provider signs with: its own reading of https://www.rfc-editor.org/rfc/rfc7518, apart from the server's library.</summary>
+/// <summary>A test provider's signing key. It implements https://www.rfc-editor.org/rfc/rfc7518 independently of the server's library.</summary>
 internal sealed class TestProviderKey(string id, string algorithm = "RS256", RSA? rsaKey = null) : IDisposable
 {
     private static readonly RSAParameters DefaultParameters = GenerateParameters();
@@ -29,7 +29,7 @@ internal sealed class TestProviderKey(string id, string algorithm = "RS256", RSA
     /// <summary>Returns a copy of one shared key, because generating an RSA key takes longer than most tests.</summary>
     public static TestProviderKey CreateDefault() => new("first", rsaKey: RSA.Create(DefaultParameters));
 
-    /// <summary>The public half, as providers publish it.</summary>
+    /// <summary>The public key, as providers publish it.</summary>
     public JsonObject ToJwk()
     {
         var jwk = new JsonObject { ["kid"] = Id, ["use"] = "sig", ["alg"] = Algorithm };
@@ -48,7 +48,7 @@ internal sealed class TestProviderKey(string id, string algorithm = "RS256", RSA
         return jwk;
     }
 
-    /// <summary>A token that says this.</summary>
+    /// <summary>Returns a signed token with this content.</summary>
     public string Sign(JsonObject payload, JsonObject? header = null)
     {
         header ??= new JsonObject { ["typ"] = "JWT", ["alg"] = Algorithm, ["kid"] = Id };
