@@ -5,7 +5,7 @@ using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.S3.Operations;
 
-/// <summary>What clients parse of a refusal: the XML, the headers, the request id.</summary>
+/// <summary>The parts of an error response that clients parse: the XML, the headers and the request ID.</summary>
 public sealed class ErrorFormatTests : IAsyncLifetime
 {
     private readonly AttackHost _attack = new();
@@ -19,7 +19,7 @@ public sealed class ErrorFormatTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _attack.DisposeAsync();
 
     [Fact]
-    public async Task An_error_is_xml_without_namespace_that_names_what_it_is_about()
+    public async Task An_error_is_XML_without_a_namespace_and_names_its_resource()
     {
         var answer = await _attack.CallAsync(S3TestHost.Alice, "GET", "/errors/absent");
         answer.Status.ShouldBe(404);
@@ -49,7 +49,7 @@ public sealed class ErrorFormatTests : IAsyncLifetime
     [InlineData("DELETE", "/errors/absent", 204)]
     [InlineData("GET", "/errors/%FF", 400)]
     [InlineData("PATCH", "/errors/key", 405)]
-    public async Task Every_answer_says_who_when_and_which(string method, string target, int status)
+    public async Task Every_response_has_server_date_and_request_ID_headers(string method, string target, int status)
     {
         var request = _attack.New(method, target);
         if (!target.Contains('%', StringComparison.Ordinal))
@@ -79,7 +79,7 @@ public sealed class ErrorFormatTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_denial_tells_the_region_of_the_bucket()
+    public async Task A_denial_includes_the_bucket_region()
     {
         (await _attack.CallAsync(S3TestHost.Bob, "HEAD", "/errors")).Header("x-amz-bucket-region").ShouldBe(S3TestHost.Region);
         (await _attack.CallAsync(null, "HEAD", "/errors")).Header("x-amz-bucket-region").ShouldBe(S3TestHost.Region);
@@ -103,7 +103,7 @@ public sealed class ErrorFormatTests : IAsyncLifetime
     [InlineData("%F0%9F%98%80", "\U0001F600")]
     [InlineData("%0D%0A", "\r\n")]
     [InlineData("]]%3E", "]]>")]
-    public async Task Any_key_can_stand_in_an_error_and_what_xml_forbids_is_replaced(string escaped, string key)
+    public async Task An_error_can_contain_any_key_and_invalid_XML_characters_are_replaced(string escaped, string key)
     {
         var answer = await _attack.CallAsync(S3TestHost.Alice, "GET", "/errors/" + escaped);
         answer.Status.ShouldBe(404);
@@ -130,7 +130,7 @@ public sealed class ErrorFormatTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_wrong_signature_is_answered_with_what_was_computed()
+    public async Task A_signature_mismatch_returns_the_values_that_the_server_computed()
     {
         var request = _attack.New("GET", "/errors/key");
         new TestSigner(S3TestHost.Alice.AccessKey, "wrong").SignHeader(request, AttackHost.Now);

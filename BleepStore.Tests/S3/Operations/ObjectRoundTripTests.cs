@@ -5,7 +5,7 @@ using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.S3.Operations;
 
-/// <summary>What an SDK user relies on first: bytes, headers and metadata come back as they went.</summary>
+/// <summary>Content, headers and metadata survive a round trip through the SDK.</summary>
 public sealed class ObjectRoundTripTests
 {
     [Theory]
