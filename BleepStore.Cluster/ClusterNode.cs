@@ -71,6 +71,8 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// <inheritdoc cref="MetadataReplica.ChecksumProblem"/>
     public string? ChecksumProblem => _replica?.ChecksumProblem;
 
+    private MemberChanges Changes => new(_settings.Self, _membership, _peerReplicas, Pool, _replica);
+
     /// <summary>Starts the node and joins the cluster.</summary>
     /// <param name="hasBlobs">True if the node's storage directories already belong to a store.</param>
     /// <param name="isConverting">True if a standalone store on this node is being converted to a cluster.</param>
@@ -253,63 +255,19 @@ internal sealed class ClusterNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Adds a node to the member list. The node joins the cluster when it starts.</summary>
-    /// <exception cref="ClusterChangeException">The node cannot be added.</exception>
-    public async Task AddAsync(string host, int port, CancellationToken cancellationToken)
-    {
-        var peer = new ClusterPeer("", host, port);
-        var members = await FindMembersAsync(cancellationToken);
-        if (members.Any(member => member.Peer.EtcdPeer == peer.EtcdPeer))
-        {
-            throw new ClusterChangeException($"{peer.Addr} is already a cluster member.");
-        }
+    /// <inheritdoc cref="MemberChanges.AddAsync"/>
+    public Task AddAsync(string host, int port, CancellationToken cancellationToken) => Changes.AddAsync(host, port, cancellationToken);
 
-        if (members.FirstOrDefault(member => !member.HasStarted) is { } expected)
-        {
-            throw new ClusterChangeException($"{expected.Peer.Addr} was added but has not started. Start or remove it first.");
-        }
-
-        await ChangeAsync(() => _membership.AddAsync(peer, cancellationToken));
-    }
-
-    /// <summary>Removes a member. Returns <c>copying</c> instead if the remaining nodes have not replicated all data yet.</summary>
-    /// <param name="name">The node's ID or address.</param>
-    /// <param name="isForced">True to skip waiting for replication.</param>
-    /// <exception cref="ClusterChangeException">The node cannot be removed.</exception>
+    /// <inheritdoc cref="MemberChanges.RemoveAsync"/>
     public async Task<ClusterRemoval> RemoveAsync(string name, bool isForced, CancellationToken cancellationToken)
     {
-        var members = await FindMembersAsync(cancellationToken);
-        var leaving = members.FirstOrDefault(member => member.Peer.Id == name || member.Peer.Addr == name)
-            ?? throw new ClusterChangeException(
-                $"Node {name} was not found. "
-                + $"The members are: {string.Join(", ", members.Select(member => member.Peer.Id.Length == 0 ? member.Peer.Addr : member.Peer.Id))}.");
-        if (members.Length == 1)
+        var removal = await Changes.RemoveAsync(name, isForced, cancellationToken);
+        if (removal is ("removed", _))
         {
-            throw new ClusterChangeException($"Cannot remove {name} because it is the only node.");
+            await RefreshMembershipAsync(cancellationToken);
         }
 
-        if (leaving.Peer.EtcdPeer == _settings.Self.EtcdPeer)
-        {
-            throw new ClusterChangeException("A node cannot remove itself. Run the command on another node.");
-        }
-
-        if (!isForced)
-        {
-            ImmutableArray<string> incomplete = Pool is { } pool && !await pool.TryDrainAsync(leaving.Peer.Id, cancellationToken)
-                ? [.. members.Where(member => member != leaving).Select(member => member.Peer.Id.Length == 0 ? member.Peer.Addr : member.Peer.Id)]
-                : [];
-            incomplete = incomplete.IsEmpty && _replica is { } rows
-                ? await _peerReplicas.FindBehindAsync(rows.Sync(), leaving.Peer, cancellationToken)
-                : incomplete;
-            if (!incomplete.IsEmpty)
-            {
-                return new ClusterRemoval("copying", incomplete);
-            }
-        }
-
-        await ChangeAsync(() => _membership.RemoveAsync(leaving, cancellationToken));
-        await RefreshMembershipAsync(cancellationToken);
-        return new ClusterRemoval("removed", []);
+        return removal;
     }
 
     /// <inheritdoc/>
@@ -357,21 +315,6 @@ internal sealed class ClusterNode : IAsyncDisposable
             return null;
         }
     }
-
-    private static async Task ChangeAsync(Func<Task> change)
-    {
-        try
-        {
-            await change();
-        }
-        catch (RowStoreException e)
-        {
-            throw new ClusterChangeException($"The membership change failed: {e.Message}", e);
-        }
-    }
-
-    private async Task<ImmutableArray<ClusterMember>> FindMembersAsync(CancellationToken cancellationToken)
-        => await _membership.FindAsync(cancellationToken) ?? throw new ClusterChangeException("No cluster node is reachable.");
 
     // Delays startup until this node has been added to the cluster. Without this wait, a non-member could serve requests by using etcd on
     // the other nodes, and would store replicas that the cluster does not track.

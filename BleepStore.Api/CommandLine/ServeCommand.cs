@@ -27,7 +27,7 @@ internal static class ServeCommand
                 Terminal = Console.IsOutputRedirected ? null : output,
             };
             var retry = new StartupRetry(
-                environment.Time, () => LoggerFactory.Create(logging => ConsoleLogging.Configure(logging, options.Logging, isStarted: () => false)));
+                environment.Time, () => environment.CreateLoggers(options));
             await using var server = await retry.RunAsync(token => BleepStoreServer.StartAsync(options, environment, token), signals.Stop);
             if (arguments.ReadyFile is { } path)
             {

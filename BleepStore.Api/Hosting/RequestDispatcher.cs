@@ -81,20 +81,24 @@ internal sealed class RequestDispatcher(
         reads.Apply(context);
         try
         {
-            if (listener.Kind == ListenerKind.S3 && minio?.Find(context) is { } routes)
-            {
-                await routes.HandleAsync(context);
-                return;
-            }
-
-            await (isAdmin
-                ? consoleApi.CanHandle(context) ? consoleApi.HandleAsync(context) : admin.InvokeAsync(context)
-                : query.CanHandle(context) ? query.InvokeAsync(context) : s3.InvokeAsync(context));
+            await (isAdmin ? ServeAdminAsync(context) : ServeS3Async(context, listener));
         }
         finally
         {
             drain.Leave();
         }
+    }
+
+    private Task ServeAdminAsync(HttpContext context) => consoleApi.CanHandle(context) ? consoleApi.HandleAsync(context) : admin.InvokeAsync(context);
+
+    private Task ServeS3Async(HttpContext context, ListenerFeature listener)
+    {
+        if (listener.Kind == ListenerKind.S3 && minio?.Find(context) is { } routes)
+        {
+            return routes.HandleAsync(context);
+        }
+
+        return query.CanHandle(context) ? query.InvokeAsync(context) : s3.InvokeAsync(context);
     }
 
     private static void Reject(HttpContext context)

@@ -34,6 +34,13 @@ internal sealed record HostEnvironmentValues
     /// <summary>An optional callback that replaces console logging.</summary>
     public Action<ILoggingBuilder>? ConfigureLogging { get; init; }
 
+    /// <summary>Creates loggers for code that runs before the server's own loggers exist. The caller disposes the factory.</summary>
+    public ILoggerFactory CreateLoggers(BleepStoreOptions options) => LoggerFactory.Create(logging =>
+    {
+        ReleasedLogCategories.Add(logging);
+        (ConfigureLogging ?? (builder => ConsoleLogging.Configure(builder, options.Logging, isStarted: () => false)))(logging);
+    });
+
     /// <summary>
     /// Returns a copy of these values with a root key derived from the cluster secret. The root key encrypts stored secrets. If clustering
     /// is off or a root key is already configured, returns this instance unchanged.

@@ -2,10 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
-using BleepStore.Api.Store.Conversion;
 using BleepStore.Api.Store.Restore;
-using BleepStore.Api.Store.Snapshots;
-using BleepStore.Cluster;
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
@@ -14,9 +11,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Encryption;
-using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
-using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Status;
 using BleepStore.Transfer.Migration;
@@ -27,7 +22,7 @@ namespace BleepStore.Api.Store;
 /// Opens a store: locks the metadata and storage, verifies that they belong together, records a boot (a numbered server start), and creates the
 /// configured accounts and buckets. Every start performs crash recovery.
 /// </summary>
-internal static partial class StoreOpener
+internal static class StoreOpener
 {
     /// <summary>
     /// The node number in every blob ID. It is the same on all servers. Blob IDs from different servers differ in their boot number
@@ -48,7 +43,7 @@ internal static partial class StoreOpener
         {
             return options.Server.IsReadOnly
                 ? await OpenReadOnlyAsync(options, environment, cancellationToken)
-                : await OpenPartsAsync(options, environment, cancellationToken);
+                : await StoreStartup.RunAsync(options, environment, cancellationToken);
         }
         catch (Exception e) when (IsExpected(e))
         {
@@ -149,146 +144,7 @@ internal static partial class StoreOpener
         }
     }
 
-    [SuppressMessage("Reliability", "CA2000", Justification = "The returned store owns these resources; the catch block disposes them on failure.")]
-    private static async Task<OpenedStore> OpenPartsAsync(
-        BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
-    {
-        RequireRestored(options.Metadata);
-        MetadataRecovery.RequireMetadata(options);
-        await using var conversion = options.Cluster is null
-            ? null
-            : await ClusterConversion.BeginAsync(options.Cluster, options.Metadata, options.Storage.IsRemote);
-        var cluster = options.Cluster is null
-            ? null
-            : await JoinAsync(options.Cluster, hasExistingStore: conversion is not null, options, environment, cancellationToken);
-        IMetadataStore? metadata = null;
-        StorageFactory? storageFactory = null;
-        IObjectStorage? storage = null;
-        ILoggerFactory? loggers = null;
-        try
-        {
-            metadata = await MetadataStoreFactory.OpenAsync(
-                options.Metadata, environment, isReadOnly: false, cancellationToken, conversion?.StoreId, cluster,
-                (level, message) => LogMigration(options, environment, level, message));
-            if (conversion is not null)
-            {
-                await conversion.CopyRowsAsync(metadata, options, environment, cancellationToken);
-            }
-
-            await RequireCompleteAsync(metadata, options, cancellationToken);
-            var pairing = new StoragePairing(options, metadata, environment)
-            {
-                Cluster = cluster,
-                IsClusterConversion = conversion is not null,
-                CreateLogger = () => (loggers = CreateLoggers(options, environment)).CreateLogger<PoolObjectStorage>(),
-            };
-            storageFactory = await pairing.OpenAsync(DiskAccess.Serve, cancellationToken);
-            // In-memory metadata has no lasting identity, so it adopts the store ID recorded in the storage.
-            var storeId = metadata.IsDurable ? metadata.StoreId : storageFactory.StoreId ?? metadata.StoreId;
-            // The root key encrypts stored secrets. The key must be saved durably before its first use, and must never be regenerated
-            // afterward.
-            var rootKey = await OpenRootKeyAsync(options, environment, metadata, cancellationToken);
-            await new AuthSettingsValidator(metadata, rootKey, options).ValidateAsync(cancellationToken);
-            var ownership = await pairing.CreateOwnershipAsync(storageFactory, cancellationToken);
-            await ownership.InitializeAsync(isNewStorage: storageFactory.StoreId is null, cancellationToken);
-            var boot = await BeginBootAsync(metadata, storageFactory, storeId, registerServer: metadata.IsShared, environment.Time, cancellationToken);
-            storage = await storageFactory.OpenAsync(cancellationToken);
-            if (conversion is not null)
-            {
-                await conversion.FinishAsync();
-            }
-
-            await FinishRotationAsync(options, environment, metadata, rootKey, cancellationToken);
-            await new StoreSeeding(metadata, rootKey, options, environment).SeedAsync(cancellationToken);
-            await RenewOwnershipAsync(ownership, cancellationToken);
-            return new OpenedStore(metadata, storage, storeId, boot, rootKey)
-            {
-                Cluster = cluster,
-                Ownership = ownership,
-                Disks = (storageFactory as PoolStorageFactory)?.Disks,
-                Loggers = loggers,
-            };
-        }
-        catch
-        {
-            await DisposeAsync(storageFactory, storage, metadata);
-            loggers?.Dispose();
-            if (cluster is not null)
-            {
-                await cluster.DisposeAsync();
-            }
-
-            throw;
-        }
-    }
-
-    private static async Task FinishRotationAsync(
-        BleepStoreOptions options, HostEnvironmentValues environment, IMetadataStore metadata, RootKey rootKey, CancellationToken cancellationToken)
-    {
-        using var rotation = RootKeyRotation.Of(options, environment, metadata, rootKey);
-        await rotation.FinishAsync(cancellationToken);
-    }
-
-    [SuppressMessage("Reliability", "CA2000", Justification = "The node owns the logger factory.")]
-    private static async Task<ClusterNode> JoinAsync(
-        ClusterSettings cluster, bool hasExistingStore, BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
-    {
-        if (options.Storage.Backend is StorageBackend.Memory or StorageBackend.Sqlite)
-        {
-            throw new StartException(ExitCodes.Usage, "In a cluster, storage.backend must be local, aws, azure or gcp.");
-        }
-
-        // The cluster node gets its own loggers, because it starts before the server's loggers exist and stops after they are disposed.
-        var hasBlobs = await new DiskLocations(options).HasStoreAsync(cancellationToken);
-        var loggers = CreateLoggers(options, environment);
-        return await ClusterNode.StartAsync(
-            cluster, hasBlobs, hasExistingStore, environment.Time, loggers, ProcessFatalErrors.Instance.Leave, cancellationToken);
-    }
-
-    private static ILoggerFactory CreateLoggers(BleepStoreOptions options, HostEnvironmentValues environment)
-        => LoggerFactory.Create(environment.ConfigureLogging ?? (logging => ConsoleLogging.Configure(logging, options.Logging, isStarted: () => false)));
-
-    private static void LogMigration(BleepStoreOptions options, HostEnvironmentValues environment, LogLevel level, string message)
-    {
-        using var loggers = CreateLoggers(options, environment);
-        var logger = loggers.CreateLogger(typeof(StoreOpener));
-        LogMigration(logger, level, message);
-    }
-
-    [LoggerMessage(EventId = 4880, Message = "{Reason}")]
-    private static partial void LogMigration(ILogger logger, LogLevel level, string reason);
-
-    private static async ValueTask DisposeAsync(StorageFactory? storageFactory, IObjectStorage? storage, IMetadataStore? metadata)
-    {
-        if (storageFactory is not null)
-        {
-            await storageFactory.DisposeAsync();
-        }
-
-        if (storage is not null)
-        {
-            await storage.DisposeAsync();
-        }
-
-        if (metadata is not null)
-        {
-            await metadata.DisposeAsync();
-        }
-    }
-
-    // Fail startup after an interrupted restore. Otherwise, startup would create a new database, and that database would prevent the
-    // restore from being run again.
-    private static void RequireRestored(MetadataOptions options)
-    {
-        var usesSqliteFile = options.Engine == MetadataEngine.Sqlite || options.Etcd.Cluster is not null;
-        if (usesSqliteFile && !File.Exists(options.SqlitePath) && File.Exists(options.SqlitePath + LocalRestoreTarget.UnfinishedSuffix))
-        {
-            throw new StartException(
-                ExitCodes.StoreUnavailable, $"The restore to {Path.GetFullPath(options.SqlitePath)} is incomplete. Run 'bleepstore restore' again.");
-        }
-    }
-
-    private static async Task RequireCompleteAsync(IMetadataStore metadata, BleepStoreOptions options, CancellationToken cancellationToken)
+    public static async Task RequireCompleteAsync(IMetadataStore metadata, BleepStoreOptions options, CancellationToken cancellationToken)
     {
         await MarkedRestoreTarget.RequireRestoredAsync(metadata, options.Metadata.Location, cancellationToken);
         await ImportState.RequireCompleteAsync(metadata, cancellationToken);
@@ -319,20 +175,7 @@ internal static partial class StoreOpener
         }
     }
 
-    private static async Task RenewOwnershipAsync(StorageOwnership ownership, CancellationToken cancellationToken)
-    {
-        try
-        {
-            await ownership.RenewAsync(cancellationToken);
-        }
-        catch (Exception e) when (e is StorageFullException or MetadataFullException)
-        {
-            // The disk is too full to renew the token that ties the storage to this metadata.
-            // The previous token stays valid, and the server must start so that clients can free space.
-        }
-    }
-
-    private static async Task<RootKey> OpenRootKeyAsync(
+    public static async Task<RootKey> OpenRootKeyAsync(
         BleepStoreOptions options, HostEnvironmentValues environment, IMetadataStore metadata, CancellationToken cancellationToken)
     {
         var fromEnvironment = environment.Variables.GetValueOrDefault(EncryptionOptions.RootKeyVariable);
@@ -367,7 +210,7 @@ internal static partial class StoreOpener
         return rootKey;
     }
 
-    private static async Task<NodeBoot> BeginBootAsync(
+    public static async Task<NodeBoot> BeginBootAsync(
         IMetadataStore metadata, StorageFactory storageFactory, string storeId, bool registerServer, TimeProvider time, CancellationToken cancellationToken)
     {
         var now = time.GetUtcNow();

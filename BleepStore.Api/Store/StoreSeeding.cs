@@ -137,8 +137,7 @@ internal sealed partial class StoreSeeding(IMetadataStore metadata, RootKey root
     // report.
     private void WarnNotApplied(string bucket, string setting, string reason)
     {
-        using var loggers = LoggerFactory.Create(
-            environment.ConfigureLogging ?? (logging => ConsoleLogging.Configure(logging, options.Logging, isStarted: () => false)));
+        using var loggers = environment.CreateLoggers(options);
         Log.NotApplied(loggers.CreateLogger<StoreSeeding>(), bucket, setting, reason);
     }
 

@@ -20,7 +20,8 @@ internal sealed record BucketRestoreSettings(
 /// Restores one bucket or prefix into a running store. Each object version is committed separately, and only if no client has changed the
 /// object in the meantime. Clients can therefore keep writing during a restore, and an interrupted restore can be run again.
 /// </summary>
-internal sealed class BucketRestore(IMetadataStore metadata, ContentWriter blobs, ObjectReader reader, RestoreKeys keys, BackupRunner backups, TimeProvider time)
+internal sealed class BucketRestore(
+    IMetadataStore metadata, ContentWriter blobs, ObjectReader reader, RestoreKeys keys, BackupRunner backups, TimeProvider time)
 {
     private const int LargeObjectBytes = 1 << 20;
     private const int ConcurrentSmallKeys = 32;

@@ -8,7 +8,8 @@ using BleepStore.S3.Wire.Protocol;
 namespace BleepStore.S3.Operations.QueryApi.Sts;
 
 /// <summary>AssumeRole: https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRole.html</summary>
-internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirectory accounts, QueryAuthorizer authorizer, RoleSessions sessions) : IRoleSessionActions
+internal sealed class RoleSessionActions(IMetadataStore metadata, AccountDirectory accounts, QueryAuthorizer authorizer, RoleSessions sessions)
+    : IRoleSessionActions
 {
     private const string AssumeRole = "sts:AssumeRole";
     private const string TagSession = "sts:TagSession";

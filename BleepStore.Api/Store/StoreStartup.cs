@@ -1,0 +1,197 @@
+using System.Diagnostics.CodeAnalysis;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.RootKeys;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store.Conversion;
+using BleepStore.Api.Store.Restore;
+using BleepStore.Api.Store.Snapshots;
+using BleepStore.Cluster;
+using BleepStore.Maintenance.Ownership;
+using BleepStore.Metadata;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.Storage;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+
+namespace BleepStore.Api.Store;
+
+/// <summary>The steps that open a store for writing. Holds the parts that are open so far, and closes them if a later step fails.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The opened store takes over the parts, and a failed startup closes them.")]
+internal sealed partial class StoreStartup
+{
+    private readonly BleepStoreOptions _options;
+    private readonly HostEnvironmentValues _environment;
+    private readonly ClusterConversion? _conversion;
+    private ClusterNode? _cluster;
+    private IMetadataStore? _metadata;
+    private StorageFactory? _storageFactory;
+    private IObjectStorage? _storage;
+    private ILoggerFactory? _poolLoggers;
+
+    private StoreStartup(BleepStoreOptions options, HostEnvironmentValues environment, ClusterConversion? conversion)
+        => (_options, _environment, _conversion) = (options, environment, conversion);
+
+    public static async Task<OpenedStore> RunAsync(BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        RequireRestored(options.Metadata);
+        MetadataRecovery.RequireMetadata(options);
+        await using var conversion = options.Cluster is null
+            ? null
+            : await ClusterConversion.BeginAsync(options.Cluster, options.Metadata, options.Storage.IsRemote);
+        var startup = new StoreStartup(options, environment, conversion);
+        try
+        {
+            await startup.JoinClusterAsync(cancellationToken);
+            var metadata = await startup.OpenMetadataAsync(cancellationToken);
+            var (pairing, storage) = await startup.LockStorageAsync(metadata, cancellationToken);
+            var rootKey = await startup.VerifyKeysAsync(metadata, cancellationToken);
+            var ownership = await VerifyOwnershipAsync(pairing, storage, cancellationToken);
+            var store = await startup.BootAsync(metadata, storage, rootKey, cancellationToken);
+            await startup.FinishPendingChangesAsync(store, cancellationToken);
+            await new StoreSeeding(metadata, rootKey, options, environment).SeedAsync(cancellationToken);
+            await RenewOwnershipAsync(ownership, cancellationToken);
+            return store with { Ownership = ownership };
+        }
+        catch
+        {
+            await startup.CloseAsync();
+            throw;
+        }
+    }
+
+    // Fail startup after an interrupted restore. Otherwise, startup would create a new database, and that database would prevent the
+    // restore from being run again.
+    private static void RequireRestored(MetadataOptions options)
+    {
+        var usesSqliteFile = options.Engine == MetadataEngine.Sqlite || options.Etcd.Cluster is not null;
+        if (usesSqliteFile && !File.Exists(options.SqlitePath) && File.Exists(options.SqlitePath + LocalRestoreTarget.UnfinishedSuffix))
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable, $"The restore to {Path.GetFullPath(options.SqlitePath)} is incomplete. Run 'bleepstore restore' again.");
+        }
+    }
+
+    private static async Task<StorageOwnership> VerifyOwnershipAsync(StoragePairing pairing, StorageFactory storage, CancellationToken cancellationToken)
+    {
+        var ownership = await pairing.CreateOwnershipAsync(storage, cancellationToken);
+        await ownership.InitializeAsync(isNewStorage: storage.StoreId is null, cancellationToken);
+        return ownership;
+    }
+
+    private static async Task RenewOwnershipAsync(StorageOwnership ownership, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await ownership.RenewAsync(cancellationToken);
+        }
+        catch (Exception e) when (e is StorageFullException or MetadataFullException)
+        {
+            // The disk is too full to renew the token that ties the storage to this metadata.
+            // The previous token stays valid, and the server must start so that clients can free space.
+        }
+    }
+
+    [LoggerMessage(EventId = 4880, Message = "{Reason}")]
+    private static partial void LogMigration(ILogger logger, LogLevel level, string reason);
+
+    [SuppressMessage("Reliability", "CA2000", Justification = "The node owns the logger factory.")]
+    private async Task JoinClusterAsync(CancellationToken cancellationToken)
+    {
+        if (_options.Cluster is not { } settings)
+        {
+            return;
+        }
+
+        if (_options.Storage.Backend is StorageBackend.Memory or StorageBackend.Sqlite)
+        {
+            throw new StartException(ExitCodes.Usage, "In a cluster, storage.backend must be local, aws, azure or gcp.");
+        }
+
+        // The cluster node gets its own loggers, because it starts before the server's loggers exist and stops after they are disposed.
+        var hasBlobs = await new DiskLocations(_options).HasStoreAsync(cancellationToken);
+        var loggers = _environment.CreateLoggers(_options);
+        _cluster = await ClusterNode.StartAsync(
+            settings, hasBlobs, isConverting: _conversion is not null, _environment.Time, loggers, ProcessFatalErrors.Instance.Leave, cancellationToken);
+    }
+
+    private async Task<IMetadataStore> OpenMetadataAsync(CancellationToken cancellationToken)
+    {
+        _metadata = await MetadataStoreFactory.OpenAsync(
+            _options.Metadata, _environment, isReadOnly: false, cancellationToken, _conversion?.StoreId, _cluster, ReportMigration);
+        if (_conversion is not null)
+        {
+            await _conversion.CopyRowsAsync(_metadata, _options, _environment, cancellationToken);
+        }
+
+        await StoreOpener.RequireCompleteAsync(_metadata, _options, cancellationToken);
+        return _metadata;
+    }
+
+    private void ReportMigration(LogLevel level, string message)
+    {
+        using var loggers = _environment.CreateLoggers(_options);
+        var logger = loggers.CreateLogger(typeof(StoreOpener));
+        LogMigration(logger, level, message);
+    }
+
+    private async Task<(StoragePairing Pairing, StorageFactory Storage)> LockStorageAsync(IMetadataStore metadata, CancellationToken cancellationToken)
+    {
+        var pairing = new StoragePairing(_options, metadata, _environment)
+        {
+            Cluster = _cluster,
+            IsClusterConversion = _conversion is not null,
+            CreateLogger = () => (_poolLoggers = _environment.CreateLoggers(_options)).CreateLogger<PoolObjectStorage>(),
+        };
+        _storageFactory = await pairing.OpenAsync(DiskAccess.Serve, cancellationToken);
+        return (pairing, _storageFactory);
+    }
+
+    // The root key encrypts stored secrets. The key must be saved durably before its first use, and must never be regenerated afterward.
+    private async Task<RootKey> VerifyKeysAsync(IMetadataStore metadata, CancellationToken cancellationToken)
+    {
+        var rootKey = await StoreOpener.OpenRootKeyAsync(_options, _environment, metadata, cancellationToken);
+        await new AuthSettingsValidator(metadata, rootKey, _options).ValidateAsync(cancellationToken);
+        return rootKey;
+    }
+
+    private async Task<OpenedStore> BootAsync(IMetadataStore metadata, StorageFactory storage, RootKey rootKey, CancellationToken cancellationToken)
+    {
+        // In-memory metadata has no lasting identity, so it adopts the store ID recorded in the storage.
+        var storeId = metadata.IsDurable ? metadata.StoreId : storage.StoreId ?? metadata.StoreId;
+        var boot = await StoreOpener.BeginBootAsync(metadata, storage, storeId, registerServer: metadata.IsShared, _environment.Time, cancellationToken);
+        _storage = await storage.OpenAsync(cancellationToken);
+        return new OpenedStore(metadata, _storage, storeId, boot, rootKey)
+        {
+            Cluster = _cluster,
+            Disks = (storage as PoolStorageFactory)?.Disks,
+            Loggers = _poolLoggers,
+        };
+    }
+
+    // Completes a conversion to a cluster, and a root key rotation that a crash interrupted.
+    private async Task FinishPendingChangesAsync(OpenedStore store, CancellationToken cancellationToken)
+    {
+        if (_conversion is not null)
+        {
+            await _conversion.FinishAsync();
+        }
+
+        using var rotation = RootKeyRotation.Of(_options, _environment, store.Metadata, store.RootKey);
+        await rotation.FinishAsync(cancellationToken);
+    }
+
+    private async ValueTask CloseAsync()
+    {
+        foreach (var part in new IAsyncDisposable?[] { _storageFactory, _storage, _metadata }.OfType<IAsyncDisposable>())
+        {
+            await part.DisposeAsync();
+        }
+
+        _poolLoggers?.Dispose();
+        if (_cluster is not null)
+        {
+            await _cluster.DisposeAsync();
+        }
+    }
+}
