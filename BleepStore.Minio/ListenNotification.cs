@@ -6,7 +6,6 @@ using System.Threading.Channels;
 using BleepStore.Events.Delivery;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
-using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations;
 using BleepStore.S3.Operations.Buckets;
@@ -24,7 +23,7 @@ internal sealed class ListenNotification(
     LiveEvents live,
     MinioEventFormat format,
     Authorizer authorizer,
-    ICredentialLookup credentials,
+    Reauthorizer reauthorizer,
     IMetadataStore metadata,
     DrainState drain,
     TimeProvider time)
@@ -51,7 +50,8 @@ internal sealed class ListenNotification(
         var ping = ObjectListing.ReadNumber(request.Query, "ping");
         return ValueTask.FromResult(ping < 1
             ? S3Response.FromError(S3Errors.Argument("ping", request.Query["ping"], "ping must be a positive number of seconds."))
-            : S3Response.FromStream((output, token) => StreamAsync(request, filter, ping, output, token))
+            : S3Response.FromStream((output, aborted)
+                    => AccessGuard.WatchAsync(reauthorizer.RecheckOf(request), token => StreamAsync(request, filter, ping, output, token), time, aborted))
                 .With("Content-Type", "text/event-stream")
                 .With("Cache-Control", "no-cache")
                 .With("X-Accel-Buffering", "no"));
@@ -84,11 +84,6 @@ internal sealed class ListenNotification(
                     continue;
                 }
 
-                if (!await IsStillAuthorizedAsync(request, cancellationToken))
-                {
-                    return;
-                }
-
                 // If there were no events, send a keep-alive. Only clients that requested pings can parse an empty record. Other clients get a space,
                 // which they ignore.
                 if (await WriteAsync(output, request, rows, cancellationToken) == 0)
@@ -99,10 +94,6 @@ internal sealed class ListenNotification(
                 await output.FlushAsync(cancellationToken);
                 lastWrite = time.GetTimestamp();
             }
-        }
-        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
-        {
-            // A disconnect is the normal end of this request.
         }
         finally
         {
@@ -140,6 +131,7 @@ internal sealed class ListenNotification(
         var count = 0;
         foreach (var row in rows)
         {
+            request = await reauthorizer.RecheckAsync(request, cancellationToken);
             if (request.Incoming.Bucket is null && !await IsAllowedOnBucketAsync(request, row.Bucket, cancellationToken))
             {
                 continue;
@@ -164,29 +156,5 @@ internal sealed class ListenNotification(
         var bucket = await metadata.FindBucketAsync(name, cancellationToken);
         return await authorizer.IsAllowedAsync(
             request.Verified, request.Definition, new(AllBucketsAction, S3Resource.Bucket, Bucket: name), bucket, cancellationToken);
-    }
-
-    // A stream can stay open for days, so it must end when its credentials or permissions are revoked.
-    private async Task<bool> IsStillAuthorizedAsync(S3Request request, CancellationToken cancellationToken)
-    {
-        if (request.Caller is Caller.Account caller)
-        {
-            if (caller.Session?.ExpiresAt <= time.GetUtcNow())
-            {
-                return false;
-            }
-
-            // The request holds a copy of the access key's policy, taken when the client connected. If the policy has changed since then,
-            // end the stream, so that the client reconnects under the new policy.
-            if (caller.SourceKey is { } key
-                && !(await credentials.FindAsync(key.AccessKey, cancellationToken) is { Active: true } current
-                    && current.SourceKey == key && current.KeyPolicy == caller.KeyPolicy))
-            {
-                return false;
-            }
-        }
-
-        var (_, denial) = await authorizer.AuthorizeAsync(request.Verified, request.Definition, cancellationToken);
-        return denial is null;
     }
 }

@@ -50,6 +50,7 @@ internal static class S3Registration
         services.AddSingleton<AccountDirectory>();
         services.AddSingleton<PrincipalBinding>();
         services.AddSingleton<Authorizer>();
+        services.AddSingleton<Reauthorizer>();
         services.AddSingleton<AclReader>();
         services.AddSingleton<BucketConfigurations>();
         services.AddSingleton<BucketQuotas>();

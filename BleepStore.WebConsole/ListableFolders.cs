@@ -2,6 +2,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations.Buckets;
+using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Wire.Protocol;
 

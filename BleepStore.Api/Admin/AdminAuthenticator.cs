@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using BleepStore.Api.Configuration;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
@@ -22,11 +23,11 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
 
     /// <summary>
     /// Authenticates a request. Returns null if the caller is not an administrator. Otherwise, returns the payload mode, which says how to
-    /// verify the body against the signature.
+    /// verify the body against the signature, and a check that the credential is still valid.
     /// </summary>
     /// <param name="record">Receives the caller, or the reason that authentication failed.</param>
     /// <exception cref="AdminException">A header required for signing is missing.</exception>
-    public async ValueTask<PayloadMode?> AuthenticateAsync(IncomingRequest request, AuditRecord record, CancellationToken cancellationToken)
+    public async ValueTask<Administrator?> AuthenticateAsync(IncomingRequest request, AuditRecord record, CancellationToken cancellationToken)
     {
         if (request.Headers.Authorization is not [{ } authorization])
         {
@@ -36,20 +37,22 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
         if (authorization.StartsWith(BearerScheme, StringComparison.OrdinalIgnoreCase) && IsToken(authorization[BearerScheme.Length..]))
         {
             record.Principal = "admin token";
-            return new PayloadMode.Unsigned();
+
+            // The token cannot change while the server runs.
+            return new Administrator(new PayloadMode.Unsigned(), _ => ValueTask.CompletedTask);
         }
 
         // Presigned URLs are rejected because they would give admin access to anyone with the URL.
-        var payload = authorization.StartsWith(SignatureScheme, StringComparison.Ordinal) ? await VerifyAsync(request, record, cancellationToken) : null;
+        var signed = authorization.StartsWith(SignatureScheme, StringComparison.Ordinal) ? await VerifyAsync(request, record, cancellationToken) : null;
         record.IsFailedSignIn = record.Principal is null;
-        return payload;
+        return signed;
     }
 
     /// <summary>Returns true if an admin token is configured and the value matches it.</summary>
     public bool IsToken(string sent)
         => _tokenHash is not null && CryptographicOperations.FixedTimeEquals(SHA256.HashData(Encoding.UTF8.GetBytes(sent)), _tokenHash);
 
-    private async ValueTask<PayloadMode?> VerifyAsync(IncomingRequest request, AuditRecord record, CancellationToken cancellationToken)
+    private async ValueTask<Administrator?> VerifyAsync(IncomingRequest request, AuditRecord record, CancellationToken cancellationToken)
     {
         // Older curl versions omit x-amz-content-sha256. The error can safely name this header, because that reveals nothing about the
         // credentials.
@@ -62,7 +65,9 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
         {
             var verified = await verifier.VerifyAsync(request, cancellationToken);
             record.SetCaller(verified.Caller);
-            return verified is { IsPresigned: false, Caller: Caller.Account { IsRoot: true } } ? verified.Payload : null;
+            return verified is { IsPresigned: false, Caller: Caller.Account { IsRoot: true } }
+                ? new Administrator(verified.Payload, async token => await verifier.RefreshAsync(verified, token))
+                : null;
         }
         catch (S3Exception e)
         {
@@ -71,3 +76,7 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
         }
     }
 }
+
+/// <summary>The result of authenticating an admin request.</summary>
+/// <param name="Recheck">Throws if the root credentials have changed, which another server that shares the store can cause.</param>
+internal sealed record Administrator(PayloadMode Payload, Recheck Recheck);

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.Json;
+using BleepStore.S3.Authorization;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Requests;
@@ -11,7 +12,7 @@ namespace BleepStore.Api.Admin;
 /// <summary>Parses, authenticates and routes admin requests, then writes the response. Unauthenticated callers cannot discover routes.</summary>
 internal sealed partial class AdminPipeline(
     S3RequestParser parser, AdminAuthenticator authenticator, IEnumerable<IAdminRoutes> routes, ReadOnlyMode readOnly, AuditLog audit,
-    ILogger<AdminPipeline> logger)
+    TimeProvider time, ILogger<AdminPipeline> logger)
 {
     private const int MaxLoggedLength = 256;
 
@@ -68,7 +69,7 @@ internal sealed partial class AdminPipeline(
         var matching = _routes.Where(route => route.Matches(incoming.RawPath, out _)).ToArray();
         var chosen = Array.Find(matching, route => route.Method == incoming.Method);
         (record.Action, record.Resource) = (chosen?.Name, incoming.RawPath);
-        if (await authenticator.AuthenticateAsync(incoming, record, cancellationToken) is not { } payload)
+        if (await authenticator.AuthenticateAsync(incoming, record, cancellationToken) is not var (payload, recheck))
         {
             Log.Denied(logger, record.RequestId, record.RemoteAddress?.ToString() ?? "-");
             return incoming.Headers.Authorization.Count == 0
@@ -99,6 +100,7 @@ internal sealed partial class AdminPipeline(
         RequestTracing.SetName(chosen.Name);
         _ = chosen.Matches(incoming.RawPath, out var argument);
         var decoded = argument is null ? null : PercentEncoding.Decode(argument, plusIsSpace: false);
+        using var guard = AccessGuard.Enter(recheck);
         var result = await chosen.Handler(new AdminRequest(incoming, payload, decoded, record), cancellationToken);
         if (incoming.Method != HttpMethods.Get)
         {
@@ -106,10 +108,10 @@ internal sealed partial class AdminPipeline(
             Log.Changed(logger, record.RequestId, caller, incoming.Method, path, result.Status);
         }
 
-        return result;
+        return result with { Recheck = recheck };
     }
 
-    private static async Task WriteAsync(HttpContext context, AdminResponse result, string requestId, CancellationToken cancellationToken)
+    private async Task WriteAsync(HttpContext context, AdminResponse result, string requestId, CancellationToken cancellationToken)
     {
         var response = context.Response;
         response.StatusCode = result.Status;
@@ -126,9 +128,9 @@ internal sealed partial class AdminPipeline(
             response.Headers.Allow = result.Allow;
         }
 
-        if (result.Documents is not null)
+        if (result is { Documents: { } documents, Recheck: { } recheck })
         {
-            await WriteLinesAsync(context, result.Documents, cancellationToken);
+            await AccessGuard.WatchAsync(recheck, token => WriteLinesAsync(context, documents(token), recheck, token), time, cancellationToken);
             return;
         }
 
@@ -148,22 +150,17 @@ internal sealed partial class AdminPipeline(
     }
 
     private static async Task WriteLinesAsync(
-        HttpContext context, Func<CancellationToken, IAsyncEnumerable<ReadOnlyMemory<byte>>> documents, CancellationToken cancellationToken)
+        HttpContext context, IAsyncEnumerable<ReadOnlyMemory<byte>> documents, Recheck recheck, CancellationToken cancellationToken)
     {
         context.Response.ContentType = "application/x-ndjson";
-        try
+
+        // Send the headers now, because the first document may take a long time.
+        await context.Response.BodyWriter.FlushAsync(cancellationToken);
+        await foreach (var document in documents.WithCancellation(cancellationToken))
         {
-            // Send the headers now, because the first document may take a long time.
-            await context.Response.BodyWriter.FlushAsync(cancellationToken);
-            await foreach (var document in documents(cancellationToken))
-            {
-                await context.Response.BodyWriter.WriteAsync(document, cancellationToken);
-                await context.Response.BodyWriter.WriteAsync("\n"u8.ToArray(), cancellationToken);
-            }
-        }
-        catch (OperationCanceledException)
-        {
-            // The client disconnected.
+            await recheck(cancellationToken);
+            await context.Response.BodyWriter.WriteAsync(document, cancellationToken);
+            await context.Response.BodyWriter.WriteAsync("\n"u8.ToArray(), cancellationToken);
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using BleepStore.S3.Authorization;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
@@ -62,7 +63,11 @@ internal sealed class AdminRequest(IncomingRequest incoming, PayloadMode payload
     public async ValueTask<byte[]> ReadBytesAsync(int maxBytes, CancellationToken cancellationToken)
     {
         using var body = RequestBody.Open(incoming, payload, BodyRequirements.Document(maxBytes));
-        return await body.ReadAllAsync(cancellationToken);
+        var bytes = await body.ReadAllAsync(cancellationToken);
+
+        // Disk, cluster and backup routes make changes without a metadata command of this request.
+        await AccessGuard.CheckAsync(cancellationToken);
+        return bytes;
     }
 
     // JsonException messages mention internal type names, which are meaningless to API clients.

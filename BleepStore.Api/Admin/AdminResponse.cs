@@ -1,5 +1,6 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using BleepStore.S3.Authorization;
 
 namespace BleepStore.Api.Admin;
 
@@ -22,6 +23,9 @@ internal sealed record AdminResponse(int Status, object? Body)
 
     /// <summary>The JSON documents of a streaming response, which are written one per line. Null for a regular response.</summary>
     public Func<CancellationToken, IAsyncEnumerable<ReadOnlyMemory<byte>>>? Documents { get; init; }
+
+    /// <summary>Set by the pipeline, which ends a stream of <see cref="Documents"/> when this check fails.</summary>
+    public Recheck? Recheck { get; init; }
 
     public static readonly AdminResponse NoContent = new(StatusCodes.Status204NoContent, Body: null);
 

@@ -18,13 +18,8 @@ internal sealed class AdminAuthorizer(IPrincipalPolicies policies, QueryAuthoriz
 
     /// <summary>Throws unless the caller is allowed an action.</summary>
     /// <exception cref="MinioAdminException">The action is not allowed.</exception>
-    public async Task RequireAsync(AdminCall call, string action, CancellationToken cancellationToken)
-    {
-        if (!await IsAllowedAsync(call, action, cancellationToken))
-        {
-            throw AdminErrors.AccessDenied($"No policy allows {action}.");
-        }
-    }
+    public Task RequireAsync(AdminCall call, string action, CancellationToken cancellationToken)
+        => call.RequireAsync(token => CheckAsync(call, action, token), cancellationToken);
 
     /// <summary>Authorizes a call that affects the whole server. The caller must belong to the server's root account.</summary>
     /// <exception cref="MinioAdminException">The caller belongs to another account.</exception>
@@ -46,7 +41,18 @@ internal sealed class AdminAuthorizer(IPrincipalPolicies policies, QueryAuthoriz
     /// The equivalent IAM action. If a policy denies this action, users cannot manage their own credentials.
     /// </param>
     /// <exception cref="MinioAdminException">The action is not allowed.</exception>
-    public async Task RequireForOwnerAsync(AdminCall call, string? user, string action, string iamAction, CancellationToken cancellationToken)
+    public Task RequireForOwnerAsync(AdminCall call, string? user, string action, string iamAction, CancellationToken cancellationToken)
+        => call.RequireAsync(token => CheckForOwnerAsync(call, user, action, iamAction, token), cancellationToken);
+
+    private async ValueTask CheckAsync(AdminCall call, string action, CancellationToken cancellationToken)
+    {
+        if (!await IsAllowedAsync(call, action, cancellationToken))
+        {
+            throw AdminErrors.AccessDenied($"No policy allows {action}.");
+        }
+    }
+
+    private async ValueTask CheckForOwnerAsync(AdminCall call, string? user, string action, string iamAction, CancellationToken cancellationToken)
     {
         if (user is null && !call.Caller.HasFullAccountAccess)
         {
@@ -59,7 +65,7 @@ internal sealed class AdminAuthorizer(IPrincipalPolicies policies, QueryAuthoriz
             && await DecideAsync(call, iamAction, call.Caller.Arn, cancellationToken) != PolicyDecision.Deny;
         if (!isOwn)
         {
-            await RequireAsync(call, action, cancellationToken);
+            await CheckAsync(call, action, cancellationToken);
         }
     }
 

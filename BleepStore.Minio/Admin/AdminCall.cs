@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
@@ -33,16 +34,34 @@ internal interface IAdminOperations
 }
 
 /// <summary>An authenticated MinIO admin request. It acts on the caller's own account.</summary>
-/// <param name="secret">The caller's secret key, which encrypts the payloads.</param>
-internal sealed class AdminCall(VerifiedRequest request, Caller.Account caller, string secret, PayloadCipher cipher, AuditRecord audit)
+internal sealed class AdminCall(VerifiedRequest request, Signer signer, PayloadCipher cipher, AuditRecord audit)
 {
     private const int MaxBodyBytes = 128 * 1024;
 
+    private readonly List<Recheck> _granted = [];
+
     public IncomingRequest Incoming => request.Incoming;
 
-    public Caller.Account Caller => caller;
+    public Caller.Account Caller { get; private set; } = signer.Credential.Caller;
 
-    public string Account => caller.AccountId;
+    public string Account => Caller.AccountId;
+
+    /// <summary>Runs a permission check, and repeats it in every <see cref="RecheckAsync"/>.</summary>
+    public async Task RequireAsync(Recheck check, CancellationToken cancellationToken)
+    {
+        await check(cancellationToken);
+        _granted.Add(check);
+    }
+
+    /// <summary>Throws unless the credential is still valid and still has every permission that the call has required so far.</summary>
+    public async ValueTask RecheckAsync(VerifiedRequest.Verifier verifier, CancellationToken cancellationToken)
+    {
+        Caller = (await verifier.RefreshAsync(signer, cancellationToken)).Credential.Caller;
+        foreach (var check in _granted)
+        {
+            await check(cancellationToken);
+        }
+    }
 
     /// <summary>
     /// Sets the audit record's resource: the identity or access key that the call changes. Use this when no query parameter identifies the
@@ -67,13 +86,15 @@ internal sealed class AdminCall(VerifiedRequest request, Caller.Account caller, 
     public async Task<byte[]> ReadAsync(CancellationToken cancellationToken)
     {
         using var body = RequestBody.Open(Incoming, request.Payload, BodyRequirements.Document(MaxBodyBytes));
-        return await body.ReadAllAsync(cancellationToken);
+        var bytes = await body.ReadAllAsync(cancellationToken);
+        await AccessGuard.CheckAsync(cancellationToken);
+        return bytes;
     }
 
     public async Task<T> ReadJsonAsync<T>(JsonTypeInfo<T> type, CancellationToken cancellationToken) => Parse(await ReadAsync(cancellationToken), type);
 
     public async Task<T> ReadEncryptedAsync<T>(JsonTypeInfo<T> type, CancellationToken cancellationToken)
-        => Parse(await cipher.DecryptAsync(secret, await ReadAsync(cancellationToken), cancellationToken), type);
+        => Parse(await cipher.DecryptAsync(signer.Credential.Secret, await ReadAsync(cancellationToken), cancellationToken), type);
 
     private static T Parse<T>(byte[] bytes, JsonTypeInfo<T> type)
     {

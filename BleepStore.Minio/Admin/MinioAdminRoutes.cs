@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Requests;
@@ -14,7 +15,6 @@ namespace BleepStore.Minio.Admin;
 internal sealed partial class MinioAdminRoutes(
     S3RequestParser parser,
     VerifiedRequest.Verifier verifier,
-    ICredentialLookup credentials,
     AdminAuthorizer authorizer,
     PayloadCipher cipher,
     ReadOnlyMode readOnly,
@@ -94,8 +94,8 @@ internal sealed partial class MinioAdminRoutes(
         var path = incoming.RawPath[Prefix.Length..];
         var operation = path.Split('/', 2) is ["v3" or "v4", var name] ? _operations.GetValueOrDefault((incoming.Method, name)) : null;
         record.Action = operation?.Name;
-        var (verified, caller, secret) = await AuthenticateAsync(incoming, cancellationToken);
-        record.SetCaller(caller);
+        var (verified, signer) = await AuthenticateAsync(incoming, cancellationToken);
+        record.SetCaller(verified.Caller);
         record.Resource = operation?.Parameter is { } parameter ? incoming.Query[parameter] : null;
         record.Details.Add(("status", incoming.Query["status"]));
         if (operation is null)
@@ -105,7 +105,8 @@ internal sealed partial class MinioAdminRoutes(
                     + "It supports mc quota and mc admin info, user, group, policy and accesskey. For other tasks, see 'bleepstore --help'.");
         }
 
-        var call = new AdminCall(verified, caller, secret, cipher, record);
+        var call = new AdminCall(verified, signer, cipher, record);
+        using var guard = AccessGuard.Enter(token => call.RecheckAsync(verifier, token));
         if (operation.Action is { } action)
         {
             await authorizer.RequireAsync(call, action, cancellationToken);
@@ -116,27 +117,26 @@ internal sealed partial class MinioAdminRoutes(
             throw new S3Exception(ReadOnlyMode.Error);
         }
 
-        var encrypt = operation.IsEncrypted ? await cipher.CreateEncryptorAsync(secret, cancellationToken) : null;
+        var encrypt = operation.IsEncrypted ? await cipher.CreateEncryptorAsync(signer.Credential.Secret, cancellationToken) : null;
+
+        // The call may have waited in the queue for key derivation.
+        await AccessGuard.CheckAsync(cancellationToken);
         var result = await operation.Handler(call, cancellationToken);
         var body = result is null ? [] : Encoding.UTF8.GetBytes(result.ToJsonString());
         return (operation.Status, encrypt is null ? body : encrypt(body));
     }
 
-    private async Task<(VerifiedRequest Request, Caller.Account Caller, string Secret)> AuthenticateAsync(
-        IncomingRequest incoming, CancellationToken cancellationToken)
+    private async Task<(VerifiedRequest Request, Signer Signer)> AuthenticateAsync(IncomingRequest incoming, CancellationToken cancellationToken)
     {
         // Require Signature Version 4 in the Authorization header. A presigned URL would give admin access to anyone who has the URL.
         // Signature Version 2 does not sign the query parameters.
         if (incoming.Header("Authorization")?.StartsWith(SignatureV4.Algorithm, StringComparison.Ordinal) != true
-            || await verifier.VerifyAsync(incoming, cancellationToken) is not { IsPresigned: false, Caller: Caller.Account caller } verified)
+            || await verifier.VerifyAsync(incoming, cancellationToken) is not { IsPresigned: false, Signer: { } signer } verified)
         {
             throw AdminErrors.AccessDenied("Sign the request with Signature Version 4 in the Authorization header.");
         }
 
-        var credential = incoming.Header("x-amz-security-token") is { } token && caller.Session is not null
-            ? await credentials.FindSessionAsync(caller.AccessKey, token, cancellationToken)
-            : await credentials.FindAsync(caller.AccessKey, cancellationToken);
-        return (verified, caller, credential?.Secret ?? throw new S3Exception(S3Errors.InvalidAccessKeyId));
+        return (verified, signer);
     }
 
     private static partial class Log

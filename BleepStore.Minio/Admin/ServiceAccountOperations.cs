@@ -25,13 +25,11 @@ internal sealed class ServiceAccountOperations(ServiceAccounts accounts, MinioKe
         : text.Length <= MaxLabelLength && !text.Any(char.IsControl) ? text
         : throw AdminErrors.Invalid($"A name or description must be at most {MaxLabelLength} characters, without control characters.");
 
-    private static void RejectExpiringKey(AdminCall call, string? user)
-    {
-        if (call.Caller.IsExpiringKeyOf(user))
-        {
-            throw AdminErrors.AccessDenied("An access key that expires cannot create or edit its owner's keys. Use a key without an expiration.");
-        }
-    }
+    private static Task RejectExpiringKeyAsync(AdminCall call, string? user, CancellationToken cancellationToken) => call.RequireAsync(
+        _ => call.Caller.IsExpiringKeyOf(user)
+            ? throw AdminErrors.AccessDenied("An access key that expires cannot create or edit its owner's keys. Use a key without an expiration.")
+            : ValueTask.CompletedTask,
+        cancellationToken);
 
     private DateTimeOffset? ToExpiry(DateTimeOffset? expiration)
         => MinioKeys.ToExpiry(expiration) is not { } expiry ? null
@@ -44,7 +42,7 @@ internal sealed class ServiceAccountOperations(ServiceAccounts accounts, MinioKe
         call.AddDetail("user", body.TargetUser);
         var owner = await accounts.GetOwnerAsync(call, body.TargetUser, "admin:CreateServiceAccount", "iam:CreateAccessKey", cancellationToken);
         var user = owner.Kind == IdentityKind.User ? owner.Name : null;
-        RejectExpiringKey(call, user);
+        await RejectExpiringKeyAsync(call, user, cancellationToken);
         var generated = credentials.Generate(owner, owner.Name);
         var accessKey = string.IsNullOrEmpty(body.AccessKey) ? generated.Credential.AccessKey : body.AccessKey;
         var secret = string.IsNullOrEmpty(body.SecretKey) ? generated.Secret : body.SecretKey;
@@ -73,7 +71,7 @@ internal sealed class ServiceAccountOperations(ServiceAccounts accounts, MinioKe
     private async Task<JsonNode?> UpdateAsync(AdminCall call, CancellationToken cancellationToken)
     {
         var key = await accounts.GetAsync(call, "admin:UpdateServiceAccount", "iam:UpdateAccessKey", cancellationToken);
-        RejectExpiringKey(call, key.IsAccountRoot ? null : key.PrincipalId);
+        await RejectExpiringKeyAsync(call, key.IsAccountRoot ? null : key.PrincipalId, cancellationToken);
         var body = await call.ReadEncryptedAsync(AdminCallJson.Default.ServiceAccountChange, cancellationToken);
         call.AddDetail("status", body.NewStatus);
         var updated = key with

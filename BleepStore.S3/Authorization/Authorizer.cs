@@ -23,6 +23,7 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
         VerifiedRequest request, S3OperationDefinition definition, CancellationToken cancellationToken)
     {
         var authorization = AuthorizedRecords.None;
+        GrantedPermission? granted = null;
         foreach (var requirement in definition.Requirements(request.Incoming))
         {
             var check = new AuthorizationRequest(request, definition, requirement, Bucket: null, Object: null);
@@ -38,6 +39,7 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
                     return (AuthorizedRecords.None, S3Errors.AccessDenied);
                 }
 
+                granted = new GrantedPermission(check, granted);
                 continue;
             }
 
@@ -81,13 +83,21 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
                 return (authorization, S3Errors.AccessDenied);
             }
 
+            granted = new GrantedPermission(check, granted);
             authorization = requirement.IsCopySource
                 ? authorization with { SourceBucket = bucket, SourceObject = record, SourceDeleteMarker = marker }
                 : authorization.WithTarget(record, found?.InlineBody, marker, requiredOwnerId);
         }
 
-        return (authorization, null);
+        return (authorization with { Granted = granted }, null);
     }
+
+    /// <summary>Evaluates a permission that was granted earlier. See <see cref="Reauthorizer"/>.</summary>
+    public async ValueTask<bool> IsStillAllowedAsync(AuthorizationRequest check, CancellationToken cancellationToken)
+        => await IsAllowedAsync(check, cancellationToken)
+            && (check.Bucket is not { } bucket
+                || await FindRequiredOwnerAsync(check, cancellationToken) is not { } ownerId
+                || !await IsOwnedByOtherAccountAsync(bucket, check.Requirement, ownerId, cancellationToken));
 
     /// <summary>
     /// Checks an additional permission after a request has been authorized. For example, DeleteObjects calls this method for each object
@@ -112,7 +122,8 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
 
     /// <summary>Checks an additional permission on the bucket being created.</summary>
     public ValueTask<bool> IsAllowedOnNewBucketAsync(S3Request request, string action, ReadOnlyMemory<byte> document, CancellationToken cancellationToken)
-        => rules.IsAllowedAsync(
+        => GrantAsync(
+            request,
             new AuthorizationRequest(
                 request.Verified, request.Definition, AccessRequirement.OnService(action, request.Incoming.Bucket), Bucket: null, Object: null)
             {
@@ -122,12 +133,26 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
 
     /// <summary>Checks an additional permission on the copy source.</summary>
     public ValueTask<bool> IsAllowedOnSourceAsync(S3Request request, AccessRequirement requirement, CancellationToken cancellationToken)
-        => rules.IsAllowedAsync(
-            new AuthorizationRequest(request.Verified, request.Definition, requirement, request.SourceBucket, request.SourceObject), cancellationToken);
+        => GrantAsync(
+            request,
+            new AuthorizationRequest(request.Verified, request.Definition, requirement, request.SourceBucket, request.SourceObject),
+            cancellationToken);
 
     /// <summary>Returns NoSuchBucket, or InvalidBucketName if the name is invalid.</summary>
     public static S3Error MissingBucket(string bucket)
         => (BucketName.CouldExist(bucket) ? S3Errors.NoSuchBucket : S3Errors.InvalidBucketName).With("BucketName", bucket);
+
+    /// <summary>Checks an additional permission that a write depends on, and includes it in the request's rechecks.</summary>
+    private async ValueTask<bool> GrantAsync(S3Request request, AuthorizationRequest check, CancellationToken cancellationToken)
+    {
+        if (!await rules.IsAllowedAsync(check, cancellationToken))
+        {
+            return false;
+        }
+
+        request.AddGranted(check);
+        return true;
+    }
 
     /// <summary>Checks the permission and any additional permissions that the request headers require.</summary>
     private async ValueTask<bool> IsAllowedAsync(AuthorizationRequest check, CancellationToken cancellationToken)

@@ -40,7 +40,9 @@ internal sealed class IdentityPolicies(IMetadataStore metadata) : IPrincipalPoli
             return caller.Session is null && caller.KeyPolicy is null ? [] : AllowAll;
         }
 
-        if (await metadata.FindIdentityAsync(caller.AccountId, kind, name, cancellationToken) is not { } principal)
+        // The name may belong to another identity by now.
+        if (await metadata.FindIdentityAsync(caller.AccountId, kind, name, cancellationToken) is not { } principal
+            || (caller.IdentityId is { } id && id != principal.Id))
         {
             return [];
         }

@@ -78,14 +78,16 @@ internal sealed class RequestConditionKeys(AuthorizationRequest authorization, S
         "s3:resourceaccount" => authorization.Bucket is { } bucket ? AccountNumber.Of(bucket.OwnerId) : null,
         "s3:authtype" => SignatureConditionKeys.AuthType(_request),
         "s3:signatureversion" => SignatureConditionKeys.Version(_request),
-        "s3:signatureage" => SignatureConditionKeys.Age(_request, now)?.TotalMilliseconds.ToString("F0", CultureInfo.InvariantCulture),
+
+        // The signature age and the remaining retention describe the request as it arrived, so that a long upload passes its recheck.
+        "s3:signatureage" => SignatureConditionKeys.Age(_request, _request.VerifiedAt)?.TotalMilliseconds.ToString("F0", CultureInfo.InvariantCulture),
         _ when authorization.Requirement.IsCopySource => null,
         "s3:x-amz-copy-source" => _request.Header(CopySource.Header) is null ? null
             : CopySource.Parse(_request.Incoming) is var source ? $"{source.Bucket}/{source.Key}" : null,
         "s3:if-match" or "s3:if-none-match" => _request.Incoming.Header(key[3..]),
         "s3:locationconstraint" => _document.LocationConstraint,
         "s3:object-lock-mode" or "s3:object-lock-legal-hold" or "s3:object-lock-retain-until-date" or "s3:object-lock-remaining-retention-days"
-            => LockConditionKeys.Find(key, _request, authorization.Definition, authorization.Document, now),
+            => LockConditionKeys.Find(key, _request, authorization.Definition, authorization.Document, _request.VerifiedAt),
         "s3:objectcreationoperation" => authorization.Requirement.Action != "s3:PutObject" ? null
             : authorization.Definition.IsMultipart && authorization.Definition.Name != "CompleteMultipartUpload" ? "false" : "true",
         _ => key.StartsWith("s3:x-amz-", StringComparison.Ordinal) ? _request.Header(key[3..]) : null,

@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using System.Text;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations.QueryApi;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Requests;
@@ -101,11 +102,9 @@ internal sealed partial class QueryPipeline(
         }
 
         // Only STS has unsigned actions. If a request for such an action has a signature, the signature is ignored.
-        var (service, caller) = IsUnsigned(form["Action"])
-            ? (QueryService.Sts, Caller.Anonymous.Instance)
-            : await VerifyAsync(incoming, body, cancellationToken);
+        var (service, signer) = IsUnsigned(form["Action"]) ? (QueryService.Sts, null) : await VerifyAsync(incoming, body, cancellationToken);
         exchange.Service = service;
-        exchange.Caller = caller as Caller.Account;
+        exchange.Caller = signer?.Credential.Caller;
         if (form["Action"] is not { Length: > 0 } name)
         {
             return QueryErrors.MissingAction;
@@ -118,13 +117,23 @@ internal sealed partial class QueryPipeline(
 
         exchange.Action = action;
         using var span = RequestTracing.Start(action.Name, exchange.RequestId, bucket: null);
-        var request = exchange.Request = new QueryRequest(form, caller, incoming);
+        var request = exchange.Request = new QueryRequest(form, exchange.Caller ?? (Caller)Caller.Anonymous.Instance, incoming);
+        using var guard = signer is null ? null : AccessGuard.Enter(token => RecheckAsync(signer.Value, form, incoming, action, token));
         return await authorizer.AuthorizeAsync(request, action, cancellationToken) ?? await action.Handler(request, cancellationToken);
+    }
+
+    private async ValueTask RecheckAsync(Signer signer, S3Query form, IncomingRequest incoming, QueryAction action, CancellationToken cancellationToken)
+    {
+        var caller = (await verifier.RefreshAsync(signer, cancellationToken)).Credential.Caller;
+        if (await authorizer.AuthorizeAsync(new QueryRequest(form, caller, incoming), action, cancellationToken) is { } denial)
+        {
+            throw new QueryException(denial);
+        }
     }
 
     private bool IsUnsigned(string? action) => action is not null && _actions.TryGetValue((QueryService.Sts.Name, action), out var found) && !found.IsSigned;
 
-    private async ValueTask<(QueryService Service, Caller Caller)> VerifyAsync(IncomingRequest incoming, byte[] body, CancellationToken cancellationToken)
+    private async ValueTask<(QueryService Service, Signer? Signer)> VerifyAsync(IncomingRequest incoming, byte[] body, CancellationToken cancellationToken)
         => await verifier.VerifyQueryAsync(incoming, body, cancellationToken);
 
     private static async ValueTask<byte[]> ReadBodyAsync(IncomingRequest incoming, CancellationToken cancellationToken)

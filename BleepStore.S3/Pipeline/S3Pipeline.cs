@@ -25,6 +25,7 @@ internal sealed partial class S3Pipeline(
     S3Router router,
     VerifiedRequest.Verifier verifier,
     Authorizer authorizer,
+    Reauthorizer reauthorizer,
     RequestAdmission admission,
     CorsEvaluator crossOrigin,
     WebsiteHandler websites,
@@ -210,6 +211,7 @@ internal sealed partial class S3Pipeline(
             return ReadOnlyMode.Error;
         }
 
+        exchange.Guard = definition.Method is "GET" or "HEAD" ? null : reauthorizer.Guard(request);
         var response = await handler.HandleAsync(request, cancellationToken);
         events.OnCommitted(request.Event);
         return response;
@@ -368,9 +370,13 @@ internal sealed class Exchange(HttpContext context, string requestId)
     /// </summary>
     public SlowBodyGuard? GuardedBody { get; set; }
 
+    /// <summary>Rechecks the request before each change. It outlasts the handler, because a copy or a completion continues during the response.</summary>
+    public AccessGuard? Guard { get; set; }
+
     /// <summary>Releases everything that the request holds.</summary>
     public void Release()
     {
+        Guard?.Dispose();
         Reader?.Dispose();
         GuardedBody?.Dispose();
         Memory?.Dispose();

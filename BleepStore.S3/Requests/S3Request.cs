@@ -53,6 +53,12 @@ internal sealed class S3Request(VerifiedRequest verified, S3OperationDefinition 
     /// <summary>If set, <see cref="OpenBody"/> reads this wrapper instead of the raw body.</summary>
     public Stream? Body { private get; init; }
 
+    /// <summary>The permissions that the request has been granted so far.</summary>
+    public GrantedPermission? Granted { get; private set; } = authorization.Granted;
+
+    /// <summary>The body that authorization or <see cref="ReadDocumentAsync"/> has read. Empty before then.</summary>
+    public ReadOnlyMemory<byte> Document { get; private set; } = authorization.Document.GetValueOrDefault();
+
     public Tenant Tenant => Tenant.Of(Caller, authorization.Bucket);
 
     /// <summary>The caller's canonical account ID, which is recorded as the owner of what the request creates.</summary>
@@ -89,8 +95,22 @@ internal sealed class S3Request(VerifiedRequest verified, S3OperationDefinition 
         }
 
         using var body = OpenBody(requirements);
-        return await body.ReadAllAsync(cancellationToken);
+        return Document = await body.ReadAllAsync(cancellationToken);
     }
+
+    public void AddGranted(in AuthorizationRequest check) => Granted = new GrantedPermission(check, Granted);
+
+    /// <summary>Returns this request with a newer caller and bucket record. A null bucket keeps the present record.</summary>
+    public S3Request With(VerifiedRequest current, BucketRecord? bucket)
+        => current == Verified && (bucket is null || ReferenceEquals(bucket, authorization.Bucket))
+            ? this
+            : new S3Request(current, Definition, authorization with { Bucket = bucket ?? authorization.Bucket })
+            {
+                Event = Event,
+                Body = Body,
+                Granted = Granted,
+                Document = Document,
+            };
 
     public S3Query Query => Incoming.Query;
 }
@@ -115,6 +135,9 @@ internal sealed record AuthorizedRecords(BucketRecord? Bucket, ObjectRecord? Obj
     /// overwrite or delete only objects that the account owns.
     /// </summary>
     public string? RequiredOwnerId { get; init; }
+
+    /// <summary>The permissions that were checked.</summary>
+    public GrantedPermission? Granted { get; init; }
 
     public static readonly AuthorizedRecords None = new(null, null, null, null);
 

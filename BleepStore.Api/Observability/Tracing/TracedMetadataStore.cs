@@ -4,12 +4,14 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authorization;
 using BleepStore.S3.Pipeline;
 
 namespace BleepStore.Api.Observability.Tracing;
 
 /// <summary>
 /// Creates a tracing span for each metadata query and command. If tracing is disabled, the overhead is one conditional branch.
+/// Every command of a request passes through this store, so it also applies the request's <see cref="AccessGuard"/>.
 /// </summary>
 internal sealed class TracedMetadataStore(IMetadataStore inner) : IMetadataStore
 {
@@ -165,7 +167,7 @@ internal sealed class TracedMetadataStore(IMetadataStore inner) : IMetadataStore
         => Span.EndAsync(Start("ListBackends"), inner.ListBackendsAsync(cancellationToken));
 
     public ValueTask<TResult> ExecuteAsync<TResult>(MetadataCommand<TResult> command, CancellationToken cancellationToken)
-        => Span.EndAsync(Start(command.GetType().Name), inner.ExecuteAsync(command, cancellationToken));
+        => Span.EndAsync(Start(command.GetType().Name), AccessGuard.ExecuteAsync(inner, command, cancellationToken));
 
     public ValueTask<TimeBounds> CheckTimeAsync(DateTimeOffset now, CancellationToken cancellationToken) => inner.CheckTimeAsync(now, cancellationToken);
 

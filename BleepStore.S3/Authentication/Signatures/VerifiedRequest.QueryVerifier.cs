@@ -14,7 +14,7 @@ internal sealed partial class VerifiedRequest
         /// <param name="body">The complete request body.</param>
         /// <exception cref="S3Exception">Authentication failed.</exception>
         /// <exception cref="QueryException">The request is unsigned or signed for another service.</exception>
-        public async ValueTask<(QueryService Service, Caller.Account Caller)> VerifyQueryAsync(
+        public async ValueTask<(QueryService Service, Signer Signer)> VerifyQueryAsync(
             IncomingRequest request, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
         {
             if (!request.Headers.ContainsKey("Authorization") || AuthMechanisms.Detect(request, SignatureV2Mode.Off) != AuthMechanism.V4Header)
@@ -32,7 +32,7 @@ internal sealed partial class VerifiedRequest
             var credential = await GetActiveAsync(request, claim.Credential.AccessKey, token, cancellationToken);
             var signingKey = SigningKeyCache.Derive(credential.Secret, claim.Credential.Date, claim.Credential.Region, claim.Credential.ServiceName);
             SignatureV4.Check(request, claim, Convert.ToHexStringLower(SHA256.HashData(body.Span)), signingKey);
-            return (service, credential.Caller);
+            return (service, new Signer(credential, token));
         }
     }
 }

@@ -78,26 +78,26 @@ internal sealed partial class VerifiedRequest
         /// <exception cref="S3Exception">The form is invalid or violates its policy.</exception>
         public async ValueTask<VerifiedRequest> VerifyFormAsync(VerifiedRequest request, PostForm form, CancellationToken cancellationToken)
         {
-            var caller = await VerifySignerAsync(request, form.Signature, cancellationToken);
+            var signer = await VerifySignerAsync(request, form.Signature, cancellationToken);
             // Report a missing object key before evaluating the policy.
             var put = FormRequest.Create(request.Incoming, form);
             var length = ContentLengthRange.Any;
-            if (caller is Caller.Account)
+            if (signer is not null)
             {
                 var policy = PostPolicy.Parse(form.Find("policy")!);
                 policy.Check(request.Bucket ?? "", form, time.GetUtcNow());
                 length = policy.Length;
             }
 
-            return new VerifiedRequest(put, caller, FormPayload, isPresigned: false)
+            return new VerifiedRequest(put, signer, FormPayload, isPresigned: false, time.GetUtcNow())
             {
                 Upload = new FormUpload(length, form.EstimatedBytes, form.Signature.IsV4),
             };
         }
 
-        /// <summary>Verifies the signature of a form's policy without evaluating its conditions.</summary>
+        /// <summary>Verifies the signature of a form's policy without evaluating its conditions. Returns null for an unsigned form.</summary>
         /// <exception cref="S3Exception">Authentication failed.</exception>
-        public async ValueTask<Caller> VerifySignerAsync(VerifiedRequest request, FormSignature form, CancellationToken cancellationToken)
+        public async ValueTask<Signer?> VerifySignerAsync(VerifiedRequest request, FormSignature form, CancellationToken cancellationToken)
         {
             if (request.Caller is not Caller.Anonymous)
             {
@@ -108,7 +108,7 @@ internal sealed partial class VerifiedRequest
             form = form.Validate(options.SignatureV2);
             if (!form.IsSigned)
             {
-                return request.Caller;
+                return null;
             }
 
             var policy = Encoding.UTF8.GetBytes(form.Policy!);
@@ -128,7 +128,7 @@ internal sealed partial class VerifiedRequest
             }
 
             return matches
-                ? credential.Caller
+                ? new Signer(credential, form.SecurityToken)
                 : throw new S3Exception(SignatureV4.Mismatch(credential.AccessKey, policy, form.Signature!));
         }
 
@@ -147,9 +147,31 @@ internal sealed partial class VerifiedRequest
                 Body = Stream.Null,
                 ContentLength = 0,
             },
-            request.Caller,
+            request.Signer,
             FormPayload,
-            request.IsPresigned);
+            request.IsPresigned,
+            request.VerifiedAt);
+
+        /// <summary>
+        /// Looks up the credential of a request in progress again, and returns the request with the current caller. The request's time
+        /// limit is not checked again.
+        /// </summary>
+        /// <exception cref="S3Exception">The credential has been revoked or has expired.</exception>
+        public async ValueTask<VerifiedRequest> RefreshAsync(VerifiedRequest request, CancellationToken cancellationToken)
+            => request.Signer is { } signer && await RefreshAsync(signer, cancellationToken) is var current
+                && !ReferenceEquals(current.Credential, signer.Credential)
+                    ? new VerifiedRequest(request.Incoming, current, request.Payload, request.IsPresigned, request.VerifiedAt) { Upload = request.Upload }
+                    : request;
+
+        /// <summary>Returns the current state of a credential.</summary>
+        /// <exception cref="S3Exception">The credential was disabled or deleted, has expired, or has another secret or owner.</exception>
+        public async ValueTask<Signer> RefreshAsync(Signer signer, CancellationToken cancellationToken)
+            => await FindAsync(signer.Credential.AccessKey, signer.SessionToken, cancellationToken) is { Active: true } current && signer.IsSameAs(current)
+                ? signer with { Credential = current }
+                : throw new S3Exception(S3Errors.InvalidAccessKeyId.With("AWSAccessKeyId", signer.Credential.AccessKey));
+
+        private ValueTask<Credential?> FindAsync(string accessKey, string? token, CancellationToken cancellationToken)
+            => token is null ? credentials.FindAsync(accessKey, cancellationToken) : credentials.FindSessionAsync(accessKey, token, cancellationToken);
 
         private async ValueTask<VerifiedRequest> VerifyV4Async(
             IncomingRequest request, SignatureV4Claim claim, PayloadDeclaration? payload, string? token, CancellationToken cancellationToken)
@@ -162,7 +184,7 @@ internal sealed partial class VerifiedRequest
             var credential = await GetActiveAsync(request, claim.Credential.AccessKey, token, cancellationToken);
             var signingKey = GetSigningKey(credential, claim.Credential);
             SignatureV4.Check(request, claim, declared.Text, signingKey.Span, options.AcceptsUnsortedValues);
-            return new VerifiedRequest(request, credential.Caller, declared.ToMode(claim, signingKey), claim.IsPresigned);
+            return new VerifiedRequest(request, new Signer(credential, token), declared.ToMode(claim, signingKey), claim.IsPresigned, time.GetUtcNow());
         }
 
         private ReadOnlyMemory<byte> GetSigningKey(Credential credential, CredentialScope scope) => _signingKeys.Get(
@@ -182,14 +204,12 @@ internal sealed partial class VerifiedRequest
                 throw AuthMechanisms.NotSupported();
             }
 
-            return new VerifiedRequest(request, credential.Caller, payload.ToMode(), claim.IsPresigned);
+            return new VerifiedRequest(request, new Signer(credential, token), payload.ToMode(), claim.IsPresigned, time.GetUtcNow());
         }
 
         private async ValueTask<Credential> GetActiveAsync(IncomingRequest request, string accessKey, string? token, CancellationToken cancellationToken)
         {
-            var credential = token is null
-                ? await credentials.FindAsync(accessKey, cancellationToken)
-                : await credentials.FindSessionAsync(accessKey, token, cancellationToken);
+            var credential = await FindAsync(accessKey, token, cancellationToken);
             if (credential is not { Active: true })
             {
                 throw new S3Exception(S3Errors.InvalidAccessKeyId.With("AWSAccessKeyId", accessKey));
@@ -208,10 +228,10 @@ internal sealed partial class VerifiedRequest
 
         private static bool IsFromLoopback(IncomingRequest request) => request.RemoteAddress is not null && IPAddress.IsLoopback(request.RemoteAddress);
 
-        private static VerifiedRequest Anonymous(IncomingRequest request)
+        private VerifiedRequest Anonymous(IncomingRequest request)
         {
             var payload = PayloadDeclaration.ForV2OrAnonymous(request, isPresigned: false);
-            return new VerifiedRequest(request, Caller.Anonymous.Instance, payload.ToMode(), isPresigned: false);
+            return new VerifiedRequest(request, signer: null, payload.ToMode(), isPresigned: false, time.GetUtcNow());
         }
 
         // A session token is allowed only on a signed request. It may appear only once: in a header, or in the query of a presigned URL.

@@ -7,10 +7,12 @@ namespace BleepStore.S3.Authentication.Signatures;
 /// <summary>An authenticated request. Only the nested <see cref="Verifier"/> can construct one, so handlers cannot bypass signature verification.</summary>
 internal sealed partial class VerifiedRequest
 {
-    private VerifiedRequest(IncomingRequest incoming, Caller caller, PayloadMode payload, bool isPresigned)
+    private VerifiedRequest(IncomingRequest incoming, Signer? signer, PayloadMode payload, bool isPresigned, DateTimeOffset verifiedAt)
     {
         Incoming = incoming;
-        Caller = caller;
+        Signer = signer;
+        Caller = signer is null ? Caller.Anonymous.Instance : signer.Value.Credential.Caller;
+        VerifiedAt = verifiedAt;
         Payload = payload;
         IsPresigned = isPresigned;
     }
@@ -19,6 +21,12 @@ internal sealed partial class VerifiedRequest
     public IncomingRequest Incoming { get; }
 
     public Caller Caller { get; }
+
+    /// <summary>The credential that signed the request, or null for an anonymous request.</summary>
+    public Signer? Signer { get; }
+
+    /// <summary>When the signature was verified. A recheck does not change this time.</summary>
+    public DateTimeOffset VerifiedAt { get; }
 
     /// <summary>How the body must be verified as it is read.</summary>
     public PayloadMode Payload { get; }

@@ -3,6 +3,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
 
 namespace BleepStore.S3.Content.Writing;
@@ -133,7 +134,8 @@ internal sealed partial class ContentWriter(
 
     /// <summary>Checks whether an exception from a metadata command guarantees that the command was not applied.</summary>
     public static bool IsDefiniteFailure(Exception e)
-        => e is OperationCanceledException or MetadataBusyException or MetadataFullException or MetadataUnavailableException { OutcomeUnknown: false };
+        => e is OperationCanceledException or MetadataBusyException or MetadataFullException or MetadataUnavailableException { OutcomeUnknown: false }
+            or S3Exception; // The request failed its recheck before the command was sent.
 
     /// <summary>
     /// Deletes blobs that will never be referenced. If deletion fails, the orphan sweep (the background cleanup of unreferenced blobs)

@@ -14,7 +14,7 @@ using Commands = BleepStore.Metadata.Commands;
 namespace BleepStore.S3.Operations.Buckets;
 
 /// <summary>DeleteObjects: https://docs.aws.amazon.com/AmazonS3/latest/API/API_DeleteObjects.html</summary>
-internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authorizer, TimeProvider time) : IS3Operation
+internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authorizer, Reauthorizer reauthorizer, TimeProvider time) : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("DeleteObjects", "POST", S3Resource.Bucket)
     {
@@ -46,6 +46,9 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
         {
             return S3Errors.MalformedXML;
         }
+
+        // The body may have arrived long after the headers, so authorize the keys against the current caller and bucket.
+        request = await reauthorizer.RecheckAsync(request, cancellationToken);
 
         // Finish parsing before deleting so that a rejected request has no effect.
         var bypasses = GovernanceBypass.Applies(request);

@@ -7,7 +7,6 @@ using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
-using BleepStore.Storage.Pool.Repair;
 
 namespace BleepStore.Tests.Cluster.Faults;
 

@@ -5,7 +5,6 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Local;
 using BleepStore.Metadata.Postgres;
 using BleepStore.Metadata.Records;
-using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Rows;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.S3.Requests;

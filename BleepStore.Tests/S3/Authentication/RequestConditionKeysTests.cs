@@ -171,6 +171,7 @@ public sealed class RequestConditionKeysTests
         request.IsTls = true;
         request.RemoteAddress = IPAddress.Parse("10.1.2.3");
         _fixture.Signer.SignHeader(request, VerifierFixture.Now);
+        _fixture.Clock.SetUtcNow(VerifierFixture.Now.AddSeconds(10));
         var verified = await _fixture.VerifyAsync(request);
         var record = new ObjectRecord { Key = "k", Acl = new AccessControlList("owner", []), Tags = [KeyValuePair.Create("old", "yes")] };
         var question = new AuthorizationRequest(verified, definition, demand, bucket, record) { Document = document };

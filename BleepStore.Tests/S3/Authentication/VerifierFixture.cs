@@ -34,7 +34,8 @@ internal sealed class VerifierFixture : ICredentialLookup
     public ValueTask<VerifiedRequest> VerifyAsync(IncomingRequest request) => _verifier.VerifyAsync(request, TestContext.Current.CancellationToken);
 
     public async Task<Caller> VerifySignerAsync(TestRequest request, FormSignature form)
-        => await _verifier.VerifySignerAsync(await VerifyAsync(request), form, TestContext.Current.CancellationToken);
+        => (await _verifier.VerifySignerAsync(await VerifyAsync(request), form, TestContext.Current.CancellationToken))?.Credential.Caller
+            ?? (Caller)Caller.Anonymous.Instance;
 
     /// <summary>The error that the request is refused with.</summary>
     public async Task<S3Error> RefuseAsync(TestRequest request)

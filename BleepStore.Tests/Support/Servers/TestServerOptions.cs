@@ -2,7 +2,6 @@ using System.Globalization;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Storage;
-using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;

@@ -3,7 +3,6 @@ using System.Text.Json;
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
-using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Repair;

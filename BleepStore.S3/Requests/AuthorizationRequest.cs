@@ -1,9 +1,7 @@
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.S3.Requests;
-using BleepStore.S3.Rules.Policies;
 
-namespace BleepStore.S3.Authorization;
+namespace BleepStore.S3.Requests;
 
 /// <summary>A required permission and the context needed to evaluate it.</summary>
 /// <param name="Bucket">The target bucket, or null for a service-level permission.</param>
@@ -24,8 +22,8 @@ internal readonly record struct AuthorizationRequest(
 
     public bool IsObjectMissing => Requirement.Resource == S3Resource.Object && Object is null;
 
-    /// <summary>The ARN of the target resource.</summary>
-    public string Resource => BucketPolicyRules.Arn(Requirement.Bucket ?? "*", Requirement.Key);
-
     public AuthorizationRequest WithRequirement(AccessRequirement requirement) => this with { Requirement = requirement };
 }
+
+/// <summary>A linked list of the permissions that a request was granted. They are checked again before the request changes anything.</summary>
+internal sealed record GrantedPermission(AuthorizationRequest Check, GrantedPermission? Previous);
