@@ -1,6 +1,7 @@
 using System.Globalization;
 using BleepStore.Tests.Cluster.Faults;
 using BleepStore.Tests.S3.Mutation;
+using BleepStore.Tests.Support;
 using Xunit.MicrosoftTestingPlatform;
 using Xunit.Runner.InProc.SystemConsole;
 

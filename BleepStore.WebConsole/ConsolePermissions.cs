@@ -16,7 +16,7 @@ namespace BleepStore.WebConsole;
 /// the caller lacks ListBuckets permission, the response also names the buckets in which the caller can list at least one folder. The
 /// result is only a hint: each operation is still authorized when called.
 /// </summary>
-internal sealed class ConsolePermissions(Authorizer authorizer, ListableFolders folders, IMetadataStore metadata)
+internal sealed class ConsolePermissions(Authorizer authorizer, ListableFolders folders, IMetadataStore metadata, ListingLimiter listings)
 {
     private const int BucketPageSize = 1000;
 
@@ -111,6 +111,7 @@ internal sealed class ConsolePermissions(Authorizer authorizer, ListableFolders 
         var account = ((Caller.Account)request.Caller).AccountId;
         for (string? after = null; ;)
         {
+            using var lease = await listings.AcquireAsync(new Tenant(account), cancellationToken);
             var page = await metadata.ListBucketsAsync(account, prefix: "", after, BucketPageSize, cancellationToken);
             foreach (var bucket in page)
             {

@@ -1,8 +1,10 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.Json;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Pipeline;
+using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Wire.Protocol;
@@ -12,9 +14,12 @@ namespace BleepStore.Api.Admin;
 /// <summary>Parses, authenticates and routes admin requests, then writes the response. Unauthenticated callers cannot discover routes.</summary>
 internal sealed partial class AdminPipeline(
     S3RequestParser parser, AdminAuthenticator authenticator, IEnumerable<IAdminRoutes> routes, ReadOnlyMode readOnly, AuditLog audit,
-    TimeProvider time, ILogger<AdminPipeline> logger)
+    RequestAdmission admission, TimeProvider time, ILogger<AdminPipeline> logger)
 {
     private const int MaxLoggedLength = 256;
+
+    // Gives the admin API its own share of the memory budget. No account has this ID.
+    private static readonly Caller.Account Administrator = new("admin API", DisplayName: "", AccessKey: "", IsRoot: false);
 
     private readonly AdminRoute[] _routes = [.. routes.SelectMany(group => group.Routes)];
 
@@ -35,7 +40,7 @@ internal sealed partial class AdminPipeline(
         catch (Exception e) when (e is not OperationCanceledException)
         {
             var error = ExceptionErrors.Map(e);
-            if (error.Status >= 500)
+            if (error.Status >= 500 && error != RequestAdmission.NoMemory)
             {
                 Log.Failed(logger, requestId, error.Code, e);
             }
@@ -101,7 +106,10 @@ internal sealed partial class AdminPipeline(
         _ = chosen.Matches(incoming.RawPath, out var argument);
         var decoded = argument is null ? null : PercentEncoding.Decode(argument, plusIsSpace: false);
         using var guard = AccessGuard.Enter(recheck);
-        var result = await chosen.Handler(new AdminRequest(incoming, payload, decoded, record), cancellationToken);
+        (incoming, var document) = admission.OpenDocument(context, incoming, chosen.MaxBodyBytes);
+        using var memory = document;
+        document.Caller = Administrator;
+        var result = await chosen.Handler(new AdminRequest(incoming, payload, chosen.MaxBodyBytes, decoded, record), cancellationToken);
         if (incoming.Method != HttpMethods.Get)
         {
             var (caller, path) = (LogText.Escape(record.AccessKey ?? record.Principal, MaxLoggedLength), LogText.Escape(incoming.RawPath, MaxLoggedLength));

@@ -11,12 +11,11 @@ namespace BleepStore.Api.Admin;
 /// <summary>An authenticated admin API request.</summary>
 /// <param name="incoming">The parsed request.</param>
 /// <param name="payload">Says how to verify the body against the request signature.</param>
+/// <param name="maxBodyBytes">The route's limit on the body.</param>
 /// <param name="argument">The route parameter, or null if the route has none.</param>
 /// <param name="audit">The request's audit record.</param>
-internal sealed class AdminRequest(IncomingRequest incoming, PayloadMode payload, string? argument, AuditRecord audit)
+internal sealed class AdminRequest(IncomingRequest incoming, PayloadMode payload, int maxBodyBytes, string? argument, AuditRecord audit)
 {
-    private const int MaxBodyBytes = 64 * 1024;
-
     /// <summary>The decoded route parameter.</summary>
     public string Argument { get; } = argument ?? "";
 
@@ -30,7 +29,7 @@ internal sealed class AdminRequest(IncomingRequest incoming, PayloadMode payload
     /// <exception cref="AdminException">The body is invalid or too large.</exception>
     public async ValueTask<T> ReadJsonAsync<T>(CancellationToken cancellationToken)
     {
-        var bytes = await ReadBytesAsync(MaxBodyBytes, cancellationToken);
+        var bytes = await ReadBytesAsync(cancellationToken);
         try
         {
             var body = JsonSerializer.Deserialize(bytes, (JsonTypeInfo<T>)AdminResponse.Json.GetTypeInfo(typeof(T)))
@@ -48,7 +47,7 @@ internal sealed class AdminRequest(IncomingRequest incoming, PayloadMode payload
     /// <exception cref="AdminException">The body is not UTF-8 or is too large.</exception>
     public async ValueTask<string> ReadTextAsync(CancellationToken cancellationToken)
     {
-        var bytes = await ReadBytesAsync(MaxBodyBytes, cancellationToken);
+        var bytes = await ReadBytesAsync(cancellationToken);
         try
         {
             return new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true).GetString(bytes);
@@ -59,10 +58,10 @@ internal sealed class AdminRequest(IncomingRequest incoming, PayloadMode payload
         }
     }
 
-    /// <summary>Reads and verifies a body of at most <paramref name="maxBytes"/>.</summary>
-    public async ValueTask<byte[]> ReadBytesAsync(int maxBytes, CancellationToken cancellationToken)
+    /// <summary>Reads and verifies the body.</summary>
+    public async ValueTask<byte[]> ReadBytesAsync(CancellationToken cancellationToken)
     {
-        using var body = RequestBody.Open(incoming, payload, BodyRequirements.Document(maxBytes));
+        using var body = RequestBody.Open(incoming, payload, BodyRequirements.Document(maxBodyBytes));
         var bytes = await body.ReadAllAsync(cancellationToken);
 
         // Disk, cluster and backup routes make changes without a metadata command of this request.

@@ -4,6 +4,7 @@ using BleepStore.Metadata;
 using BleepStore.Minio;
 using BleepStore.Minio.Import;
 using BleepStore.S3.Accounts;
+using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Pipeline.Audit;
 
 namespace BleepStore.Api.Admin;
@@ -13,18 +14,18 @@ namespace BleepStore.Api.Admin;
 /// mode is off.
 /// </summary>
 internal sealed class IamImportRoutes(
-    IMetadataStore metadata, IdentityEditor identities, MinioKeys keys, AdminAccounts accounts, RootAccount root, BleepStoreOptions options, AuditLog audit)
-    : IAdminRoutes
+    IMetadataStore metadata, IdentityEditor identities, MinioKeys keys, AdminAccounts accounts, RootAccount root, BleepStoreOptions options, AuditLog audit,
+    MemoryBudget budget) : IAdminRoutes
 {
     public const string Path = "/admin/import/minio-iam";
 
-    public IEnumerable<AdminRoute> Routes => [new("POST", Path, ImportAsync)];
+    public IEnumerable<AdminRoute> Routes => [new("POST", Path, ImportAsync) { MaxBodyBytes = IamArchive.MaxBytes }];
 
     private async ValueTask<AdminResponse> ImportAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var account = await accounts.GetIdAsync(request, cancellationToken);
         var (isDryRun, delete) = (IsSet(request, "dry_run"), IsSet(request, "delete"));
-        var archive = Parse(await request.ReadBytesAsync(IamArchive.MaxBytes, cancellationToken));
+        var archive = Parse(await request.ReadBytesAsync(cancellationToken));
         var rootUser = request.Query("root_user") ?? (account == root.Id ? options.Auth.AccessKey : null);
         var plan = new IamImportPlan();
         var planner = new IdentityPlanner(identities, keys, archive, account, plan);
@@ -51,17 +52,30 @@ internal sealed class IamImportRoutes(
         _ => throw new AdminException(AdminResponse.BadRequest($"{name} must be true or false.")),
     };
 
-    private static IamArchive Parse(byte[] body)
+    private IamArchive Parse(byte[] body)
     {
         try
         {
+            var size = new IamArchiveSize();
+            size.Add(body, entryDepth: 2);
+            if (size.ImportBytes > budget.MaxReservationBytes)
+            {
+                throw new InvalidDataException(
+                    $"The import needs about {size.ImportBytes >> 20} MiB of memory, but one request can use only {budget.MaxReservationBytes >> 20} MiB. "
+                    + "Give the server more memory, or raise limits.request_memory.");
+            }
+
             return JsonSerializer.Deserialize(body, IamArchiveJson.Default.IamArchive) is { IsComplete: true } archive
                 ? archive
                 : throw new AdminException(AdminResponse.BadRequest("The body must have policies, users, groups, svcaccts, user_mappings and group_mappings."));
         }
+        catch (InvalidDataException e)
+        {
+            throw new AdminException(AdminResponse.BadRequest(e.Message), e);
+        }
         catch (JsonException e)
         {
-            throw new AdminException(AdminResponse.BadRequest($"The IAM export has an invalid value at {e.Path}."), e);
+            throw new AdminException(AdminResponse.BadRequest($"The IAM export has an invalid value at {e.Path ?? $"byte {e.BytePositionInLine}"}."), e);
         }
     }
 }

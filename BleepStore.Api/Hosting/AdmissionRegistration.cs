@@ -1,4 +1,5 @@
 using BleepStore.Api.Configuration;
+using BleepStore.Minio.Admin;
 using BleepStore.S3.Pipeline.Admission;
 using BleepStore.Storage.Gateways;
 using BleepStore.Storage.Pool.Coding;
@@ -10,12 +11,20 @@ namespace BleepStore.Api.Hosting;
 /// <summary>Registers the configured memory budget and rate limits.</summary>
 internal static class AdmissionRegistration
 {
+    private const int MinReadAheadBytes = 64 << 10;
+
+    /// <summary>
+    /// The most data that a connection receives before the server reads it. The memory budget does not cover this buffer for most requests,
+    /// so it shrinks with the budget.
+    /// </summary>
+    public static int ReadAheadBytesOf(BleepStoreOptions options) => (int)Math.Clamp(BudgetOf(options) / 2048, MinReadAheadBytes, BufferSizes.MaxReadAheadBytes);
+
     /// <summary>Adds the memory budget and the request limits.</summary>
     /// <param name="code">The erasure code of the disk pool, or null if the store has no pool.</param>
     public static IServiceCollection AddAdmission(this IServiceCollection services, BleepStoreOptions options, ErasureCode? code, TimeProvider time)
     {
-        services.AddSingleton(new MemoryBudget(options.Limits.RequestMemory is > 0 and var bytes ? bytes : MemoryBudget.DefaultLimitBytes, time));
-        services.AddSingleton(BufferSizesOf(options, code));
+        services.AddSingleton(new MemoryBudget(BudgetOf(options), time));
+        services.AddSingleton(BufferSizesOf(options, code) with { ReadAheadBytes = ReadAheadBytesOf(options) });
         if (options.Limits.Rates.IsEnabled)
         {
             services.AddSingleton(_ => new RateLimits(options.Limits.Rates));
@@ -23,6 +32,12 @@ internal static class AdmissionRegistration
 
         return services;
     }
+
+    // In MinIO mode, the default is half of what remains of the heap while the admin API derives a key.
+    private static long BudgetOf(BleepStoreOptions options)
+        => options.Limits.RequestMemory is > 0 and var bytes ? bytes
+            : options.Server.Compatibility != Compatibility.Minio ? MemoryBudget.DefaultLimitBytes
+            : Math.Max(MemoryBudget.DefaultLimitBytes / 2, MemoryBudget.DefaultLimitBytes - (PayloadCipher.DerivationBytes / 2));
 
     private static BufferSizes BufferSizesOf(BleepStoreOptions options, ErasureCode? code)
     {

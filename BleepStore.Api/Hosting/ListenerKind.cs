@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using BleepStore.Api.Hosting.Http1;
+using BleepStore.S3.Pipeline.Admission;
 
 namespace BleepStore.Api.Hosting;
 
@@ -13,7 +14,7 @@ internal enum ListenerKind
 /// <summary>Per-connection state, available to every request on the connection.</summary>
 /// <param name="kind">The listener that accepted the connection.</param>
 /// <param name="isFromProxy">True if the remote endpoint is a trusted proxy.</param>
-internal sealed class ListenerFeature(ListenerKind kind, bool isFromProxy)
+internal sealed class ListenerFeature(ListenerKind kind, bool isFromProxy) : IClientWaitFeature
 {
     private int _requests;
     private long _idleSince = Stopwatch.GetTimestamp();
@@ -33,7 +34,10 @@ internal sealed class ListenerFeature(ListenerKind kind, bool isFromProxy)
     /// <summary>Set when the current request is a placeholder for one that Kestrel rejected.</summary>
     public RequestRejection? Rejection { get; set; }
 
-    /// <summary>The timestamp at which the connection opened or its last request ended. Null while a request is in progress.</summary>
+    /// <summary>
+    /// The timestamp at which the connection opened, its last request ended, or its request began to wait for a document or form. Null
+    /// while the server is working on a request.
+    /// </summary>
     public long? IdleSince => Volatile.Read(ref _requests) == 0 ? Volatile.Read(ref _idleSince) : null;
 
     /// <summary>True once a request on this connection has ended.</summary>
@@ -44,6 +48,14 @@ internal sealed class ListenerFeature(ListenerKind kind, bool isFromProxy)
         IsServing = true;
         Interlocked.Increment(ref _requests);
     }
+
+    public void BeginWait()
+    {
+        Volatile.Write(ref _idleSince, Stopwatch.GetTimestamp());
+        Interlocked.Decrement(ref _requests);
+    }
+
+    public void EndWait() => Interlocked.Increment(ref _requests);
 
     public void EndRequest()
     {

@@ -18,6 +18,9 @@ namespace BleepStore.Api.Hosting;
 /// <param name="certificates">The TLS certificates, or null for plain HTTP.</param>
 internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? certificates)
 {
+    // Headers, socket buffers and small requests are outside the memory budget, so the heap limit also limits the number of connections.
+    private const long HeapBytesPerConnection = 256 << 10;
+
     private readonly List<(IPEndPoint Requested, string Key, ListenerKind Kind)> _listeners = [];
     private readonly ImmutableArray<IPNetwork> _proxies = ForwardedHeadersResolver.ParseNetworks(options.Server.TrustedProxies);
 
@@ -41,7 +44,7 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
     /// </summary>
     public void Configure(SocketTransportOptions transport)
     {
-        transport.MaxReadBufferSize = BufferSizes.ReadAheadBytes;
+        transport.MaxReadBufferSize = AdmissionRegistration.ReadAheadBytesOf(options);
         transport.CreateBoundListenSocket = Bind;
     }
 
@@ -87,7 +90,9 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
 
     private long GetMaxConnections()
     {
-        var configured = options.Limits.MaxConnections is > 0 and var connections ? connections : long.MaxValue;
+        var configured = options.Limits.MaxConnections is > 0 and var connections
+            ? connections
+            : GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / HeapBytesPerConnection;
         return Math.Min(configured, DescriptorLimit.GetMaxConnections(options.Server.IsTls ? DescriptorLimit.StreamsPerConnection : 1) ?? configured);
     }
 
@@ -125,7 +130,9 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
     private Task IdentifyAsync(ConnectionContext connection, ListenerKind kind, ConnectionDelegate next)
     {
         var remote = NormalizeRemoteAddress(connection);
-        connection.Features.Set(new ListenerFeature(kind, remote is not null && ForwardedHeadersResolver.Contains(_proxies, remote)));
+        var listener = new ListenerFeature(kind, remote is not null && ForwardedHeadersResolver.Contains(_proxies, remote));
+        connection.Features.Set(listener);
+        connection.Features.Set<IClientWaitFeature>(listener);
         return next(connection);
     }
 

@@ -25,7 +25,7 @@ internal static class S3Kestrel
 
         // Each operation enforces its own body size limit and returns the matching S3 error.
         limits.MaxRequestBodySize = null;
-        limits.MaxRequestBufferSize = BufferSizes.ReadAheadBytes;
+        limits.MaxRequestBufferSize = BufferSizes.MaxReadAheadBytes;
         limits.MaxRequestHeadersTotalSize = MaxHeaderBytes;
         limits.MaxRequestHeaderCount = MaxHeaders;
         limits.MaxRequestLineSize = MaxRequestLineBytes;

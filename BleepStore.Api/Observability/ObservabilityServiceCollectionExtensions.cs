@@ -3,6 +3,7 @@ using BleepStore.Api.Observability.Metrics;
 using BleepStore.Maintenance.Lifecycle;
 using BleepStore.S3.Operations.OpenApi;
 using BleepStore.S3.Pipeline;
+using BleepStore.S3.Pipeline.Admission;
 using BleepStore.ServiceDefaults;
 using BleepStore.WebConsole;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -65,7 +66,8 @@ internal static class ObservabilityServiceCollectionExtensions
             provider.GetRequiredService<ApiDocumentEndpoints>(),
             settings.Region,
             host => provider.GetRequiredService<S3RequestParser>().FindHostBucket(host) is not null,
-            request => provider.GetService<ConsoleAddresses>()?.PageFor(request)));
+            request => provider.GetService<ConsoleAddresses>()?.PageFor(request),
+            provider.GetService<RequestAdmission>()));
         return services;
     }
 

@@ -3,6 +3,7 @@ using BleepStore.Api.Observability.Metrics;
 using BleepStore.S3.Operations;
 using BleepStore.S3.Operations.OpenApi;
 using BleepStore.S3.Pipeline;
+using BleepStore.S3.Pipeline.Admission;
 using BleepStore.ServiceDefaults;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -18,7 +19,7 @@ namespace BleepStore.Api.Observability;
 /// <param name="findConsole">Returns the console URL for a request, or null if the console is unavailable.</param>
 internal sealed class SystemEndpoints(
     HealthEndpoints health, MetricsEndpoint? metrics, ApiDocumentEndpoints documents, string region, Func<string, bool> isBucketHost,
-    Func<HttpRequest, string?> findConsole)
+    Func<HttpRequest, string?> findConsole, RequestAdmission? admission)
 {
     // A request with one of these query parameters is an S3 request, even if it is unsigned. For example, GET /docs?list-type=2 lists a
     // public bucket named "docs".
@@ -40,10 +41,21 @@ internal sealed class SystemEndpoints(
         return endpoint is not null && IsSystemRequest(context.Request) ? HandleAsync(endpoint, context) : ValueTask.FromResult(false);
     }
 
-    private static async ValueTask<bool> HandleAsync(Func<HttpContext, Task> endpoint, HttpContext context)
+    private async ValueTask<bool> HandleAsync(Func<HttpContext, Task> endpoint, HttpContext context)
     {
         RequestTracing.Suppress();
         context.Response.Headers.XContentTypeOptions = "nosniff";
+
+        // Each endpoint writes its whole response at once, and the response stays in memory until the client reads it.
+        context.Response.OnStarting(() =>
+        {
+            if (HttpMethods.IsGet(context.Request.Method) && admission?.HoldForClient(context, caller: null, context.Response.ContentLength ?? 0) is { } unsent)
+            {
+                context.Response.RegisterForDispose(unsent);
+            }
+
+            return Task.CompletedTask;
+        });
         await endpoint(context);
         return true;
     }

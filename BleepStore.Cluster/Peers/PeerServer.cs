@@ -40,13 +40,16 @@ internal sealed class PeerServer : IAsyncDisposable
             (kestrel.Limits.MinRequestBodyDataRate, kestrel.Limits.MinResponseDataRate) = (null, null);
             kestrel.Listen(IPAddress.Parse(settings.BindHost), settings.Self.Port, listener =>
             {
+                var handshakes = new HandshakeLimit();
                 listener.Use(EnableKeepAlive);
+                listener.Use(handshakes.Begin);
                 listener.UseHttps(new HttpsConnectionAdapterOptions
                 {
                     ServerCertificate = certificates.Own,
                     ClientCertificateMode = ClientCertificateMode.RequireCertificate,
                     ClientCertificateValidation = (certificate, _, _) => certificates.IsMember(certificate),
                 });
+                listener.Use(handshakes.End);
             });
         });
 

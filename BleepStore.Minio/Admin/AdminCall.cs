@@ -5,6 +5,7 @@ using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
+using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
@@ -19,6 +20,9 @@ internal sealed record AdminOperation(string Method, string Name, string? Action
 {
     /// <summary>Whether the response is encrypted with the caller's secret.</summary>
     public bool IsEncrypted { get; init; }
+
+    /// <summary>True for the calls that read all identities of a kind. They wait their turn with the S3 listings.</summary>
+    public bool IsListing => Name.StartsWith("list-", StringComparison.Ordinal) || Name is "groups" or "group" or "idp/builtin/policy-entities";
 
     /// <summary>The query parameter that identifies the changed resource, for the audit log.</summary>
     public string? Parameter { get; init; }
@@ -36,7 +40,7 @@ internal interface IAdminOperations
 /// <summary>An authenticated MinIO admin request. It acts on the caller's own account.</summary>
 internal sealed class AdminCall(VerifiedRequest request, Signer signer, PayloadCipher cipher, AuditRecord audit)
 {
-    private const int MaxBodyBytes = 128 * 1024;
+    public const int MaxBodyBytes = 128 * 1024;
 
     private readonly List<Recheck> _granted = [];
 
@@ -94,7 +98,7 @@ internal sealed class AdminCall(VerifiedRequest request, Signer signer, PayloadC
     public async Task<T> ReadJsonAsync<T>(JsonTypeInfo<T> type, CancellationToken cancellationToken) => Parse(await ReadAsync(cancellationToken), type);
 
     public async Task<T> ReadEncryptedAsync<T>(JsonTypeInfo<T> type, CancellationToken cancellationToken)
-        => Parse(await cipher.DecryptAsync(signer.Credential.Secret, await ReadAsync(cancellationToken), cancellationToken), type);
+        => Parse(await cipher.DecryptAsync(Client.Of(Caller), signer.Credential.Secret, await ReadAsync(cancellationToken), cancellationToken), type);
 
     private static T Parse<T>(byte[] bytes, JsonTypeInfo<T> type)
     {

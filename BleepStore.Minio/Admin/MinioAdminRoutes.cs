@@ -4,7 +4,9 @@ using System.Text;
 using System.Text.Json.Nodes;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.Buckets;
 using BleepStore.S3.Pipeline;
+using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Wire.Protocol;
@@ -17,6 +19,8 @@ internal sealed partial class MinioAdminRoutes(
     VerifiedRequest.Verifier verifier,
     AdminAuthorizer authorizer,
     PayloadCipher cipher,
+    RequestAdmission admission,
+    ListingLimiter listings,
     ReadOnlyMode readOnly,
     IEnumerable<IAdminOperations> groups,
     AuditLog audit,
@@ -33,9 +37,12 @@ internal sealed partial class MinioAdminRoutes(
         var record = new AuditRecord(context, requestId, "minio-admin");
         int status;
         byte[] body;
+        BufferedDocument? document = null;
         try
         {
-            (status, body) = await ExecuteAsync(parser.Parse(context, requestId), record, context.RequestAborted);
+            (var incoming, document) = admission.OpenDocument(context, parser.Parse(context, requestId), AdminCall.MaxBodyBytes);
+            using var memory = document;
+            (status, body) = await ExecuteAsync(context, incoming, document, record, context.RequestAborted);
         }
         catch (MinioAdminException e)
         {
@@ -50,7 +57,7 @@ internal sealed partial class MinioAdminRoutes(
         catch (Exception e)
         {
             var error = ExceptionErrors.Map(e);
-            if (error.Status >= 500)
+            if (error.Status >= 500 && error != RequestAdmission.NoMemory)
             {
                 Log.Failed(logger, requestId, error.Code, e);
             }
@@ -74,6 +81,7 @@ internal sealed partial class MinioAdminRoutes(
         {
             response.ContentType = "application/json";
             response.ContentLength = body.Length;
+            using var unsent = admission.HoldForClient(context, document?.Caller, 2L * body.Length);
             await response.BodyWriter.WriteAsync(body, context.RequestAborted);
         }
     }
@@ -89,13 +97,15 @@ internal sealed partial class MinioAdminRoutes(
         }
     }
 
-    private async Task<(int Status, byte[] Body)> ExecuteAsync(IncomingRequest incoming, AuditRecord record, CancellationToken cancellationToken)
+    private async Task<(int Status, byte[] Body)> ExecuteAsync(
+        HttpContext context, IncomingRequest incoming, BufferedDocument document, AuditRecord record, CancellationToken cancellationToken)
     {
         var path = incoming.RawPath[Prefix.Length..];
         var operation = path.Split('/', 2) is ["v3" or "v4", var name] ? _operations.GetValueOrDefault((incoming.Method, name)) : null;
         record.Action = operation?.Name;
         var (verified, signer) = await AuthenticateAsync(incoming, cancellationToken);
         record.SetCaller(verified.Caller);
+        document.Caller = verified.Caller;
         record.Resource = operation?.Parameter is { } parameter ? incoming.Query[parameter] : null;
         record.Details.Add(("status", incoming.Query["status"]));
         if (operation is null)
@@ -117,13 +127,29 @@ internal sealed partial class MinioAdminRoutes(
             throw new S3Exception(ReadOnlyMode.Error);
         }
 
-        var encrypt = operation.IsEncrypted ? await cipher.CreateEncryptorAsync(signer.Credential.Secret, cancellationToken) : null;
+        var (caller, secret) = (call.Caller, signer.Credential.Secret);
 
-        // The call may have waited in the queue for key derivation.
-        await AccessGuard.CheckAsync(cancellationToken);
-        var result = await operation.Handler(call, cancellationToken);
-        var body = result is null ? [] : Encoding.UTF8.GetBytes(result.ToJsonString());
+        // A call that changes nothing derives its key last, so that a denied call costs no derivation.
+        var encrypt = operation is { IsEncrypted: true, Method: not "GET" }
+            ? await cipher.CreateEncryptorAsync(Client.Of(caller), secret, cancellationToken)
+            : null;
+        var body = await RunAsync(operation, call, cancellationToken);
+        if (operation.IsEncrypted && encrypt is null)
+        {
+            using var unsent = admission.HoldForClient(context, caller, body.Length);
+            encrypt = await cipher.CreateEncryptorAsync(Client.Of(caller), secret, cancellationToken);
+        }
+
         return (operation.Status, encrypt is null ? body : encrypt(body));
+    }
+
+    private async Task<byte[]> RunAsync(AdminOperation operation, AdminCall call, CancellationToken cancellationToken)
+    {
+        using IDisposable? lease = operation.IsListing ? await listings.AcquireAsync(new Tenant(call.Account), cancellationToken) : null;
+
+        // The call may have waited in a queue.
+        await AccessGuard.CheckAsync(cancellationToken);
+        return await operation.Handler(call, cancellationToken) is { } result ? Encoding.UTF8.GetBytes(result.ToJsonString()) : [];
     }
 
     private async Task<(VerifiedRequest Request, Signer Signer)> AuthenticateAsync(IncomingRequest incoming, CancellationToken cancellationToken)

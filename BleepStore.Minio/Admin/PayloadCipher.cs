@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
+using BleepStore.S3.Pipeline.Admission;
 using Konscious.Security.Cryptography;
 
 namespace BleepStore.Minio.Admin;
@@ -10,10 +11,10 @@ namespace BleepStore.Minio.Admin;
 /// algorithm byte and an 8-byte nonce. The encrypted data follows in fragments of up to 16 KiB. Each fragment ends with an authentication
 /// tag.
 /// </summary>
-internal sealed class PayloadCipher : IDisposable
+internal sealed class PayloadCipher
 {
-    /// <summary>The number of requests that can wait for a key derivation.</summary>
-    public const int MaxWaiting = 64;
+    /// <summary>The memory that MinIO's protocol requires for an Argon2id key derivation. Only one runs at a time.</summary>
+    public const int DerivationBytes = 64 << 20;
 
     private const int SaltBytes = 32;
     private const int HeaderBytes = SaltBytes + 1 + 8;
@@ -25,9 +26,7 @@ internal sealed class PayloadCipher : IDisposable
     private const byte Argon2ChaCha20 = 1;
     private const byte Pbkdf2AesGcm = 2;
 
-    // MinIO's protocol requires 64 MiB of memory for each Argon2id key derivation. To limit memory use, run only one derivation at a time.
-    private readonly SemaphoreSlim _derivation = new(1, 1);
-    private int _waiting;
+    private readonly DerivationQueue _queue = new();
 
     private delegate void Seal(
         ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> plaintext, Span<byte> ciphertext, Span<byte> tag, ReadOnlySpan<byte> associatedData);
@@ -40,17 +39,17 @@ internal sealed class PayloadCipher : IDisposable
     /// any state. Otherwise, a failed derivation would leave the change in effect without the client receiving the result.
     /// </summary>
     /// <exception cref="MinioAdminException">Too many requests are waiting.</exception>
-    public async Task<Func<byte[], byte[]>> CreateEncryptorAsync(string secret, CancellationToken cancellationToken)
+    public async Task<Func<byte[], byte[]>> CreateEncryptorAsync(Client client, string secret, CancellationToken cancellationToken)
     {
         var header = RandomNumberGenerator.GetBytes(HeaderBytes);
         header[SaltBytes] = Argon2AesGcm;
-        var key = await DeriveAsync(secret, header, cancellationToken);
+        var key = await DeriveAsync(client, secret, header, cancellationToken);
         return plaintext => Encrypt(key, header, plaintext);
     }
 
     /// <summary>Decrypts and authenticates a request body.</summary>
     /// <exception cref="MinioAdminException">The payload is invalid, or too many requests are waiting.</exception>
-    public async Task<byte[]> DecryptAsync(string secret, byte[] payload, CancellationToken cancellationToken)
+    public async Task<byte[]> DecryptAsync(Client client, string secret, byte[] payload, CancellationToken cancellationToken)
     {
         var lastFragment = (payload.Length - HeaderBytes) % (FragmentBytes + TagBytes);
         if (payload.Length < HeaderBytes + TagBytes || lastFragment is > 0 and < TagBytes || payload[SaltBytes] > Pbkdf2AesGcm)
@@ -58,7 +57,7 @@ internal sealed class PayloadCipher : IDisposable
             throw AdminErrors.Invalid("The request body is not an encrypted MinIO admin payload.");
         }
 
-        var key = await DeriveAsync(secret, payload, cancellationToken);
+        var key = await DeriveAsync(client, secret, payload, cancellationToken);
         try
         {
             if (payload[SaltBytes] == Argon2ChaCha20)
@@ -77,8 +76,6 @@ internal sealed class PayloadCipher : IDisposable
             throw AdminErrors.Invalid("The request body was not encrypted with the caller's secret key, or is corrupt.", e);
         }
     }
-
-    public void Dispose() => _derivation.Dispose();
 
     private static byte[] Encrypt(byte[] key, byte[] header, byte[] plaintext)
     {
@@ -130,7 +127,10 @@ internal sealed class PayloadCipher : IDisposable
         return nonce;
     }
 
-    private async Task<byte[]> DeriveAsync(string secret, byte[] header, CancellationToken cancellationToken)
+    private Task<byte[]> DeriveAsync(Client client, string secret, byte[] payload, CancellationToken cancellationToken)
+        => _queue.RunAsync(client, isLarge: payload.Length > BufferedDocument.ExemptBytes, () => DeriveAsync(secret, payload), cancellationToken);
+
+    private static async Task<byte[]> DeriveAsync(string secret, byte[] header)
     {
         var (password, salt) = (Encoding.UTF8.GetBytes(secret), header[..SaltBytes]);
         if (header[SaltBytes] == Pbkdf2AesGcm)
@@ -138,28 +138,7 @@ internal sealed class PayloadCipher : IDisposable
             return Rfc2898DeriveBytes.Pbkdf2(password, salt, iterations: 8192, HashAlgorithmName.SHA256, KeyBytes);
         }
 
-        try
-        {
-            if (Interlocked.Increment(ref _waiting) > MaxWaiting)
-            {
-                throw new MinioAdminException(StatusCodes.Status503ServiceUnavailable, "SlowDown", "Too many admin requests are in progress. Try again.");
-            }
-
-            await _derivation.WaitAsync(cancellationToken);
-        }
-        finally
-        {
-            Interlocked.Decrement(ref _waiting);
-        }
-
-        try
-        {
-            using var argon2 = new Argon2id(password) { Salt = salt, Iterations = 1, MemorySize = 64 * 1024, DegreeOfParallelism = 4 };
-            return await argon2.GetBytesAsync(KeyBytes);
-        }
-        finally
-        {
-            _derivation.Release();
-        }
+        using var argon2 = new Argon2id(password) { Salt = salt, Iterations = 1, MemorySize = DerivationBytes >> 10, DegreeOfParallelism = 4 };
+        return await argon2.GetBytesAsync(KeyBytes);
     }
 }

@@ -49,7 +49,7 @@ internal sealed class ServiceAccountQueries(ServiceAccounts accounts, IdentityEd
             names = [""];
         }
 
-        foreach (var name in names)
+        foreach (var name in names.Distinct(StringComparer.OrdinalIgnoreCase))
         {
             owners.Add(await accounts.GetOwnerAsync(call, name, Action, IamAction, cancellationToken));
         }

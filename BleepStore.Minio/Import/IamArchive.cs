@@ -1,6 +1,6 @@
 using System.IO.Compression;
+using System.Text;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 
 namespace BleepStore.Minio.Import;
@@ -21,6 +21,8 @@ internal sealed record IamArchive(
     /// <summary>The maximum uncompressed size of the archive.</summary>
     public const int MaxBytes = 24 << 20;
 
+    private const int MaxFiles = 1000;
+
     // Importing without one of these files could drop a deny policy, or report every identity as deleted.
     private static readonly string[] RequiredFiles = ["policies", "users", "groups", "svcaccts", "user_mappings", "group_mappings"];
 
@@ -34,7 +36,15 @@ internal sealed record IamArchive(
     public static async Task<string> ReadZipAsync(string path, CancellationToken cancellationToken)
     {
         await using var zip = await ZipFile.OpenReadAsync(path, cancellationToken);
-        var combined = new JsonObject();
+        if (zip.Entries.Count > MaxFiles)
+        {
+            throw new InvalidDataException($"The archive has more than {MaxFiles} files.");
+        }
+
+        using var combined = new MemoryStream();
+        await using var writer = new Utf8JsonWriter(combined);
+        writer.WriteStartObject();
+        var size = new IamArchiveSize();
         var remaining = (long)MaxBytes;
         foreach (var name in RequiredFiles.Append("stsuser_mappings"))
         {
@@ -47,7 +57,7 @@ internal sealed record IamArchive(
             var file = entries is [var single] ? single : throw new InvalidDataException($"The archive must contain exactly one {name}.json.");
             if (file.Length < 0 || (remaining -= file.Length) < 0)
             {
-                throw new InvalidDataException($"The contents are larger than {MaxBytes >> 20} MiB.");
+                throw TooLarge();
             }
 
             var bytes = new byte[file.Length];
@@ -58,26 +68,56 @@ internal sealed record IamArchive(
                 throw new InvalidDataException($"The checksum of {file.Name} is wrong.");
             }
 
-            combined[name] = await ParseAsync(bytes, file.Name, cancellationToken) ?? new JsonObject();
+            Append(writer, name, bytes, size);
         }
 
-        return combined.ToJsonString();
+        writer.WriteEndObject();
+        await writer.FlushAsync(cancellationToken);
+        return combined.Length <= MaxBytes ? Encoding.UTF8.GetString(combined.GetBuffer(), 0, (int)combined.Length) : throw TooLarge();
     }
 
-    private static async Task<JsonNode?> ParseAsync(byte[] bytes, string name, CancellationToken cancellationToken)
+    private static InvalidDataException TooLarge() => new($"The contents are larger than {MaxBytes >> 20} MiB.");
+
+    private static void Append(Utf8JsonWriter writer, string name, byte[] bytes, IamArchiveSize size)
     {
         try
         {
-            // The reader removes a byte order mark and decodes UTF-16, in case the file was edited.
-            using var reader = new StreamReader(new MemoryStream(bytes));
-            return JsonNode.Parse(
-                await reader.ReadToEndAsync(cancellationToken), documentOptions: new JsonDocumentOptions { AllowDuplicateProperties = false });
+            var json = ToUtf8(bytes);
+            size.Add(json.Span, entryDepth: 1);
+            using var document = JsonDocument.Parse(json, new JsonDocumentOptions { AllowDuplicateProperties = false });
+            writer.WriteStartObject(name);
+            if (document.RootElement.ValueKind is not (JsonValueKind.Object or JsonValueKind.Null))
+            {
+                throw new InvalidDataException($"{name}.json must contain a JSON object.");
+            }
+
+            foreach (var entry in document.RootElement.ValueKind == JsonValueKind.Null ? [] : (IEnumerable<JsonProperty>)document.RootElement.EnumerateObject())
+            {
+                // Escaping can make an entry six times as long as it was in the file.
+                entry.WriteTo(writer);
+                writer.Flush();
+                if (writer.BytesCommitted > MaxBytes)
+                {
+                    throw TooLarge();
+                }
+            }
+
+            writer.WriteEndObject();
         }
         catch (JsonException e)
         {
-            throw new InvalidDataException($"{name} is not valid JSON.", e);
+            throw new InvalidDataException($"{name}.json is not valid JSON.", e);
         }
     }
+
+    // Removes a byte order mark and converts UTF-16, in case the file was edited.
+    private static ReadOnlyMemory<byte> ToUtf8(byte[] bytes) => bytes switch
+    {
+        [0xEF, 0xBB, 0xBF, ..] => bytes.AsMemory(3),
+        [0xFF, 0xFE, ..] => Encoding.Convert(Encoding.Unicode, Encoding.UTF8, bytes, 2, bytes.Length - 2),
+        [0xFE, 0xFF, ..] => Encoding.Convert(Encoding.BigEndianUnicode, Encoding.UTF8, bytes, 2, bytes.Length - 2),
+        _ => bytes,
+    };
 
     internal sealed record User(string? SecretKey = null, string? Status = null)
     {

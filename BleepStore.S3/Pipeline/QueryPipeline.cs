@@ -2,7 +2,9 @@ using System.Collections.Frozen;
 using System.Text;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.Buckets;
 using BleepStore.S3.Operations.QueryApi;
+using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Wire.Protocol;
@@ -18,13 +20,15 @@ internal sealed partial class QueryPipeline(
     S3RequestParser parser,
     VerifiedRequest.Verifier verifier,
     QueryAuthorizer authorizer,
+    RequestAdmission admission,
+    ListingLimiter listings,
     IEnumerable<IQueryActions> groups,
     IEnumerable<IRequestObserver> observers,
     AuditLog audit,
     TimeProvider time,
     ILogger<QueryPipeline> logger)
 {
-    private const int MaxFormBytes = 256 * 1024;
+    public const int MaxFormBytes = 256 * 1024;
 
     // Limit the number of parameters, because each lookup scans all of them. The limit is well above what any action needs.
     private const int MaxParameters = 1000;
@@ -85,7 +89,8 @@ internal sealed partial class QueryPipeline(
 
     private async ValueTask<QueryResponse> HandleAsync(HttpContext context, QueryExchange exchange, CancellationToken cancellationToken)
     {
-        var incoming = parser.Parse(context, exchange.RequestId);
+        var (incoming, document) = admission.OpenDocument(context, parser.Parse(context, exchange.RequestId), MaxFormBytes);
+        using var memory = document;
         var body = await ReadBodyAsync(incoming, cancellationToken);
         if (body.AsSpan().Count((byte)'&') >= MaxParameters)
         {
@@ -105,6 +110,8 @@ internal sealed partial class QueryPipeline(
         var (service, signer) = IsUnsigned(form["Action"]) ? (QueryService.Sts, null) : await VerifyAsync(incoming, body, cancellationToken);
         exchange.Service = service;
         exchange.Caller = signer?.Credential.Caller;
+        var caller = exchange.Caller ?? (Caller)Caller.Anonymous.Instance;
+        await document.AssignAsync(caller, cancellationToken);
         if (form["Action"] is not { Length: > 0 } name)
         {
             return QueryErrors.MissingAction;
@@ -117,9 +124,15 @@ internal sealed partial class QueryPipeline(
 
         exchange.Action = action;
         using var span = RequestTracing.Start(action.Name, exchange.RequestId, bucket: null);
-        var request = exchange.Request = new QueryRequest(form, exchange.Caller ?? (Caller)Caller.Anonymous.Instance, incoming);
+        var request = exchange.Request = new QueryRequest(form, caller, incoming);
         using var guard = signer is null ? null : AccessGuard.Enter(token => RecheckAsync(signer.Value, form, incoming, action, token));
-        return await authorizer.AuthorizeAsync(request, action, cancellationToken) ?? await action.Handler(request, cancellationToken);
+        return await authorizer.AuthorizeAsync(request, action, cancellationToken) ?? await ExecuteAsync(request, action, cancellationToken);
+    }
+
+    private async ValueTask<QueryResponse> ExecuteAsync(QueryRequest request, QueryAction action, CancellationToken cancellationToken)
+    {
+        using IDisposable? lease = action.IsListing ? await listings.AcquireAsync(new Tenant(request.AccountId), cancellationToken) : null;
+        return await action.Handler(request, cancellationToken);
     }
 
     private async ValueTask RecheckAsync(Signer signer, S3Query form, IncomingRequest incoming, QueryAction action, CancellationToken cancellationToken)
@@ -138,36 +151,46 @@ internal sealed partial class QueryPipeline(
 
     private static async ValueTask<byte[]> ReadBodyAsync(IncomingRequest incoming, CancellationToken cancellationToken)
     {
-        var bytes = new byte[4 * 1024];
-        var length = 0;
-        for (int count; (count = await incoming.Body.ReadAsync(bytes.AsMemory(length), cancellationToken)) > 0;)
+        if (!(incoming.ContentLength > MaxFormBytes))
         {
-            length += count;
-            if (length > MaxFormBytes)
+            using var bytes = new MemoryStream();
+            var buffer = new byte[4 * 1024];
+            while (bytes.Length <= MaxFormBytes)
             {
-                throw new QueryException(QueryErrors.MalformedInput.WithMessage($"The form is longer than {MaxFormBytes} bytes."));
-            }
+                var count = await incoming.Body.ReadAsync(buffer, cancellationToken);
+                if (count == 0)
+                {
+                    return bytes.ToArray();
+                }
 
-            // Grow the buffer as data arrives instead of trusting Content-Length.
-            Array.Resize(ref bytes, length == bytes.Length ? 2 * length : bytes.Length);
+                await bytes.WriteAsync(buffer.AsMemory(0, count), cancellationToken);
+            }
         }
 
-        return bytes[..length];
+        throw new QueryException(QueryErrors.MalformedInput.WithMessage($"The form is longer than {MaxFormBytes} bytes."));
     }
 
-    private static async ValueTask<long> WriteAsync(HttpContext context, QueryExchange exchange, QueryResponse result)
+    private async ValueTask<long> WriteAsync(HttpContext context, QueryExchange exchange, QueryResponse result)
     {
-        using var document = new S3XmlWriter();
-        QueryXml.Write(document, exchange.Service, exchange.Action, result, exchange.RequestId);
         var response = context.Response;
         response.StatusCode = result.Error?.Status ?? StatusCodes.Status200OK;
         response.Headers["x-amzn-RequestId"] = exchange.RequestId;
         response.Headers.CacheControl = "no-store";
         response.ContentType = "text/xml";
-        response.ContentLength = document.Length;
-        document.WriteTo(response.BodyWriter);
+        int length;
+        using (var document = new S3XmlWriter())
+        {
+            QueryXml.Write(document, exchange.Service, exchange.Action, result, exchange.RequestId);
+            response.ContentLength = length = document.Length;
+            document.WriteTo(response.BodyWriter);
+        }
+
+        // The result, from which the response was written, stays in memory until the response is sent.
+        exchange.Form = S3Query.Empty;
+        exchange.Request = null;
+        using var unsent = admission.HoldForClient(context, exchange.Caller, 3L * length);
         await response.BodyWriter.FlushAsync(context.RequestAborted);
-        return document.Length;
+        return length;
     }
 
     private void Audit(HttpContext context, QueryExchange exchange, QueryResponse? result)

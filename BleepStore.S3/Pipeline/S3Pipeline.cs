@@ -1,7 +1,4 @@
-using System.Diagnostics;
 using BleepStore.Metadata;
-using BleepStore.Metadata.Records;
-using BleepStore.S3.Authentication.Forms;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Content.Reading;
@@ -127,12 +124,18 @@ internal sealed partial class S3Pipeline(
 
             exchange.Definition = definition;
             exchange.Activity = definition is null ? null : RequestTracing.Start(definition.Name, exchange.RequestId, incoming.Bucket);
+            if (definition?.RequestBody.MaxDocumentBytes is { } maxBytes)
+            {
+                (incoming, exchange.Document) = admission.OpenDocument(exchange.Context, incoming, maxBytes);
+            }
+
             exchange.IsAuthenticating = true;
             var verified = await verifier.VerifyAsync(incoming, cancellationToken);
             exchange.IsAuthenticating = false;
             exchange.Incoming = verified.Incoming;
             exchange.Caller = verified.Caller;
             exchange.Verified = verified;
+            exchange.Document?.Caller = verified.Caller;
             if (definition is null || handler is null)
             {
                 var error = routingError ?? S3Errors.NotImplemented;
@@ -148,7 +151,8 @@ internal sealed partial class S3Pipeline(
             if (definition.TakesForm)
             {
                 exchange.IsAuthenticating = true;
-                verified = await verifier.VerifyFormAsync(verified, await PostForm.ReadAsync(verified.Incoming, cancellationToken), cancellationToken);
+                var form = await admission.ReadFormAsync(exchange.Context, verified.Incoming, cancellationToken);
+                verified = await verifier.VerifyFormAsync(verified, form, cancellationToken);
                 exchange.IsAuthenticating = false;
                 exchange.Incoming = verified.Incoming;
                 exchange.Caller = verified.Caller;
@@ -314,71 +318,5 @@ internal sealed partial class S3Pipeline(
 
         [LoggerMessage(1003, LogLevel.Error, "Request {RequestId}: {Operation} failed with {Code}")]
         public static partial void RequestFailed(ILogger logger, string requestId, string? operation, string code, Exception exception);
-    }
-}
-
-/// <summary>State collected while processing a request, used for response headers and observers.</summary>
-internal sealed class Exchange(HttpContext context, string requestId)
-{
-    public HttpContext Context { get; } = context;
-
-    public string RequestId { get; } = requestId;
-
-    public IncomingRequest? Incoming { get; set; }
-
-    public S3OperationDefinition? Definition { get; set; }
-
-    public Caller? Caller { get; set; }
-
-    /// <summary>True while credentials are being verified. It stays true if verification fails.</summary>
-    public bool IsAuthenticating { get; set; }
-
-    /// <summary>The request after authentication.</summary>
-    public VerifiedRequest? Verified { get; set; }
-
-    /// <summary>The target bucket, if it exists.</summary>
-    public BucketRecord? Bucket { get; set; }
-
-    /// <summary>The operation span, or null if tracing is disabled.</summary>
-    public Activity? Activity { get; set; }
-
-    /// <summary>The value of the <c>x-amz-bucket-region</c> response header.</summary>
-    public string? Region { get; set; }
-
-    /// <summary>The CORS response headers, if any.</summary>
-    public CorsResponse? CrossOrigin { get; set; }
-
-    /// <summary>Whether Requester Pays applies.</summary>
-    public bool IsRequesterCharged { get; set; }
-
-    public long BytesSent { get; set; }
-
-    /// <summary>
-    /// Keeps storage garbage collection from deleting the data that the request reads. Null until the request starts reading.
-    /// </summary>
-    public ReaderRegistry.Registration? Reader { get; set; }
-
-    /// <summary>The tenant for rate limits and the memory budget. Valid once the caller and the bucket are known.</summary>
-    public Tenant Tenant => Tenant.Of(Caller, Bucket);
-
-    /// <summary>The memory reserved for the request, or null if the request needs no reservation.</summary>
-    public MemoryBudget.Reservation? Memory { get; set; }
-
-    /// <summary>
-    /// A wrapper that detects a slowly arriving request body. If it is set, the handler reads it instead of the raw body. It is set only if
-    /// the request has reserved <see cref="Memory"/> for its body.
-    /// </summary>
-    public SlowBodyGuard? GuardedBody { get; set; }
-
-    /// <summary>Rechecks the request before each change. It outlasts the handler, because a copy or a completion continues during the response.</summary>
-    public AccessGuard? Guard { get; set; }
-
-    /// <summary>Releases everything that the request holds.</summary>
-    public void Release()
-    {
-        Guard?.Dispose();
-        Reader?.Dispose();
-        GuardedBody?.Dispose();
-        Memory?.Dispose();
     }
 }

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Xml;
 using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.S3.Wire.Xml;
@@ -8,7 +9,7 @@ using BleepStore.S3.Wire.Xml;
 namespace BleepStore.S3.Pipeline;
 
 /// <summary>Writes all S3 responses: common headers, XML documents, errors and object data.</summary>
-internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionReporter corruption, ILogger<S3ResponseWriter> logger)
+internal sealed partial class S3ResponseWriter(RequestAdmission admission, TimeProvider time, CorruptionReporter corruption, ILogger<S3ResponseWriter> logger)
 {
     private const int FirstBytes = 64 * 1024;
 
@@ -100,7 +101,7 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionRepo
         }
     }
 
-    private static async Task WriteXmlAsync(HttpContext context, Exchange exchange, S3Response response)
+    private async Task WriteXmlAsync(HttpContext context, Exchange exchange, S3Response response)
     {
         using (var document = DocumentOf(response, exchange))
         {
@@ -121,7 +122,10 @@ internal sealed partial class S3ResponseWriter(TimeProvider time, CorruptionRepo
             document.WriteTo(context.Response.BodyWriter);
         }
 
-        // The document's pooled buffers are released before the flush so that a slow client does not hold them.
+        // The document's pooled buffers are released before the flush so that a slow client does not hold them. The same goes for the
+        // memory that was reserved to parse the request.
+        exchange.Document?.Dispose();
+        using var unsent = admission.HoldForClient(context, exchange.Caller, exchange.BytesSent);
         await context.Response.BodyWriter.FlushAsync(context.RequestAborted);
     }
 

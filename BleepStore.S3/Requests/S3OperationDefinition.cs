@@ -23,7 +23,7 @@ internal enum S3BodyKind
     Json,
 }
 
-/// <summary>Describes a body for the OpenAPI document.</summary>
+/// <summary>Describes a body for the OpenAPI document and the memory budget.</summary>
 /// <param name="Kind">None, raw bytes, XML, JSON or a form.</param>
 /// <param name="Root">The name of the root element of an XML body. Empty for other kinds.</param>
 internal sealed record S3Body(S3BodyKind Kind, string Root = "")
@@ -33,9 +33,12 @@ internal sealed record S3Body(S3BodyKind Kind, string Root = "")
 
     public static readonly S3Body Form = new(S3BodyKind.Form);
 
-    public static readonly S3Body Json = new(S3BodyKind.Json);
+    public static readonly S3Body Json = new(S3BodyKind.Json) { MaxDocumentBytes = S3Limits.MaxXmlBytes };
 
-    public static S3Body Xml(string root) => new(S3BodyKind.Xml, root);
+    /// <summary>The limit on a request body that is parsed as a whole. Null for object data, which is streamed.</summary>
+    public long? MaxDocumentBytes { get; init; }
+
+    public static S3Body Xml(string root, long maxBytes = S3Limits.MaxXmlBytes) => new(S3BodyKind.Xml, root) { MaxDocumentBytes = maxBytes };
 }
 
 /// <summary>

@@ -11,6 +11,15 @@ namespace BleepStore.S3.Requests;
 /// <param name="AccountId">The caller's account or, for an anonymous request, the bucket's owner. Empty if there is neither.</param>
 internal readonly record struct Tenant(string AccountId, bool IsAnonymous = false)
 {
+    /// <summary>All requests whose signature cannot be verified until their body has arrived.</summary>
+    public static Tenant Unverified => new("");
+
+    /// <summary>
+    /// True for the separate share of memory in which the tenant's documents are parsed. A document can come from a user who turns out to
+    /// have no permissions, so it must not take memory from the account's transfers.
+    /// </summary>
+    public bool IsForDocuments { get; init; }
+
     public static Tenant Of(Caller? caller, BucketRecord? bucket)
         => caller is Caller.Account account ? new Tenant(account.AccountId) : new Tenant(bucket?.OwnerId ?? "", IsAnonymous: true);
 }

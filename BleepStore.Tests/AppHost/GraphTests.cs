@@ -1,3 +1,5 @@
+using BleepStore.Tests.Support;
+
 namespace BleepStore.Tests.AppHost;
 
 /// <summary>Runs the default profile under Aspire.</summary>

@@ -13,6 +13,7 @@ using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.Tests.Cluster.Log;
 using BleepStore.Tests.Metadata.Servers;
+using BleepStore.Tests.Support;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Metadata;

@@ -1,5 +1,7 @@
 using System.Text;
 using BleepStore.Minio.Admin;
+using BleepStore.S3.Pipeline.Admission;
+using BleepStore.S3.Requests;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Servers;
 
@@ -9,6 +11,8 @@ namespace BleepStore.Tests.Minio;
 public sealed class AdminAuthorizationTests(AdminAuthorizationTests.Fixture fixture) : IClassFixture<AdminAuthorizationTests.Fixture>
 {
     private const string Prefix = "/minio/admin/v3/";
+
+    private static readonly Client Anyone = new(new Tenant("account"), "user");
 
     [Theory]
     [InlineData("", "GET", "groups", 403)]
@@ -61,9 +65,9 @@ public sealed class AdminAuthorizationTests(AdminAuthorizationTests.Fixture fixt
     [InlineData("tenant", "add-user?accessKey=ann", """{"secretKey":"replacement"}""", 409)]
     public async Task Credentials_cannot_be_created_for_a_more_powerful_identity(string accessKey, string call, string body, int status)
     {
-        using var cipher = new PayloadCipher();
+        var cipher = new PayloadCipher();
         var client = fixture.Client(accessKey);
-        var encrypt = await cipher.CreateEncryptorAsync(client.SecretKey, TestContext.Current.CancellationToken);
+        var encrypt = await cipher.CreateEncryptorAsync(Anyone, client.SecretKey, TestContext.Current.CancellationToken);
 
         (await client.SendAsync("PUT", Prefix + call, encrypt(Encoding.UTF8.GetBytes(body)))).Status.ShouldBe(status);
     }
@@ -89,11 +93,11 @@ public sealed class AdminAuthorizationTests(AdminAuthorizationTests.Fixture fixt
     [Fact]
     public async Task A_truncated_payload_is_rejected()
     {
-        using var cipher = new PayloadCipher();
-        var payload = (await cipher.CreateEncryptorAsync("secret", TestContext.Current.CancellationToken))(new byte[16 * 1024 + 1]);
+        var cipher = new PayloadCipher();
+        var payload = (await cipher.CreateEncryptorAsync(Anyone, "secret", TestContext.Current.CancellationToken))(new byte[16 * 1024 + 1]);
 
-        await Should.ThrowAsync<MinioAdminException>(() => cipher.DecryptAsync("secret", payload[..^17], TestContext.Current.CancellationToken));
-        await Should.ThrowAsync<MinioAdminException>(() => cipher.DecryptAsync("secret", payload[..^5], TestContext.Current.CancellationToken));
+        await Should.ThrowAsync<MinioAdminException>(() => cipher.DecryptAsync(Anyone, "secret", payload[..^17], TestContext.Current.CancellationToken));
+        await Should.ThrowAsync<MinioAdminException>(() => cipher.DecryptAsync(Anyone, "secret", payload[..^5], TestContext.Current.CancellationToken));
     }
 
     /// <summary>A server with an administrator, ordinary users, their service accounts and a second account.</summary>

@@ -1,4 +1,5 @@
 using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support;
 using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Minio;

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Identities.Oidc;
 using BleepStore.S3.Pipeline;
+using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Wire.Protocol;
 
@@ -12,11 +13,13 @@ namespace BleepStore.WebConsole.SignIn;
 /// Implements the server side of the console's OpenID Connect sign-in (the authorization code flow). The browser stores the <c>state</c>
 /// value, the nonce and the PKCE verifier, so each step can go to a different server.
 /// </summary>
-internal sealed class OidcSignIn(ConsoleSettings console, S3RequestParser parser, OidcClient provider, OidcRoles roles, AuditLog audit)
+internal sealed class OidcSignIn(
+    ConsoleSettings console, S3RequestParser parser, RequestAdmission admission, OidcClient provider, OidcRoles roles, AuditLog audit)
 {
+    public const int MaxFormBytes = 16 * 1024;
+
     private const string StartPath = ConsolePages.Path + "oidc/start";
     private const string TokenPath = ConsolePages.Path + "oidc/token";
-    private const int MaxFormBytes = 16 * 1024;
 
     /// <summary>Returns true if the request is for one of these endpoints.</summary>
     public bool CanHandle(HttpContext context)
@@ -80,7 +83,8 @@ internal sealed class OidcSignIn(ConsoleSettings console, S3RequestParser parser
     private async Task<JsonObject> FinishAsync(HttpContext context, ConsoleOidcOptions client, AuditRecord record)
     {
         var cancellationToken = context.RequestAborted;
-        var incoming = parser.Parse(context, record.RequestId);
+        var (incoming, document) = admission.OpenDocument(context, parser.Parse(context, record.RequestId), MaxFormBytes);
+        using var memory = document;
         var form = await ReadFormAsync(incoming, cancellationToken);
         var (code, verifier, nonce, redirectUri) = (Get(form, "code"), Get(form, "code_verifier"), Get(form, "nonce"), Get(form, "redirect_uri"));
 

@@ -10,7 +10,8 @@ namespace BleepStore.S3.Authentication.Forms;
 /// </summary>
 internal sealed class MultipartBody
 {
-    private const int WindowBytes = 64 * 1024;
+    public const int WindowBytes = 64 * 1024;
+
     private const int MaxHeaderBytes = 8 * 1024;
 
     // Limits the transport padding that RFC 2046 allows after a boundary.

@@ -11,6 +11,9 @@ namespace BleepStore.S3.Authentication.Forms;
 /// </summary>
 internal sealed class PostForm
 {
+    /// <summary>The most memory that <see cref="ReadAsync"/> holds while it waits for the client: the read window and the fields.</summary>
+    public const long BufferBytes = MultipartBody.WindowBytes + (4 * S3Limits.MaxFormBytes);
+
     private const string FileField = "file";
     private const string Variable = "${filename}";
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
@@ -62,6 +65,13 @@ internal sealed class PostForm
             {
                 ThrowIfTooLarge(body);
                 var name = GetFileName(head.FileName ?? "");
+
+                // Each use of the variable repeats the file name, so a small form could otherwise expand to tens of megabytes.
+                if (fields.Sum(field => (long)field.Value.AsSpan().Count(Variable)) * name.Length > S3Limits.MaxFormBytes)
+                {
+                    throw new S3Exception(S3Errors.MaxPostPreDataLengthExceededError);
+                }
+
                 return new PostForm(
                     [.. fields.Select(field => field with { Value = field.Value.Replace(Variable, name, StringComparison.Ordinal) })],
                     new FormFile(body),
@@ -69,6 +79,7 @@ internal sealed class PostForm
             }
 
             fields.Add(new FormField(head.Name, await ReadValueAsync(body, cancellationToken)));
+            ThrowIfTooLarge(body);
         }
 
         throw new S3Exception(S3Errors.Argument(FileField, "0", "POST requires exactly one file upload per request."));

@@ -21,7 +21,7 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
         Summary = "Deletes up to 1,000 objects or versions. Each deletion succeeds or fails independently.",
         Query = ["delete"],
         OptionalHeaders = [.. ObjectHeaders.Integrity, GovernanceBypass.Header, "x-amz-expected-bucket-owner"],
-        RequestBody = S3Body.Xml("Delete"),
+        RequestBody = S3Body.Xml("Delete", S3Limits.MaxDeleteXmlBytes),
         ResponseBody = S3Body.Xml("DeleteResult"),
         Event = EventTypes.ObjectsDeleted,
         Notification = "s3:ObjectRemoved",

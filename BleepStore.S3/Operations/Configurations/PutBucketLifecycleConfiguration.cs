@@ -15,7 +15,7 @@ internal sealed class PutBucketLifecycleConfiguration(BucketConfigurations confi
         Limitation = "transitions return 501",
         Query = ["lifecycle"],
         OptionalHeaders = ["x-amz-expected-bucket-owner", LifecycleConfiguration.MinimumSizeHeader, .. ObjectHeaders.Integrity],
-        RequestBody = S3Body.Xml("LifecycleConfiguration"),
+        RequestBody = S3Body.Xml("LifecycleConfiguration", S3Limits.MaxLifecycleXmlBytes),
         Errors =
         [
             S3Errors.InvalidArgument, S3Errors.InvalidRequest, S3Errors.InvalidTag, S3Errors.MalformedXML, S3Errors.MissingRequestBodyError,

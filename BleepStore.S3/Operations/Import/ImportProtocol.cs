@@ -112,7 +112,7 @@ internal static class ImportProtocol
         {
             Summary = "Runs one step of a bucket import.",
             Query = [$"{Parameter}={action}"],
-            RequestBody = S3Body.Bytes,
+            RequestBody = action is Settings or List ? S3Body.Json with { MaxDocumentBytes = MaxDocumentBytes } : S3Body.Bytes,
             Validate = request => request.Caller is Caller.Account { IsRoot: true }
                 ? null
                 : S3Errors.AccessDenied.WithMessage("An import requires the server's root credentials."),

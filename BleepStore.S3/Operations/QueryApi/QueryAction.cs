@@ -43,6 +43,9 @@ internal sealed record QueryAction(QueryService Service, string Name, QueryHandl
     /// <summary>False if the response has no result element.</summary>
     public bool HasResult { get; init; } = true;
 
+    /// <summary>True for the actions that wait their turn with the S3 listings.</summary>
+    public bool IsListing => Name.StartsWith("List", StringComparison.Ordinal);
+
     /// <summary>
     /// True if the action is recorded in the audit log. Read-only actions are not recorded. GetSessionToken and GetFederationToken do not
     /// count as read-only, because they issue credentials.

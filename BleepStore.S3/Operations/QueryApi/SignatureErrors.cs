@@ -12,6 +12,7 @@ internal static class SignatureErrors
         "SignatureDoesNotMatch" => QueryErrors.SignatureDoesNotMatch,
         "RequestTimeTooSkewed" => QueryErrors.RequestExpired,
         "AccessDenied" => QueryErrors.AccessDenied.WithMessage(error.Message),
+        "SlowDown" => QueryErrors.ServiceUnavailable.WithMessage(error.Message),
         "InvalidURI" => QueryErrors.MalformedInput,
         "IncompleteBody" => QueryErrors.MalformedInput.WithMessage(error.Message),
         _ => QueryErrors.IncompleteSignature.WithMessage(error.Message),

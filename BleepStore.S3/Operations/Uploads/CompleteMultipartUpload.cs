@@ -33,7 +33,7 @@ internal sealed class CompleteMultipartUpload(
             .. ChecksumAlgorithms.HeaderNames,
             .. EncryptionHeaders.CustomerKeyHeaders,
         ],
-        RequestBody = S3Body.Xml("CompleteMultipartUpload"),
+        RequestBody = S3Body.Xml("CompleteMultipartUpload", S3Limits.MaxCompleteXmlBytes),
         ResponseBody = S3Body.Xml("CompleteMultipartUploadResult"),
         Event = EventTypes.MultipartCompleted,
         Notification = "s3:ObjectCreated:CompleteMultipartUpload",

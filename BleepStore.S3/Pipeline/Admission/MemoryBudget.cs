@@ -19,8 +19,8 @@ internal sealed class MemoryBudget(long limitBytes, TimeProvider time)
     private readonly Lock _lock = new();
     private readonly Pool _running = new(limitBytes - (limitBytes / 4));
 
-    // A quarter of the budget is set aside for waiting requests, because Kestrel keeps buffering their bodies.
-    private readonly Pool _waiting = new(limitBytes / 4);
+    // An eighth of the budget is set aside for waiting requests, because Kestrel keeps buffering their bodies.
+    private readonly Pool _waiting = new(limitBytes / 8);
     private readonly LinkedList<Waiter> _queue = [];
 
     /// <summary>
@@ -31,8 +31,14 @@ internal sealed class MemoryBudget(long limitBytes, TimeProvider time)
 
     public long LimitBytes => limitBytes;
 
-    /// <summary>The memory reserved by running and waiting requests.</summary>
-    public long ReservedBytes => _running.TotalBytes + _waiting.TotalBytes;
+    /// <summary>The most memory that one request can reserve.</summary>
+    public long MaxReservationBytes => _running.CapacityBytes;
+
+    /// <summary>The eighth of the budget that holds partly received documents and unsent responses.</summary>
+    public ClientBuffers Clients { get; } = new(limitBytes / 8);
+
+    /// <summary>The memory that running and waiting requests hold.</summary>
+    public long ReservedBytes => _running.TotalBytes + _waiting.TotalBytes + Clients.TotalBytes;
 
     public int WaitingRequests => _queue.Count;
 
@@ -71,7 +77,7 @@ internal sealed class MemoryBudget(long limitBytes, TimeProvider time)
         lock (_lock)
         {
             var held = _running.BytesOf(tenant);
-            return _waiting.Tenants.Any(waiting => waiting == tenant || _running.BytesOf(waiting) < held);
+            return _queue.Any(waiter => waiter.Tenant == tenant || _running.BytesOf(waiter.Tenant) < held);
         }
     }
 
@@ -150,8 +156,6 @@ internal sealed class MemoryBudget(long limitBytes, TimeProvider time)
         public long CapacityBytes => capacityBytes;
 
         public long TotalBytes { get; private set; }
-
-        public IEnumerable<Tenant> Tenants => _held.Keys;
 
         public long BytesOf(Tenant tenant) => _held.GetValueOrDefault(tenant);
 

@@ -1,5 +1,3 @@
-using BleepStore.S3.Wire.Protocol;
-
 namespace BleepStore.S3.Pipeline.Admission;
 
 /// <summary>The memory that a request needs.</summary>
@@ -23,8 +21,8 @@ internal sealed record BufferSizes(long WriteBytes, long ReadBytes)
     /// </summary>
     public const long ExemptBytes = 64 << 10;
 
-    /// <summary>The maximum number of bytes that Kestrel reads ahead on an HTTP/1.1 connection.</summary>
-    public const int ReadAheadBytes = 256 << 10;
+    /// <summary>The largest value of <see cref="ReadAheadBytes"/>.</summary>
+    public const int MaxReadAheadBytes = 256 << 10;
 
     /// <summary>The maximum number of bytes that Kestrel reads ahead on an HTTP/2 stream.</summary>
     public const int StreamWindowBytes = 1 << 20;
@@ -33,13 +31,10 @@ internal sealed record BufferSizes(long WriteBytes, long ReadBytes)
     private const long EncryptionBytes = 192 << 10;
     private const long ResponseBytes = 192 << 10;
 
-    // The memory that an XML or JSON body needs, as a multiple of its size. The factor covers both the parsed document and the read buffer,
-    // which grows by doubling.
-    private const int DocumentCopies = 4;
-
     private const double SmallShare = 3.0 / 4;
     private const double DownloadShare = 5.0 / 8;
     private const double UploadShare = 1.0 / 2;
+    private const double DocumentShare = 1.0 / 3;
 
     /// <summary>The buffer sizes of the local backend with its default settings.</summary>
     public static BufferSizes Local { get; } = new(Storage.Local.BlobWriter.BufferSize, Storage.Local.BlobLayout.FrameSize);
@@ -50,7 +45,14 @@ internal sealed record BufferSizes(long WriteBytes, long ReadBytes)
     /// </summary>
     public long ShardReadBytes { get; init; }
 
-    public MemoryDemand ForUpload(long length, bool isHttp2) => ForBody(length, Math.Min(length, WriteBytes) + EncryptionBytes, isHttp2);
+    /// <summary>The maximum number of bytes that Kestrel reads ahead on an HTTP/1.1 connection.</summary>
+    public int ReadAheadBytes { get; init; } = MaxReadAheadBytes;
+
+    public MemoryDemand ForUpload(long length, bool isHttp2)
+    {
+        var readAhead = Math.Min(length, isHttp2 ? StreamWindowBytes : ReadAheadBytes);
+        return new(Math.Min(length, WriteBytes) + EncryptionBytes + readAhead, readAhead, length <= SmallBytes ? SmallShare : UploadShare);
+    }
 
     public MemoryDemand ForCopy(long length)
         => new(
@@ -61,12 +63,5 @@ internal sealed record BufferSizes(long WriteBytes, long ReadBytes)
     public MemoryDemand ForDownload(long length)
         => new(Math.Min(length, ResponseBytes) + ReadBytes + Math.Min(length, ShardReadBytes), ExemptBytes, length <= SmallBytes ? SmallShare : DownloadShare);
 
-    public static MemoryDemand ForDocument(long length, bool isHttp2)
-        => ForBody(length, DocumentCopies * Math.Min(length, S3Limits.MaxCompleteXmlBytes), isHttp2);
-
-    private static MemoryDemand ForBody(long length, long bufferBytes, bool isHttp2)
-    {
-        var readAhead = Math.Min(length, isHttp2 ? StreamWindowBytes : ReadAheadBytes);
-        return new(bufferBytes + readAhead, readAhead, length <= SmallBytes ? SmallShare : UploadShare);
-    }
+    public static MemoryDemand ForDocument(long parsedBytes, long waitingBytes) => new(parsedBytes, waitingBytes, DocumentShare);
 }

@@ -1,3 +1,5 @@
+using BleepStore.S3.Authentication.Forms;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
@@ -6,12 +8,12 @@ using Microsoft.AspNetCore.Http.Features;
 namespace BleepStore.S3.Pipeline.Admission;
 
 /// <summary>
-/// Applies the rate limits and the memory budget to S3 requests. Each memory reservation is stored in <see cref="Exchange.Memory"/>, and
+/// Applies the rate limits and the memory budget to requests. The reservation for a transfer is stored in <see cref="Exchange.Memory"/>, and
 /// <see cref="S3Pipeline"/> releases it when the request ends.
 /// </summary>
 internal sealed class RequestAdmission(MemoryBudget budget, BufferSizes buffers, ThrottleCounts counts, TimeProvider time, RateLimits? rates = null)
 {
-    private static readonly S3Error NoMemory = S3Errors.SlowDown.WithMessage(
+    public static readonly S3Error NoMemory = S3Errors.SlowDown.WithMessage(
         "Too many transfers are in progress. Retry later, or send fewer requests at once.");
 
     /// <summary>Returns SlowDown if the request exceeds a rate limit.</summary>
@@ -26,9 +28,54 @@ internal sealed class RequestAdmission(MemoryBudget budget, BufferSizes buffers,
         return S3Errors.SlowDown;
     }
 
+    /// <summary>Puts a body that is parsed as a whole under the memory budget. Nothing is received or reserved until the first read.</summary>
+    /// <returns>The request to use from now on, and its body, which the caller must dispose before it sends the response.</returns>
+    public (IncomingRequest Request, BufferedDocument Body) OpenDocument(HttpContext context, IncomingRequest incoming, long maxBytes)
+    {
+#pragma warning disable CA2000 // The caller disposes.
+        var body = new BufferedDocument(context, incoming.Body, maxBytes, budget, counts);
+#pragma warning restore CA2000
+        return (incoming with { Body = body }, body);
+    }
+
     /// <summary>
-    /// Reserves memory for an upload, a copy or a large XML or JSON body. Returns SlowDown if the memory is not available.
+    /// Counts a buffer that lives as long as the client chooses, such as an unsent response. If the buffer is evicted from
+    /// <see cref="ClientBuffers"/>, the request is aborted. Returns null for a buffer that is too small to count.
     /// </summary>
+    /// <param name="caller">Null if the request is not authenticated.</param>
+    public IDisposable? HoldForClient(HttpContext context, Caller? caller, long bytes)
+    {
+        if (bytes <= BufferedDocument.ExemptBytes)
+        {
+            return null;
+        }
+
+        var hold = budget.Clients.Open(Client.Of(caller, context), () =>
+        {
+            counts.Add(ThrottleReason.Memory);
+            context.Abort();
+        });
+        hold.Grow(bytes);
+        return hold;
+    }
+
+    /// <summary>Reads the fields of a form upload, which contain its credentials, within the memory budget.</summary>
+    public async ValueTask<PostForm> ReadFormAsync(HttpContext context, IncomingRequest incoming, CancellationToken cancellationToken)
+    {
+        using var hold = HoldForClient(context, caller: null, PostForm.BufferBytes);
+        var connection = context.Features.Get<IClientWaitFeature>();
+        connection?.BeginWait();
+        try
+        {
+            return await PostForm.ReadAsync(incoming, cancellationToken);
+        }
+        finally
+        {
+            connection?.EndWait();
+        }
+    }
+
+    /// <summary>Reserves memory for an upload or a copy. Returns SlowDown if the memory is not available.</summary>
     public ValueTask<S3Error?> AdmitRequestAsync(
         Exchange exchange, S3OperationDefinition definition, AuthorizedRecords records, CancellationToken cancellationToken)
     {
@@ -37,18 +84,14 @@ internal sealed class RequestAdmission(MemoryBudget budget, BufferSizes buffers,
             return ReserveAsync(exchange, buffers.ForCopy(source.Size), body: null, cancellationToken);
         }
 
-        if (!definition.TakesBody
+        if (definition.RequestBody.Kind is not (S3BodyKind.Bytes or S3BodyKind.Form)
             || exchange.Incoming is not { } incoming
             || MaxLengthOf(exchange.Context, incoming) is not (> BufferSizes.ExemptBytes and var length))
         {
             return default;
         }
 
-        var isHttp2 = HttpProtocol.IsHttp2(exchange.Context.Request.Protocol);
-        var demand = definition.RequestBody.Kind is S3BodyKind.Bytes or S3BodyKind.Form
-            ? buffers.ForUpload(length, isHttp2)
-            : BufferSizes.ForDocument(length, isHttp2);
-        return ReserveAsync(exchange, demand, incoming.Body, cancellationToken);
+        return ReserveAsync(exchange, buffers.ForUpload(length, HttpProtocol.IsHttp2(exchange.Context.Request.Protocol)), incoming.Body, cancellationToken);
     }
 
     /// <summary>

@@ -75,7 +75,7 @@ internal sealed class RequestBody : IDisposable
 
             length += count;
             if (length == bytes.Length && length != _declaredLength)
-                Array.Resize(ref bytes, checked(bytes.Length * 2));
+                Array.Resize(ref bytes, (int)Math.Min(2L * bytes.Length, _declaredLength ?? Array.MaxLength));
         }
 
         Array.Resize(ref bytes, length);

@@ -148,13 +148,19 @@ internal sealed record XmlNode(string Name, string Text, ImmutableArray<XmlNode>
 
     /// <summary>
     /// Rejects overlong XML tags before parsing. XmlReader keeps all of a tag's attributes in memory, and needs about 100 bytes for each
-    /// attribute.
+    /// attribute. Also rejects a document with too many elements, each of which becomes an object.
     /// </summary>
     private static void RejectLongTags(ReadOnlySpan<char> text)
     {
+        var elements = 0;
         while (text.IndexOf('<') is var start and >= 0)
         {
             text = text[start..];
+            if (text is not ['<', '/' or '!' or '?', ..] && ++elements > S3Limits.MaxXmlElements)
+            {
+                throw new S3Exception(S3Errors.MalformedXML.WithMessage($"The document has more than {S3Limits.MaxXmlElements} elements."));
+            }
+
             var end = text switch
             {
                 ['<', '!', '-', '-', ..] => text.IndexOf("-->"),

@@ -1,3 +1,4 @@
+using BleepStore.Tests.Support;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Cluster.Faults;

@@ -6,6 +6,7 @@ using System.Text.Json;
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Startup;
 using BleepStore.Tests.Faults.Crash;
+using BleepStore.Tests.Support;
 using BleepStore.Tests.Support.Processes;
 using BleepStore.Tests.Support.Repository;
 

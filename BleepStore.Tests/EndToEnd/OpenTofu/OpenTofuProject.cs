@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using BleepStore.Tests.Support;
 using BleepStore.Tests.Support.Processes;
 using BleepStore.Tests.Support.Servers;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using BleepStore.Tests.Support;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Events.Brokers;

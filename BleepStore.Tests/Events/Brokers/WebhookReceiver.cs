@@ -1,4 +1,5 @@
 using System.Globalization;
+using BleepStore.Tests.Support;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Events.Brokers;

@@ -89,7 +89,7 @@ public sealed class BackpressureTests : IAsyncLifetime
             "download" => _bucket.GetAsync("source"),
             "copy" => _bucket.CopyAsync("source", "target"),
             "upload" => _bucket.PutAsync("target", SmallBody),
-            _ => _bucket.SendAsync("POST", null, "delete", SmallBody),
+            _ => _bucket.SendAsync("PUT", null, "policy", SmallBody[..20_000]),
         };
         await TestTimeout.UntilAsync(() => _budget.WaitingRequests == 1);
         (await _bucket.PutAsync("tiny", "needs no reservation")).Status.ShouldBe(200);

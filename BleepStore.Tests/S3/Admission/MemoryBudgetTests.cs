@@ -8,8 +8,8 @@ public sealed class MemoryBudgetTests
 {
     private static readonly Tenant Alice = new("alice");
     private static readonly Tenant Bob = new("bob");
-    private static readonly MemoryDemand Large = new(300, 100, Share: 0.5);
-    private static readonly MemoryDemand Small = new(50, 50, Share: 0.75);
+    private static readonly MemoryDemand Large = new(300, 50, Share: 0.5);
+    private static readonly MemoryDemand Small = new(50, 25, Share: 0.75);
 
     private readonly FakeTimeProvider _time = new();
     private readonly MemoryBudget _budget;

@@ -3,6 +3,7 @@ using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Operations;
 using BleepStore.S3.Pipeline;
+using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
 using BleepStore.Tests.Support.Http;
@@ -124,7 +125,8 @@ public sealed class LateAnswerTests
             services.AddSingleton<IObjectStorage>(storage = new GatedStorage(inner));
             services.AddSingleton(new InlineLimit(0));
             var damage = new CorruptionReporter(new CorruptionCounters(), NullLogger<CorruptionReporter>.Instance);
-            services.AddSingleton(new S3ResponseWriter(TimeProvider.System, damage, NullLogger<S3ResponseWriter>.Instance)
+            services.AddSingleton(provider => new S3ResponseWriter(
+                provider.GetRequiredService<RequestAdmission>(), TimeProvider.System, damage, NullLogger<S3ResponseWriter>.Instance)
             {
                 KeepAliveInterval = interval ?? TimeSpan.FromMilliseconds(5),
             });
