@@ -9,14 +9,21 @@ namespace BleepStore.Minio;
 /// </summary>
 internal sealed class MinioLifecycleParser : IConfigurationParser<LifecycleConfiguration>
 {
-    public LifecycleConfiguration Parse(ReadOnlyMemory<byte> body)
+    private static readonly string[] Conditions = ["Prefix", "Tag", "ObjectSizeGreaterThan", "ObjectSizeLessThan"];
+
+    public LifecycleConfiguration Parse(ReadOnlyMemory<byte> body) => Parse(XmlNode.Parse(body));
+
+    /// <summary>Parses a root element.</summary>
+    /// <exception cref="S3.Wire.Protocol.S3Exception">The document is invalid.</exception>
+    public static LifecycleConfiguration Parse(XmlNode root)
     {
-        var root = XmlNode.Parse(body);
         if (root.Name is not ("LifecycleConfiguration" or "BucketLifecycleConfiguration"))
         {
-            throw XmlValues.Malformed();
+            throw root.Malformed("is the wrong root element; expected LifecycleConfiguration");
         }
 
+        // ExpiryUpdatedAt records when MinIO last changed the rules. It is not a setting.
+        _ = root.ChildText("ExpiryUpdatedAt");
         var rules = Without(root, "ExpiryUpdatedAt").Allow("Rule").Children;
 
         // AWS does not allow a mix of rule styles: either every rule has a Prefix, or every rule has a Filter.
@@ -28,10 +35,11 @@ internal sealed class MinioLifecycleParser : IConfigurationParser<LifecycleConfi
     // Gives the rule exactly one Filter and no Prefix.
     private static XmlNode WithFilter(XmlNode rule)
     {
-        var conditions = rule.Child("Filter")?.Children ?? [];
+        var filter = rule.Child("Filter")?.Allow([.. Conditions, "And"]) ?? XmlNode.Container("Filter", []);
+        var conditions = filter.Children;
         if (conditions is [{ Name: "And", Children.Length: < 2 } and])
         {
-            conditions = and.Children;
+            conditions = and.Allow(Conditions).Children;
         }
 
         if (rule.Child("Prefix") is { Text.Length: > 0 } prefix)
@@ -39,7 +47,7 @@ internal sealed class MinioLifecycleParser : IConfigurationParser<LifecycleConfi
             conditions = conditions.IsEmpty ? [prefix] : throw XmlValues.Invalid("A rule cannot have both a Prefix and a Filter.");
         }
 
-        return rule with { Children = Without(Without(rule, "Prefix"), "Filter").Children.Add(new XmlNode("Filter", "", conditions, Type: null)) };
+        return rule with { Children = Without(Without(rule, "Prefix"), "Filter").Children.Add(filter with { Children = conditions }) };
     }
 
     private static XmlNode TranslateActions(XmlNode rule) => rule with

@@ -6,6 +6,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Rules.Notifications;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Api.Admin;
 
@@ -43,8 +44,7 @@ internal sealed class EventRoutes(EventDelivery delivery, LiveEvents live, Event
     /// <summary>Publishes a new creation event for each object modified since the given time.</summary>
     private async ValueTask<AdminResponse> ReplayAsync(AdminRequest request, CancellationToken cancellationToken)
     {
-        var since = DateTimeOffset.MinValue;
-        if (request.Query("since") is { } text && !DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out since))
+        if ((request.Query("since") is { } text ? Timestamp.Parse(text, TimestampSyntax.DateOrTime) : DateTimeOffset.MinValue) is not { } since)
         {
             return AdminResponse.BadRequest("since must be a time such as 2026-01-31T12:00:00Z.");
         }

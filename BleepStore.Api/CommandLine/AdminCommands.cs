@@ -198,7 +198,7 @@ internal sealed class AdminCommands(CommandBuilder cli)
     {
         try
         {
-            return path == "-" ? Console.In.ReadToEnd() : File.ReadAllText(path);
+            return path == "-" ? Console.In.ReadToEnd() : ConfigurationText.Read(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -82,6 +82,7 @@ internal static class ConfigurationLoader
         };
         options = options with { Deletion = DeletionOptions.Read(settings, options) };
         settings.RejectUnknown();
+        SkippedSettings.Reject(settings, environment);
         ConfigurationValidator.Check(options, settings);
         ImmutableArray<string> warnings =
             [.. UnknownVariables.Warnings(environment, settings.Known), .. folder.Warning is { } notice ? [notice] : Array.Empty<string>()];

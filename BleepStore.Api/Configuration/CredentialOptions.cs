@@ -120,11 +120,11 @@ internal sealed record UserOptions
         var text = settings.Read(key, "", SettingTypes.Text);
         try
         {
-            var document = text.TrimStart().StartsWith('{') ? text : File.ReadAllText(text);
+            var document = text.TrimStart().StartsWith('{') ? text : ConfigurationText.Read(text);
             _ = PolicyDocument.Parse(document.Trim(), PolicyKind.Identity);
             return document;
         }
-        catch (Exception e) when (e is PolicyException or IOException or UnauthorizedAccessException or ArgumentException)
+        catch (Exception e) when (e is PolicyException or IOException or UnauthorizedAccessException or ArgumentException or ConfigurationException)
         {
             var reason = e is PolicyException policy ? policy.Explanation
                 : text.StartsWith("arn:", StringComparison.Ordinal) ? "To attach a managed policy, run bleepstore user policy attach."

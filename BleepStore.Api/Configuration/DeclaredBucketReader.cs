@@ -11,7 +11,7 @@ namespace BleepStore.Api.Configuration;
 /// <summary>
 /// Reads and validates a <c>server.buckets</c> entry that has settings, not just a bucket name. Every error includes the bucket name.
 /// </summary>
-internal sealed class DeclaredBucketReader(SettingReader settings, string entry, string name)
+internal sealed class DeclaredBucketReader(SettingReader settings, string entry, string name, Compatibility compatibility)
 {
     public static readonly SettingType<string> Name = SettingTypes.TextWhere(
         BucketName.IsValid, "a bucket name: 3 to 63 lower-case letters, digits, hyphens and dots");
@@ -21,7 +21,7 @@ internal sealed class DeclaredBucketReader(SettingReader settings, string entry,
 
     private readonly Dictionary<string, string?> _documents = new(StringComparer.Ordinal);
 
-    public static ImmutableArray<DeclaredBucket> ReadAll(SettingReader settings)
+    public static ImmutableArray<DeclaredBucket> ReadAll(SettingReader settings, Compatibility compatibility)
     {
         var buckets = ImmutableArray.CreateBuilder<DeclaredBucket>();
         foreach (var entry in settings.Entries("server.buckets").Where(settings.IsSection))
@@ -43,7 +43,7 @@ internal sealed class DeclaredBucketReader(SettingReader settings, string entry,
                 settings.Reject(entry + ".name", "duplicates an earlier bucket.");
             }
 
-            buckets.Add(new DeclaredBucketReader(settings, entry, name).Read());
+            buckets.Add(new DeclaredBucketReader(settings, entry, name, compatibility).Read());
         }
 
         return buckets.DrainToImmutable();
@@ -67,7 +67,7 @@ internal sealed class DeclaredBucketReader(SettingReader settings, string entry,
 
         ReadDocument(BucketAccess.PolicyName, ValidatePolicy);
         ReadDocument(CorsConfiguration.Document.Name, RuleDocuments.ReadCors);
-        ReadDocument(LifecycleConfiguration.Document.Name, RuleDocuments.ReadLifecycle);
+        ReadDocument(LifecycleConfiguration.Document.Name, text => RuleDocuments.ReadLifecycle(text, compatibility));
         var publicRead = Read("public_read", null, SettingTypes.OptionalFlag);
         if (publicRead == true && !_documents.TryAdd(BucketAccess.PolicyName, DeclaredBucket.PublicReadPolicy(name)))
         {
@@ -118,15 +118,17 @@ internal sealed class DeclaredBucketReader(SettingReader settings, string entry,
             return;
         }
 
+        var isInline = text[0] is '{' or '[' or '<';
         try
         {
             _documents[setting] = text.Equals("none", StringComparison.OrdinalIgnoreCase)
                 ? null
-                : convert(text[0] is '{' or '[' or '<' ? text : ConfigurationText.Read(text).Trim());
+                : convert(isInline ? text : ConfigurationText.Read(text).Trim());
         }
         catch (Exception e) when (e is PolicyException or S3Exception or JsonException or FormatException or InvalidOperationException)
         {
-            Reject(setting, $"is invalid. {(e as PolicyException)?.Explanation ?? e.Message}");
+            var reason = e is S3Exception s3 ? RuleDocuments.Explain(s3.Error) : (e as PolicyException)?.Explanation ?? e.Message;
+            Reject(setting, isInline ? $"is invalid. {reason}" : $"is invalid. {text}: {reason}");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or ConfigurationException)
         {

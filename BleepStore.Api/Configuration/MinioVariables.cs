@@ -24,11 +24,15 @@ internal sealed class MinioVariables
         // As in MinIO, the file overrides the process's environment.
         if (Find(EnvironmentFile) is { } file)
         {
-            foreach (var line in ReadFile(EnvironmentFile, file.Value).Split('\n', StringSplitOptions.TrimEntries))
+            foreach (var (index, line) in ReadFile(EnvironmentFile, file.Value).Split('\n', StringSplitOptions.TrimEntries).Index())
             {
                 if (line.Split('=', 2, StringSplitOptions.TrimEntries) is [var name, var value])
                 {
                     Set(name.StartsWith("export ", StringComparison.Ordinal) ? name["export ".Length..].TrimStart() : name, Unquote(value));
+                }
+                else if (line is not ([] or ['#' or ';', ..]))
+                {
+                    throw new ConfigurationException(FormattableString.Invariant($"{file.Value}:{index + 1}: the line must be NAME=value or a comment."));
                 }
             }
         }

@@ -7,10 +7,11 @@ internal static class SecretFile
     public const string Suffix = "_file";
 
     /// <summary>
-    /// Returns the file's text or an error. Any byte order mark and trailing line breaks are removed from the text. If the file does not
+    /// Returns the file's text or an error. Any byte order mark and trailing whitespace are removed from the text. If the file does not
     /// exist, the error omits the path, because the user may have entered the secret itself instead of a path.
     /// </summary>
-    public static (string? Secret, string? Error) Read(string path)
+    /// <param name="key">The setting that names the file.</param>
+    public static (string? Secret, string? Error) Read(string key, string path)
     {
         if (!File.Exists(path))
         {
@@ -19,7 +20,9 @@ internal static class SecretFile
 
         try
         {
-            var secret = ConfigurationText.Read(path).TrimEnd('\r', '\n');
+            // Trailing spaces stay part of a cluster secret. Nodes that run release 0.1 keep them, and all nodes must derive the same keys.
+            var text = ConfigurationText.Read(path);
+            var secret = key is "cluster.secret_file" or "cluster.previous_secret_file" ? text.TrimEnd('\r', '\n') : text.TrimEnd();
             return secret.Length > 0 ? (secret, null) : (null, $"the file {path} is empty.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ConfigurationException)

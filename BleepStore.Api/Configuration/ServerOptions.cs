@@ -69,7 +69,13 @@ internal sealed record ServerOptions
 
     public bool IsTls => TlsCertificate is not null;
 
-    public static ServerOptions Read(SettingReader settings) => new()
+    public static ServerOptions Read(SettingReader settings)
+    {
+        var server = ReadValues(settings);
+        return server with { DeclaredBuckets = DeclaredBucketReader.ReadAll(settings, server.Compatibility) };
+    }
+
+    private static ServerOptions ReadValues(SettingReader settings) => new()
     {
         Host = settings.Read("server.host", "127.0.0.1", SettingTypes.Text),
         Port = settings.Read("server.port", 9000, SettingTypes.Port),
@@ -94,7 +100,6 @@ internal sealed record ServerOptions
         IsReadOnly = settings.Read("server.read_only", false, SettingTypes.Flag),
         DrainDelay = settings.Read("server.drain_delay", TimeSpan.Zero, SettingTypes.DurationOrSeconds),
         Buckets = settings.ReadList("server.buckets", DeclaredBucketReader.Name),
-        DeclaredBuckets = DeclaredBucketReader.ReadAll(settings),
     };
 
     private static bool IsRegion(string text)

@@ -18,6 +18,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     private readonly List<string> _ignoredSections = [];
     private readonly List<string> _errors = [];
     private readonly List<EffectiveSetting> _effective = [];
+    private ImmutableDictionary<string, string> _assumed = ImmutableDictionary<string, string>.Empty;
 
     /// <summary>The effective value of every key read so far.</summary>
     public ImmutableArray<EffectiveSetting> Effective => [.. _effective];
@@ -36,7 +37,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     public T Read<T>(string key, T fallback, SettingType<T> type, bool isSecret = false, bool allowsFile = false)
     {
         _known.Add(Pattern(key));
-        var text = isSecret || allowsFile ? FindValueOrFile(key) : configuration[PathOf(key)];
+        var text = _assumed.GetValueOrDefault(key) ?? (isSecret || allowsFile ? FindValueOrFile(key) : configuration[PathOf(key)]);
         if (text is null)
         {
             _effective.Add(new(key, type.Format(fallback), Origin: null, isSecret));
@@ -81,7 +82,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
 
     private string? ReadSecretFile(string fileKey, string path)
     {
-        var (secret, error) = SecretFile.Read(path);
+        var (secret, error) = SecretFile.Read(fileKey, path);
         if (error is not null)
         {
             Reject(fileKey, error, isSecret: true);
@@ -176,6 +177,9 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
         return configuration.GetSection(PathOf(key)).GetChildren().Select(child => $"{key}.{child.Key}");
     }
 
+    /// <summary>The colon-separated paths of all values that are set.</summary>
+    public IEnumerable<string> Paths => configuration.AsEnumerable().Where(pair => pair.Value is not null).Select(pair => pair.Key);
+
     /// <summary>Returns whether any key is set below the given one.</summary>
     public bool IsSection(string key) => configuration.GetSection(PathOf(key)).GetChildren().Any();
 
@@ -208,6 +212,23 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     /// <param name="reason">The explanation, printed after the key, value and source.</param>
     /// <param name="isSecret">True when the value must not be shown.</param>
     public void Reject(string key, string reason, bool isSecret = false) => AddError($"{Describe(key, isSecret)}: {reason}");
+
+    /// <summary>Records an error for every key in an ignored section that would be unknown if the section were in use.</summary>
+    /// <param name="read">Reads the section.</param>
+    /// <param name="assumed">The values that put the section in use.</param>
+    public void RejectUnknownIn(string section, Action<SettingReader> read, params (string Key, string Value)[] assumed)
+    {
+        if (!configuration.GetSection(PathOf(section)).Exists())
+        {
+            return;
+        }
+
+        var trial = new SettingReader(configuration) { _assumed = assumed.ToImmutableDictionary(pair => pair.Key, pair => pair.Value, StringComparer.Ordinal) };
+        read(trial);
+        trial._errors.Clear();
+        trial.RejectUnknown();
+        _errors.AddRange([.. trial._errors.Where(error => error.StartsWith(section + ".", StringComparison.Ordinal)).Except(_errors, StringComparer.Ordinal)]);
+    }
 
     /// <summary>Records an error for every key that is set but was never read.</summary>
     public void RejectUnknown()
@@ -273,12 +294,10 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
 
     private static string ListOf(string pattern) => pattern.Split(".*")[0];
 
-    private void AddError(string line) => _errors.Add(line.ReplaceLineEndings(" "));
+    /// <summary>Records an error that already names its key.</summary>
+    public void AddError(string line) => _errors.Add(line.ReplaceLineEndings(" "));
 
-    private IEnumerable<string> Leaves() => configuration.AsEnumerable()
-        .Where(pair => pair.Value is not null)
-        .Select(pair => pair.Key.Replace(':', '.').ToLowerInvariant())
-        .Order(StringComparer.Ordinal);
+    private IEnumerable<string> Leaves() => Paths.Select(path => path.Replace(':', '.').ToLowerInvariant()).Order(StringComparer.Ordinal);
 
     private string Describe(string key, bool isSecret)
     {
@@ -294,9 +313,11 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     }
 
     /// <summary>Returns the source of the effective value, or null for a default.</summary>
-    public string? OriginOf(string key)
+    public string? OriginOf(string key) => OriginOfPath(PathOf(_fromFile.Contains(key) ? key + SecretFile.Suffix : key));
+
+    /// <summary>Returns the source of the value at one of the <see cref="Paths"/>.</summary>
+    public string? OriginOfPath(string path)
     {
-        var path = PathOf(_fromFile.Contains(key) ? key + SecretFile.Suffix : key);
         foreach (var provider in configuration.Providers.Reverse())
         {
             if (provider.TryGet(path, out _))
@@ -310,7 +331,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
 
     private static string PathOf(string key) => key.Replace('.', ':');
 
-    // Replaces list indexes with wildcards: auth.users.0.id becomes auth.users.*.id.
-    private static string Pattern(string key)
+    /// <summary>Replaces list indexes with wildcards: <c>auth.users.0.id</c> becomes <c>auth.users.*.id</c>.</summary>
+    public static string Pattern(string key)
         => string.Join('.', key.Split('.').Select(part => part.All(char.IsAsciiDigit) ? "*" : part));
 }

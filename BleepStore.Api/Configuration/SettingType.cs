@@ -64,7 +64,7 @@ internal static class SettingTypes
             return index >= 0;
         },
         string.Join(" or ", words.Select(word => word.Word)),
-        value => Array.Find(words, word => word.Value.Equals(value)).Word);
+        value => Array.Find(words, word => word.Value.Equals(value)).Word ?? "");
 
     /// <summary>A string that satisfies a predicate.</summary>
     public static SettingType<string> TextWhere(Func<string, bool> accepts, string allowed) => new(

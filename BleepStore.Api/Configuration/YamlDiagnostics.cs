@@ -75,20 +75,15 @@ internal sealed class YamlDiagnostics(string text)
             ? (line, "a bracket is not closed; put a value in quotes if it begins with a bracket.")
             : (1, "found a stray colon, question mark or bracket; put a value in quotes if it contains any of these characters.");
 
+    /// <summary>Detects text that YAML reads as a tag or an anchor, and so leaves out of the value. Returns the reason, or null.</summary>
+    public static string? FindDroppedText(YamlNode node)
+        => !node.Tag.IsEmpty && node.Tag.Value is ['!', _, ..] ? "a value that begins with an exclamation mark is a tag in YAML; put it in quotes."
+            : !node.Anchor.IsEmpty && node is YamlScalarNode { Value: null or "" } ? "a value that begins with & is an anchor in YAML; put it in quotes."
+            : null;
+
     /// <summary>Detects a value that is valid YAML but probably a mistake. Returns null if the value looks correct.</summary>
     public (long Line, string Reason)? FindError(YamlScalarNode scalar)
     {
-        var tag = scalar.Tag.IsEmpty ? "" : scalar.Tag.Value;
-        if (tag.Length > 1 && tag[0] == '!')
-        {
-            return (scalar.Start.Line, "a value that begins with an exclamation mark is a tag in YAML; put it in quotes.");
-        }
-
-        if (!scalar.Anchor.IsEmpty && string.IsNullOrEmpty(scalar.Value))
-        {
-            return (scalar.Start.Line, "a value that begins with & is an anchor in YAML; put it in quotes.");
-        }
-
         if (scalar.Style != ScalarStyle.Plain)
         {
             return null;

@@ -30,10 +30,14 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
                 _text = new YamlDiagnostics(ConfigurationText.Read(path));
                 var stream = new YamlStream();
                 stream.Load(new StringReader(_text.ForParser));
-                if (stream.Documents.Count > 0)
+                var roots = stream.Documents.Select(document => document.RootNode).Where(root => root is not YamlScalarNode empty || !IsNull(empty)).ToList();
+                if (roots is [_, var second, ..])
                 {
-                    Add("", stream.Documents[0].RootNode);
+                    throw new ConfigurationException(string.Create(
+                        CultureInfo.InvariantCulture, $"{path}:{second.Start.Line}: a second YAML document starts here; remove the --- line above it."));
                 }
+
+                roots.ForEach(root => Add("", root));
             }
             catch (Exception e) when (e is YamlException or InvalidOperationException or ArgumentException)
             {
@@ -56,11 +60,15 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
         {
             switch (node)
             {
+                case var _ when at.AsSpan().Count(':') > MaxDocumentDepth:
+                    throw TooDeep(at);
+                case var _ when YamlDiagnostics.FindDroppedText(node) is { } reason:
+                    AddError(at, node.Start.Line, reason);
+                    break;
                 case YamlMappingNode or YamlSequenceNode when BucketSettingOf(at) is "policy" or "cors" or "lifecycle":
                     // Store the whole document as one JSON string. It cannot be split into configuration keys, because its field names are
                     // case-sensitive and may contain colons.
-                    Data[at] = ToJson(at, node, depth: 0)?.ToJsonString();
-                    _lines[at] = node.Start.Line;
+                    AddValue(at, ToJson(at, node, depth: 0)?.ToJsonString(), node.Start.Line);
                     break;
                 case YamlMappingNode { Children.Count: 0 } or YamlSequenceNode { Children.Count: 0 } when at.Length > 0:
                     _lines[at] = node.Start.Line;
@@ -75,7 +83,7 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
                 case YamlSequenceNode list:
                     for (var i = 0; i < list.Children.Count; i++)
                     {
-                        Add(Join(at, i.ToString(CultureInfo.InvariantCulture)), list.Children[i]);
+                        AddEntry(Join(at, i.ToString(CultureInfo.InvariantCulture)), list.Children[i]);
                     }
 
                     break;
@@ -95,6 +103,16 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
             }
         }
 
+        private void AddEntry(string at, YamlNode node)
+        {
+            var before = Data.Count + _errors.Count;
+            Add(at, node);
+            if (Data.Count + _errors.Count == before)
+            {
+                AddError(at, node.Start.Line, "the list entry has no value; complete it or remove it.");
+            }
+        }
+
         private void AddScalar(string at, YamlScalarNode scalar)
         {
             if (at.Length == 0)
@@ -102,14 +120,19 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
                 throw new ConfigurationException($"{path}: the file must contain sections such as 'server:', not a single value.");
             }
 
-            if (!Data.TryAdd(at, Expand(at, scalar)))
+            AddValue(at, Expand(at, scalar), scalar.Start.Line);
+        }
+
+        private void AddValue(string at, string? value, long line)
+        {
+            if (!Data.TryAdd(at, value))
             {
                 throw new ConfigurationException(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{path}:{scalar.Start.Line}: {at.Replace(':', '.')} is given twice; it is already set on line {_lines[at]}."));
+                    $"{path}:{line}: {at.Replace(':', '.')} is given twice; it is already set on line {_lines[at]}."));
             }
 
-            _lines[at] = scalar.Start.Line;
+            _lines[at] = line;
         }
 
         private string Expand(string at, YamlScalarNode scalar)
@@ -130,7 +153,8 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
         // Every scalar becomes a string. Policies and S3's XML documents accept numbers and booleans in string form.
         private JsonNode? ToJson(string at, YamlNode node, int depth) => node switch
         {
-            _ when depth > MaxDocumentDepth => throw new ConfigurationException($"{path}: {at.Replace(':', '.')} is nested too deeply or refers to itself."),
+            _ when depth > MaxDocumentDepth => throw TooDeep(at),
+            _ when YamlDiagnostics.FindDroppedText(node) is { } reason => throw new ConfigurationException(Describe(at, node.Start.Line, reason)),
             YamlMappingNode map => new JsonObject(
                 map.Children.Select(entry => KeyValuePair.Create(YamlDiagnostics.Restore(entry.Key.ToString()), ToJson(at, entry.Value, depth + 1)))),
             YamlSequenceNode list => new JsonArray([.. list.Children.Select(item => ToJson(at, item, depth + 1))]),
@@ -138,9 +162,12 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
             _ => null,
         };
 
-        private void AddError(string at, long line, string reason)
-            => _errors.Add(
-                string.Create(CultureInfo.InvariantCulture, $"{at.Replace(':', '.')} ({_name}:{line}): {reason.ReplaceLineEndings(" ")}").TrimStart());
+        private ConfigurationException TooDeep(string at) => new($"{path}: {at.Replace(':', '.')} is nested too deeply or refers to itself.");
+
+        private void AddError(string at, long line, string reason) => _errors.Add(Describe(at, line, reason));
+
+        private string Describe(string at, long line, string reason)
+            => string.Create(CultureInfo.InvariantCulture, $"{at.Replace(':', '.')} ({_name}:{line}): {reason.ReplaceLineEndings(" ")}").TrimStart();
 
         // Environment variables are not expanded in policies, because IAM policy variables such as ${aws:username} use the same syntax.
         private static bool IsPolicy(string at)

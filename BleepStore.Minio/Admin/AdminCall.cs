@@ -114,7 +114,7 @@ internal sealed class AdminCall(VerifiedRequest request, Signer signer, PayloadC
 }
 
 /// <summary>Source-generated JSON metadata for request bodies.</summary>
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web, GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web, GenerationMode = JsonSourceGenerationMode.Metadata, Converters = [typeof(TimestampConverter)])]
 [JsonSerializable(typeof(QuotaOperations.NewQuota))]
 [JsonSerializable(typeof(UserOperations.NewUser))]
 [JsonSerializable(typeof(GroupOperations.MemberChange))]

@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Minio.Import;
 
@@ -145,6 +146,6 @@ internal sealed record IamArchive(
 }
 
 /// <summary>Source-generated JSON metadata for <see cref="IamArchive"/>.</summary>
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web, GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web, GenerationMode = JsonSourceGenerationMode.Metadata, Converters = [typeof(TimestampConverter)])]
 [JsonSerializable(typeof(IamArchive))]
 internal sealed partial class IamArchiveJson : JsonSerializerContext;

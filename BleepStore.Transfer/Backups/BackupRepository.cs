@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using System.IO.Compression;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups;
@@ -83,9 +83,9 @@ internal sealed class BackupRepository(IBackupTarget target)
     /// </summary>
     public static string? FindSnapshot(ImmutableArray<string> names, string? selector)
     {
-        var isTime = DateTimeOffset.TryParse(selector, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time);
+        var time = Timestamp.Parse(selector, TimestampSyntax.DateOrTime);
         return names.LastOrDefault(name => name.StartsWith(selector ?? "", StringComparison.OrdinalIgnoreCase))
-            ?? names.LastOrDefault(name => isTime && BackupLayout.TimeOf(name) <= time);
+            ?? names.LastOrDefault(name => BackupLayout.TimeOf(name) <= time);
     }
 
     /// <summary>Reads the intact manifests, newest first.</summary>

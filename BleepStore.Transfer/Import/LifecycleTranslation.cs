@@ -40,7 +40,7 @@ internal static class LifecycleTranslation
             RemoveUnsupported(rule, id, isMinioMode, lose);
             NormalizeNoncurrentDays(rule, id, isMinioMode, translate);
             var markers = SplitMarkerExpiration(rule, id, translate);
-            rule.Elements().Where(element => IsAction(element) && !element.HasElements).Remove();
+            rule.Elements().Where(element => IsAction(element) && !element.HasElements && !HasOwnContent(element)).Remove();
             foreach (var candidate in new[] { rule, markers }.OfType<XElement>().Where(candidate => candidate.Elements().Any(IsAction)))
             {
                 try
@@ -95,6 +95,12 @@ internal static class LifecycleTranslation
     private static void NormalizeFilter(XElement rule)
     {
         var (filter, prefix) = (rule.Element("Filter"), rule.Element("Prefix"));
+        if (filter is not null && filter.DescendantsAndSelf().Any(element => element.Name.LocalName is "Filter" or "And" && HasOwnContent(element)))
+        {
+            // Rebuilding this filter would widen it. Leave it for validation to reject.
+            return;
+        }
+
         var all = (filter?.Elements() ?? [])
             .SelectMany(element => element.Name == "And" ? element.Elements() : [element])
             .Concat(rule.Elements("Prefix"))
@@ -104,6 +110,10 @@ internal static class LifecycleTranslation
         prefix?.Remove();
         rule.Add(conditions.Count > 1 ? new XElement("Filter", new XElement("And", conditions)) : new XElement("Filter", conditions));
     }
+
+    private static bool HasOwnContent(XElement element)
+        => element.Nodes().OfType<XText>().Any(text => !string.IsNullOrWhiteSpace(text.Value))
+            || element.Attributes().Any(attribute => !attribute.IsNamespaceDeclaration);
 
     // AWS does not allow ExpiredObjectDeleteMarker together with Days or Date, so move it to a separate rule.
     private static XElement? SplitMarkerExpiration(XElement rule, string id, Action<string> translate)

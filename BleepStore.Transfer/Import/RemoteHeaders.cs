@@ -78,10 +78,8 @@ internal sealed class RemoteHeaders
         var hold = this["x-amz-object-lock-legal-hold"]?.ToUpperInvariant() switch { null => LegalHold.Unset, "OFF" => LegalHold.Off, _ => LegalHold.On };
         var until = mode == RetentionMode.None
             ? default
-            : DateTimeOffset.Parse(
-                this["x-amz-object-lock-retain-until-date"] ?? "",
-                CultureInfo.InvariantCulture,
-                DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal);
+            : Timestamp.Parse(this["x-amz-object-lock-retain-until-date"])
+                ?? throw new FormatException($"x-amz-object-lock-retain-until-date must be {Timestamp.Description}.");
         return new ObjectLock(mode, until, hold);
     }
 

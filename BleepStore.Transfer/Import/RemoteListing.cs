@@ -3,6 +3,7 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using System.Xml.Linq;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Transfer.Import;
 
@@ -53,8 +54,7 @@ internal sealed class RemoteListing(S3Endpoint endpoint, ImportRetries retries, 
             element.Name == "DeleteMarker",
             long.Parse(element.Text("Size") ?? "0", CultureInfo.InvariantCulture),
             element.Text("ETag")?.Trim('"') ?? "",
-            DateTimeOffset.Parse(
-                element.Text("LastModified") ?? "", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal),
+            Timestamp.Parse(element.Text("LastModified")) ?? throw new FormatException($"LastModified must be {Timestamp.Description}."),
             element.Text("IsLatest") != "false")).ToList();
         var last = versions.LastOrDefault();
         (string?, string?)? next = page.Text("IsTruncated") != "true" ? null

@@ -6,6 +6,7 @@ using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Transfer.Migration;
 
@@ -69,7 +70,7 @@ internal sealed class ExportFile
 
     private static JsonSerializerOptions CreateRecordOptions()
     {
-        var options = new JsonSerializerOptions(RecordJsonContext.Default.Options) { Converters = { new ExportTimeConverter() } };
+        var options = new JsonSerializerOptions(RecordJsonContext.Default.Options) { Converters = { new TimestampConverter() } };
 
         // Only read-only options cache their type information.
         options.MakeReadOnly();
@@ -132,7 +133,7 @@ internal sealed class ExportFile
         if (Text(header, "store_id") is { Length: > 0 } id)
         {
             StoreId = id.Length == 32 && id.All(char.IsAsciiHexDigitLower) ? id : throw new InvalidDataException("store_id must be 32 lowercase hex digits.");
-            ExportedAt = ExportTimeConverter.Parse(Text(header, "exported_at"));
+            ExportedAt = TimestampConverter.Parse(Text(header, "exported_at"));
         }
     }
 
@@ -167,7 +168,9 @@ internal sealed class ExportFile
             Name = Text(entry, "name") is { Length: > 0 } name ? name : throw new InvalidDataException("The bucket has no name."),
             Region = Text(entry, "region") is { Length: > 0 } region ? region : "us-east-1",
             OwnerId = owner,
-            CreatedAt = entry.TryGetProperty("created_at", out var at) && at.TryGetDateTimeOffset(out var created) ? created.ToUniversalTime() : default,
+            CreatedAt = entry.TryGetProperty("created_at", out var at) && Timestamp.Parse(at.ToString(), TimestampSyntax.DateOrTime) is { } created
+                ? created
+                : default,
             Acl = new AccessControlList(owner, [new AclGrant(GranteeKind.CanonicalUser, owner, AclPermission.FullControl)]),
         }));
     }

@@ -71,7 +71,7 @@ internal static class FormRequest
 
     // The form field holds tags as XML, while the header uses query string syntax.
     private static string ToTaggingHeader(string document)
-        => string.Join('&', Tags.FromForm(Encoding.UTF8.GetBytes(document)).Select(tag =>
+        => string.Join('&', Tags.FromXml(Encoding.UTF8.GetBytes(document)).Select(tag =>
             $"{PercentEncoding.Encode(tag.Key, keepSlash: false)}={PercentEncoding.Encode(tag.Value, keepSlash: false)}"));
 
     private static string ReadKey(PostForm form)

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using BleepStore.S3.Wire.Protocol;
@@ -12,7 +11,6 @@ namespace BleepStore.S3.Authentication.Forms;
 /// </summary>
 internal sealed class PostPolicy
 {
-    private static readonly string[] TimeFormats = ["yyyy-MM-dd'T'HH:mm:ss'Z'", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'"];
     private static readonly JsonDocumentOptions Json = new() { AllowTrailingCommas = true, MaxDepth = 8 };
 
     private PostPolicy(DateTimeOffset expiration, ImmutableArray<PolicyCondition> conditions, ContentLengthRange length)
@@ -146,10 +144,7 @@ internal sealed class PostPolicy
 
     private static DateTimeOffset ReadTime(JsonElement element)
         => element.ValueKind is not (JsonValueKind.String or JsonValueKind.Number) ? throw InvalidJson()
-            : DateTimeOffset.TryParseExact(
-                element.ToString(), TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var time)
-                ? time
-                : throw new S3Exception(Invalid($"Invalid 'expiration' value: '{element}'"));
+            : Timestamp.Parse(element.ToString(), TimestampSyntax.Rfc3339) ?? throw new S3Exception(Invalid($"Invalid 'expiration' value: '{element}'"));
 
     private static PolicyCondition ReadSimple(JsonElement element)
     {

@@ -1,6 +1,6 @@
-using System.Globalization;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Content.Writing;
 
@@ -17,8 +17,7 @@ internal static class OriginalTime
     {
         var now = time.GetUtcNow();
         return request.Verified.Caller is Caller.Account { IsRoot: true } && request.Header(Header) is { } text
-            && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var original)
-            && original < now
+            && Timestamp.Parse(text, TimestampSyntax.DateOrTime) is { } original && original < now
                 ? original
                 : now;
     }

@@ -50,7 +50,8 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
         ObjectHeaders.RejectUnsupported(request);
         var document = await request.ReadDocumentAsync(cancellationToken);
         var configuration = ReadConfiguration(document);
-        if (!region.AcceptsAny && CheckLocation(configuration?.ChildText("LocationConstraint")) is { } locationError)
+        var constraint = configuration?.ChildText("LocationConstraint");
+        if (!region.AcceptsAny && CheckLocation(constraint) is { } locationError)
         {
             return locationError;
         }

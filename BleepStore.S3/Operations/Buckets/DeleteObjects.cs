@@ -44,7 +44,7 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
         var entries = document.Children.Where(child => child.Name == "Object").Select(ReadEntry).ToImmutableArray();
         if (entries.Length is 0 or > S3Limits.MaxDeleteKeys)
         {
-            return S3Errors.MalformedXML;
+            throw document.Malformed($"must have 1 to {S3Limits.MaxDeleteKeys} Object elements");
         }
 
         // The body may have arrived long after the headers, so authorize the keys against the current caller and bucket.
@@ -52,7 +52,7 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
 
         // Finish parsing before deleting so that a rejected request has no effect.
         var bypasses = GovernanceBypass.Applies(request);
-        var isQuiet = document.ChildText("Quiet")?.Trim() == "true";
+        var isQuiet = document.TrimmedText("Quiet") is { Length: > 0 } && document.Flag("Quiet") == true;
         var accepted = await AuthorizeEntriesAsync(request, entries, bypasses, cancellationToken);
         var outcomes = accepted.IsEmpty ? [] : await metadata.ExecuteAsync(
             new Commands.DeleteObjects
@@ -125,9 +125,9 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
         return new Entry(
             key, string.IsNullOrEmpty(versionId) ? null : versionId, eTag is null ? null : ReadConditions.Unquote(eTag.Trim()).ToString(), rejection)
         {
-            IfSize = node.ChildText("Size") is { } size ? WriteConditions.ParseSize(size) ?? throw new S3Exception(S3Errors.MalformedXML) : null,
-            IfLastModified = node.ChildText("LastModifiedTime") is { } time
-                ? WriteConditions.ParseTime(time) ?? throw new S3Exception(S3Errors.MalformedXML)
+            IfSize = node.Child("Size") is { } size ? WriteConditions.ParseSize(size.Text) ?? throw size.MustBe("a number of bytes") : null,
+            IfLastModified = node.Child("LastModifiedTime") is { } time
+                ? WriteConditions.ParseTime(time.Text) ?? throw time.MustBe(Timestamp.Description)
                 : null,
         };
     }

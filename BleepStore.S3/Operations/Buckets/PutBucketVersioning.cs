@@ -36,20 +36,15 @@ internal sealed class PutBucketVersioning(IMetadataStore metadata, TimeProvider 
         }
 
         var document = XmlNode.Parse(bytes, "VersioningConfiguration").Allow("Status", "MfaDelete");
-        if (document.ChildText("MfaDelete")?.Trim() is { } mfaDelete && mfaDelete != "Disabled")
+        if (document.OneOf("MfaDelete", "Enabled", "Disabled") == "Enabled")
         {
             // MFA is not supported. Accepting this setting would falsely suggest that deletes are protected.
-            return mfaDelete == "Enabled" ? S3Errors.NotImplemented.With("Header", "MfaDelete") : S3Errors.MalformedXML;
+            return S3Errors.NotImplemented.With("Header", "MfaDelete");
         }
 
-        if (document.ChildText("Status")?.Trim() is not { } status)
+        if (document.OneOf("Status", "Enabled", "Suspended") is not { } status)
         {
             return S3Errors.IllegalVersioningConfigurationException.WithMessage("The Versioning element must be specified");
-        }
-
-        if (status is not ("Enabled" or "Suspended"))
-        {
-            return S3Errors.MalformedXML;
         }
 
         var outcome = await metadata.ExecuteAsync(

@@ -104,8 +104,7 @@ internal static class ObjectHeaders
             .With("Content-Encoding", HeaderText.ReadQuery(request, "response-content-encoding") ?? record.Headers.ContentEncoding)
             .With("Content-Language", HeaderText.ReadQuery(request, "response-content-language") ?? record.Headers.ContentLanguage)
             .With("Content-Disposition", HeaderText.ReadQuery(request, "response-content-disposition") ?? record.Headers.ContentDisposition)
-            .With("Cache-Control", HeaderText.ReadQuery(request, "response-cache-control") ?? record.Headers.CacheControl)
-            .With("Expires", HeaderText.ReadQuery(request, "response-expires") ?? record.Headers.Expires)
+            .WithCaching(request, record)
             .With(WebsiteRedirectLocation.Header, record.WebsiteRedirect)
             .With("x-amz-storage-class", record.StorageClass == "STANDARD" ? null : record.StorageClass);
         foreach (var (name, value) in record.UserMetadata)
@@ -123,6 +122,12 @@ internal static class ObjectHeaders
             ? response.WithChecksum(record.Checksum, record.PartCount)
             : response;
     }
+
+    /// <summary>Adds the headers that set a cached copy's lifetime. A 304 response must repeat them (RFC 9110, section 15.4.5).</summary>
+    public static S3Response WithCaching(this S3Response response, S3Request request, ObjectRecord record)
+        => response
+            .With("Cache-Control", HeaderText.ReadQuery(request, "response-cache-control") ?? record.Headers.CacheControl)
+            .With("Expires", HeaderText.ReadQuery(request, "response-expires") ?? record.Headers.Expires);
 
     /// <summary>Checks whether the client requested stored checksums.</summary>
     public static bool WantsChecksum(S3Request request)

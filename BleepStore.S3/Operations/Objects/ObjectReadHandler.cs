@@ -91,8 +91,9 @@ internal sealed class ObjectReadHandler(
         var encryption = await encryptions.ForReadAsync(request, record, cancellationToken);
         if (ReadConditions.Evaluate(request.Header, record, time) is { } condition)
         {
-            return S3Response.FromError(condition).With("ETag", S3Xml.Quote(record.ETag)).With("Last-Modified", HttpDate.Format(record.LastModified))
+            var unmet = S3Response.FromError(condition).With("ETag", S3Xml.Quote(record.ETag)).With("Last-Modified", HttpDate.Format(record.LastModified))
                 .WithVersion(request.Bucket, record);
+            return condition.Status == StatusCodes.Status304NotModified ? unmet.WithCaching(request, record) : unmet;
         }
 
         var locked = record.Lock == ObjectLock.None ? ObjectLock.None : await locks.FilterAsync(request, record, cancellationToken);

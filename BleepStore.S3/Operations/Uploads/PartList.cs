@@ -34,7 +34,7 @@ internal sealed class PartList
         var parts = root.Children.Select(ParsePart).ToImmutableArray();
         if (parts.Length is 0 or > S3Limits.MaxPartNumber)
         {
-            throw new S3Exception(S3Errors.MalformedXML);
+            throw root.Malformed($"must have 1 to {S3Limits.MaxPartNumber} Part elements");
         }
 
         for (var i = 1; i < parts.Length; i++)
@@ -255,7 +255,7 @@ internal sealed class PartList
         var text = node.RequiredText("PartNumber").Trim();
         if (!S3Number.TryParse(text, out int number) && !S3Number.IsNegative(text))
         {
-            throw new S3Exception(S3Errors.MalformedXML);
+            throw node.Required("PartNumber").MustBe("an integer");
         }
 
         if (number < 1)

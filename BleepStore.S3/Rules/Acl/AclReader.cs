@@ -64,18 +64,19 @@ internal sealed class AclReader(IMetadataStore metadata, AclSettings? settings =
         try
         {
             var policy = XmlNode.Parse(document, "AccessControlPolicy").Allow("Owner", "AccessControlList");
-            var owner = policy.Child("Owner") ?? throw new S3Exception(S3Errors.MalformedACLError);
+            var owner = policy.Required("Owner").Allow("ID", "DisplayName");
+            _ = owner.ChildText("DisplayName");
             if (owner.RequiredText("ID") is var id && id != ownerId)
             {
                 throw new S3Exception(S3Errors.Argument("CanonicalUser/ID", id, "Invalid id"));
             }
 
-            var list = policy.Child("AccessControlList")?.Allow("Grant") ?? throw new S3Exception(S3Errors.MalformedACLError);
+            var list = policy.Required("AccessControlList").Allow("Grant");
             return new AccessControlList(ownerId, await ReadGrantsAsync(list, cancellationToken));
         }
         catch (S3Exception e) when (e.Error.Code == S3Errors.MalformedXML.Code)
         {
-            throw new S3Exception(S3Errors.MalformedACLError, e);
+            throw new S3Exception(S3Errors.MalformedACLError.WithMessage(e.Message), e);
         }
     }
 
@@ -84,14 +85,15 @@ internal sealed class AclReader(IMetadataStore metadata, AclSettings? settings =
         // Enforce the limit before looking up grantees.
         if (list.Children.Length > S3Limits.MaxGrants)
         {
-            throw new S3Exception(S3Errors.MalformedACLError);
+            throw list.Malformed($"must not have more than {S3Limits.MaxGrants} grants");
         }
 
         var grants = ImmutableArray.CreateBuilder<AclGrant>(list.Children.Length);
         foreach (var grant in list.Children)
         {
-            var grantee = grant.Allow("Grantee", "Permission").Child("Grantee") ?? throw new S3Exception(S3Errors.MalformedACLError);
-            var permission = ParsePermission(grant.RequiredText("Permission"));
+            var grantee = grant.Allow("Grantee", "Permission").Required("Grantee");
+            AclXml.CheckGrantee(grantee);
+            var permission = ParsePermission(grant.Required("Permission"));
             var (kind, name) = await ResolveAsync(grantee, cancellationToken);
             grants.Add(new AclGrant(kind, name, permission));
         }
@@ -99,14 +101,14 @@ internal sealed class AclReader(IMetadataStore metadata, AclSettings? settings =
         return grants.DrainToImmutable();
     }
 
-    private static AclPermission ParsePermission(string text) => text switch
+    private static AclPermission ParsePermission(XmlNode permission) => permission.Text switch
     {
         "READ" => AclPermission.Read,
         "WRITE" => AclPermission.Write,
         "READ_ACP" => AclPermission.ReadAcp,
         "WRITE_ACP" => AclPermission.WriteAcp,
         "FULL_CONTROL" => AclPermission.FullControl,
-        _ => throw new S3Exception(S3Errors.MalformedACLError),
+        _ => throw permission.MustBe("READ, WRITE, READ_ACP, WRITE_ACP or FULL_CONTROL"),
     };
 
     private async ValueTask<(GranteeKind Kind, string Name)> ResolveAsync(XmlNode grantee, CancellationToken cancellationToken)
@@ -115,7 +117,7 @@ internal sealed class AclReader(IMetadataStore metadata, AclSettings? settings =
             ("CanonicalUser", { } id, null, null) => (GranteeKind.CanonicalUser, await FindAccountAsync(id, "CanonicalUser/ID", cancellationToken)),
             ("Group", null, { } uri, null) => (GranteeKind.Group, CheckGroup(uri, "Group/URI")),
             ("AmazonCustomerByEmail", null, null, { } email) => (GranteeKind.CanonicalUser, await FindByEmailAsync(email, cancellationToken)),
-            _ => throw new S3Exception(S3Errors.MalformedACLError),
+            _ => throw grantee.Malformed("must have the xsi:type CanonicalUser with an ID, Group with a URI, or AmazonCustomerByEmail with an EmailAddress"),
         };
 
     private async ValueTask AddGrantsAsync(

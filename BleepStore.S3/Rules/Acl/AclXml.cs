@@ -7,6 +7,18 @@ namespace BleepStore.S3.Rules.Acl;
 /// <summary>Serializes an ACL as S3 XML.</summary>
 internal static class AclXml
 {
+    /// <summary>Checks the structure of a <c>Grantee</c> element in a request.</summary>
+    /// <exception cref="Wire.Protocol.S3Exception">MalformedXML.</exception>
+    public static void CheckGrantee(XmlNode grantee)
+    {
+        // The display name is informational. MinIO repeats xsi:type in a Type element, which clients may send back.
+        _ = grantee.Allow("ID", "DisplayName", "URI", "EmailAddress", "Type").ChildText("DisplayName");
+        if (grantee.Child("Type") is { } type && type.Text != grantee.Type)
+        {
+            throw type.MustBe("the same as the grantee's xsi:type");
+        }
+    }
+
     /// <summary>Looks up owner and grantee display names, falling back to the ID for deleted accounts.</summary>
     public static async ValueTask<Dictionary<string, string>> FindNamesAsync(
         IMetadataStore metadata, AccessControlList acl, CancellationToken cancellationToken)

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Requests;
-using BleepStore.S3.Rules.Locks;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Rules.Conditions;
@@ -46,7 +45,7 @@ internal static class WriteConditions
     public static long? ParseSize(string text) => S3Number.TryParse(text.Trim(), out long size) ? size : null;
 
     /// <summary>Parses an HTTP or ISO 8601 date, or returns null if it is invalid.</summary>
-    public static DateTimeOffset? ParseTime(string text) => HttpDate.Parse(text) ?? LockTime.Parse(text);
+    public static DateTimeOffset? ParseTime(string text) => HttpDate.Parse(text) ?? Timestamp.Parse(text);
 
     private static WriteCondition Read(S3Request request, bool isDelete)
     {

@@ -26,6 +26,9 @@ internal sealed class ConfigurationDocument<[DynamicallyAccessedMembers(Dynamica
     /// <summary>The name of the subresource's query parameter, such as <c>cors</c>.</summary>
     public string Name { get; } = name;
 
+    /// <summary>The name of the XML root element.</summary>
+    public string Root => root;
+
     /// <summary>A separate parser for the stored XML. Set it if the stored XML has more fields than the XML that clients send.</summary>
     public Func<XmlNode, T>? ParseStored { get; init; }
 

@@ -17,7 +17,7 @@ internal sealed record CorsConfiguration(ImmutableArray<CorsRule> Rules)
         var rules = node.Allow("CORSRule").Children;
         return rules.Length switch
         {
-            0 => throw XmlValues.Malformed(),
+            0 => throw node.Missing("CORSRule"),
             > MaxRules => throw XmlValues.Invalid("The number of CORS rules should not exceed allowed limit of 100 rules."),
             _ => new CorsConfiguration([.. rules.Select(CorsRule.Parse)]),
         };
@@ -71,7 +71,7 @@ internal sealed record CorsRule
         };
         if (rule.AllowedMethods.IsEmpty || rule.AllowedOrigins.IsEmpty)
         {
-            throw XmlValues.Malformed();
+            throw node.Missing(rule.AllowedMethods.IsEmpty ? "AllowedMethod" : "AllowedOrigin");
         }
 
         if (rule.Id?.Length > MaxIdLength)

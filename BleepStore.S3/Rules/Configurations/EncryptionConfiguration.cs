@@ -27,18 +27,18 @@ internal sealed record EncryptionConfiguration(string Algorithm, string? KeyId, 
 
     private static EncryptionConfiguration Parse(XmlNode node)
     {
-        var rule = node.Allow("Rule").Children is [var only] ? only : throw XmlValues.Malformed();
+        var rule = node.Allow("Rule").Required("Rule");
         rule.Allow("ApplyServerSideEncryptionByDefault", "BucketKeyEnabled", "BlockedEncryptionTypes");
         var blocked = rule.Child("BlockedEncryptionTypes")?.Allow("EncryptionType").OneOf("EncryptionType", CustomerKeys, NoneBlocked);
         if (rule.Child("ApplyServerSideEncryptionByDefault")?.Allow("SSEAlgorithm", "KMSMasterKeyID") is not { } byDefault)
         {
             // As in AWS, if the rule has BlockedEncryptionTypes but no default encryption, the default is SSE-S3.
             return blocked is null
-                ? throw XmlValues.Malformed()
+                ? throw rule.Missing("ApplyServerSideEncryptionByDefault")
                 : new EncryptionConfiguration(Aes256, KeyId: null, rule.Flag("BucketKeyEnabled")) { BlockedType = blocked };
         }
 
-        var algorithm = byDefault.OneOf("SSEAlgorithm", Aes256, Kms, "aws:kms:dsse") ?? throw XmlValues.Malformed();
+        var algorithm = byDefault.RequiredOneOf("SSEAlgorithm", Aes256, Kms, "aws:kms:dsse");
         var keyId = byDefault.TrimmedText("KMSMasterKeyID");
         if (keyId is not null && algorithm == Aes256)
         {

@@ -52,7 +52,7 @@ internal sealed record LifecycleConfiguration(ImmutableArray<LifecycleRule> Rule
         var nodes = node.Allow("Rule").Children;
         if (nodes.IsEmpty)
         {
-            throw XmlValues.Malformed();
+            throw node.Missing("Rule");
         }
 
         if (nodes.Length > MaxRules)

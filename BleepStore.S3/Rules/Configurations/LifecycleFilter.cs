@@ -42,7 +42,7 @@ internal sealed record LifecycleFilter
         var (filter, prefix) = (rule.Child("Filter"), rule.ChildText("Prefix"));
         if (filter is null == prefix is null)
         {
-            throw XmlValues.Malformed();
+            throw (filter is null ? rule.Missing("Filter (which may be empty)") : rule.Malformed("must not have both Filter and Prefix"));
         }
 
         if (filter is null)
@@ -54,11 +54,11 @@ internal sealed record LifecycleFilter
         return filter.Children.Length switch
         {
             0 => new LifecycleFilter(),
-            1 when filter.Child("And") is { } and => and.Children.Length < 2
-                ? throw XmlValues.Malformed()
-                : (Read(and.Allow("Prefix", "Tag", "ObjectSizeGreaterThan", "ObjectSizeLessThan")) with { IsAnd = true }).Validate(),
+            1 when filter.Child("And") is { } and => and.Allow("Prefix", "Tag", "ObjectSizeGreaterThan", "ObjectSizeLessThan").Children.Length < 2
+                ? throw and.Malformed("must have at least two conditions")
+                : (Read(and) with { IsAnd = true }).Validate(),
             1 => Read(filter).Validate(),
-            _ => throw XmlValues.Malformed(),
+            _ => throw filter.Malformed("must have at most one condition; combine several with And"),
         };
     }
 

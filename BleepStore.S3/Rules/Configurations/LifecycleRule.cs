@@ -75,11 +75,11 @@ internal sealed record LifecycleRule
         var rule = new LifecycleRule
         {
             Id = string.IsNullOrEmpty(id) ? Convert.ToBase64String(RandomNumberGenerator.GetBytes(GeneratedIdBytes)) : id,
-            IsEnabled = (node.OneOf("Status", "Enabled", "Disabled") ?? throw XmlValues.Malformed()) == "Enabled",
+            IsEnabled = node.RequiredOneOf("Status", "Enabled", "Disabled") == "Enabled",
             Filter = LifecycleFilter.Parse(node),
             HasFilter = node.Child("Filter") is not null,
             MarkerExpirationDays = node.Child(MarkerExpiration) is { } marker
-                ? marker.Allow("Days").Positive("Days", MarkerExpiration) ?? throw XmlValues.Malformed()
+                ? marker.Allow("Days").Positive("Days", MarkerExpiration) ?? throw marker.Missing("Days")
                 : null,
         };
         rule = rule.WithExpiration(node.Child("Expiration"), isStrict).WithNoncurrent(node.Child("NoncurrentVersionExpiration"), isStrict);
@@ -88,7 +88,7 @@ internal sealed record LifecycleRule
             rule = rule with
             {
                 AbortUploadDays = abort.Allow("DaysAfterInitiation").Positive("DaysAfterInitiation", "AbortIncompleteMultipartUpload")
-                    ?? throw XmlValues.Malformed(),
+                    ?? throw abort.Missing("DaysAfterInitiation"),
             };
         }
 
@@ -163,7 +163,7 @@ internal sealed record LifecycleRule
                 ExpirationDate = LifecycleTransitions.ReadDate(node),
                 ExpiredObjectDeleteMarker = node.Flag("ExpiredObjectDeleteMarker"),
             }
-            : throw XmlValues.Malformed();
+            : throw node.Malformed("must have exactly one of Days, Date and ExpiredObjectDeleteMarker");
     }
 
     private LifecycleRule WithNoncurrent(XmlNode? node, bool isStrict)
@@ -179,10 +179,12 @@ internal sealed record LifecycleRule
             ? this with
             {
                 NoncurrentDays = node.Positive("NoncurrentDays", "NoncurrentVersionExpiration")
-                    ?? (isStrict || newer is null ? throw XmlValues.Malformed() : 0),
+                    ?? (isStrict || newer is null ? throw node.Missing("NoncurrentDays") : 0),
                 NewerNoncurrentVersions = (int?)newer,
             }
-            : throw new S3Exception(S3Errors.InvalidArgument.WithMessage(
+            : throw new S3Exception(S3Errors.Argument(
+                "NewerNoncurrentVersions",
+                newer.Value.ToString(CultureInfo.InvariantCulture),
                 "'NewerNoncurrentVersions' for NoncurrentVersionExpiration action must be a positive integer of at most 100"));
     }
 

@@ -1,4 +1,3 @@
-using System.Globalization;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.S3.Wire.Xml;
 
@@ -20,7 +19,7 @@ internal static class LifecycleTransitions
             var days = transition.Number("Days");
             if (days is null == ReadDate(transition) is null)
             {
-                throw XmlValues.Malformed();
+                throw transition.Malformed("must have either Days or Date");
             }
 
             if (days < 0)
@@ -33,7 +32,7 @@ internal static class LifecycleTransitions
         {
             transition.Allow("NoncurrentDays", "StorageClass", "NewerNoncurrentVersions");
             CheckClass(transition);
-            if ((transition.Number("NoncurrentDays") ?? throw XmlValues.Malformed()) < 0)
+            if ((transition.Number("NoncurrentDays") ?? throw transition.Missing("NoncurrentDays")) < 0)
             {
                 throw new S3Exception(S3Errors.InvalidArgument.WithMessage("'NoncurrentDays' in NoncurrentVersionTransition action must be nonnegative"));
             }
@@ -51,20 +50,11 @@ internal static class LifecycleTransitions
             return null;
         }
 
-        string[] formats = ["yyyy-MM-dd'T'HH:mm:ssK", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-ddK", "yyyy-MM-dd"];
-        return !DateTimeOffset.TryParseExact(
-            text, formats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var date)
-            ? throw XmlValues.Malformed()
-            : date.TimeOfDay != TimeSpan.Zero
-                ? throw new S3Exception(S3Errors.Argument("Date", text, "'Date' must be at midnight GMT"))
-                : date;
+        var date = Timestamp.Parse(text, TimestampSyntax.DateOrTime)
+            ?? throw action.Required("Date").MustBe("a date such as 2030-01-31 or 2030-01-31T00:00:00Z");
+        return date.TimeOfDay == TimeSpan.Zero ? date : throw new S3Exception(S3Errors.Argument("Date", text, "'Date' must be at midnight GMT"));
     }
 
     private static void CheckClass(XmlNode transition)
-    {
-        if (transition.OneOf("StorageClass", "GLACIER", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "DEEP_ARCHIVE", "GLACIER_IR") is null)
-        {
-            throw XmlValues.Malformed();
-        }
-    }
+        => transition.RequiredOneOf("StorageClass", "GLACIER", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "DEEP_ARCHIVE", "GLACIER_IR");
 }

@@ -36,7 +36,7 @@ internal sealed record LoggingConfiguration
         enabled.Allow("TargetBucket", "TargetPrefix", "TargetGrants", "TargetObjectKeyFormat");
         return new LoggingConfiguration
         {
-            TargetBucket = enabled.TrimmedText("TargetBucket") is { Length: > 0 } bucket ? bucket : throw XmlValues.Malformed(),
+            TargetBucket = enabled.TrimmedText("TargetBucket") is { Length: > 0 } bucket ? bucket : throw enabled.Missing("TargetBucket"),
             TargetPrefix = enabled.RequiredText("TargetPrefix"),
             TargetGrants = enabled.Child("TargetGrants") is { } grants ? [.. grants.Allow("Grant").Children.Select(LogGrant.Parse)] : [],
             KeyFormat = enabled.Child("TargetObjectKeyFormat") is { } format ? ParseFormat(format) : null,
@@ -71,13 +71,13 @@ internal sealed record LoggingConfiguration
     private static LogKeyFormat ParseFormat(XmlNode node)
     {
         node.Allow("SimplePrefix", "PartitionedPrefix");
-        return (node.Child("SimplePrefix"), node.Child("PartitionedPrefix")) switch
+        return (node.Child("SimplePrefix")?.Allow(), node.Child("PartitionedPrefix")) switch
         {
-            ({ Children.IsEmpty: true }, null) => LogKeyFormat.Simple,
+            (not null, null) => LogKeyFormat.Simple,
             (null, { } partitioned) => partitioned.Allow("PartitionDateSource").OneOf("PartitionDateSource", "EventTime", "DeliveryTime") == "EventTime"
                 ? LogKeyFormat.PartitionedByEventTime
                 : LogKeyFormat.PartitionedByDeliveryTime,
-            _ => throw XmlValues.Malformed(),
+            _ => throw node.Malformed("must have either SimplePrefix or PartitionedPrefix"),
         };
     }
 
@@ -120,18 +120,19 @@ internal sealed record LogGrant(string GranteeType, string Grantee, string Permi
 
     public static LogGrant Parse(XmlNode node)
     {
-        var grantee = node.Allow("Grantee", "Permission").Child("Grantee")?.Allow("ID", "DisplayName", "URI", "EmailAddress") ?? throw XmlValues.Malformed();
+        var grantee = node.Allow("Grantee", "Permission").Required("Grantee");
+        AclXml.CheckGrantee(grantee);
         var (type, name) = (grantee.ChildText("ID"), grantee.ChildText("URI"), grantee.ChildText("EmailAddress")) switch
         {
             ({ } id, null, null) => (CanonicalUser, id),
             (null, AclRules.AllUsers or AclRules.AuthenticatedUsers or AclRules.LogDelivery, null) => ("Group", grantee.RequiredText("URI")),
             (null, null, { } address) => (ByEmail, address),
             (null, { } uri, null) => throw new S3Exception(S3Errors.Argument("uri", uri, "Invalid group uri")),
-            _ => throw XmlValues.Malformed(),
+            _ => throw grantee.Malformed("must have exactly one of ID, URI and EmailAddress"),
         };
         return grantee.Type is null || grantee.Type == type
-            ? new LogGrant(type, name, node.OneOf("Permission", "FULL_CONTROL", "READ", "WRITE", "READ_ACP", "WRITE_ACP") ?? throw XmlValues.Malformed())
-            : throw XmlValues.Malformed();
+            ? new LogGrant(type, name, node.RequiredOneOf("Permission", "FULL_CONTROL", "READ", "WRITE", "READ_ACP", "WRITE_ACP"))
+            : throw grantee.Malformed($"must have the xsi:type {type}");
     }
 
     public AclGrant ToAclGrant() => new(

@@ -48,7 +48,7 @@ internal sealed record NotificationConfiguration(ImmutableArray<NotificationTarg
         node.Allow("TopicConfiguration", "QueueConfiguration", "CloudFunctionConfiguration", "EventBridgeConfiguration");
         return new NotificationConfiguration(
             [.. NotificationKind.All.SelectMany(kind => node.All(kind.Element).Select(child => NotificationTarget.Parse(child, kind, isStrict)))],
-            node.Child("EventBridgeConfiguration") is not null);
+            node.Child("EventBridgeConfiguration")?.Allow() is not null);
     }
 
     private static void Write(S3XmlWriter writer, NotificationConfiguration configuration, bool isStored)

@@ -72,7 +72,7 @@ internal sealed record NotificationTarget
     {
         var translated = isStrict ? null : node.Child(RuleElement);
         node.Allow("Id", kind.ArnElement, "Event", "Filter", translated?.Name ?? "");
-        var arn = node.TrimmedText(kind.ArnElement) ?? throw XmlValues.Malformed();
+        var arn = node.RequiredText(kind.ArnElement).Trim();
         if (!kind.IsArn(arn))
         {
             throw new S3Exception(S3Errors.Argument(kind.ArnElement, arn, "The ARN could not be parsed"));
@@ -81,7 +81,7 @@ internal sealed record NotificationTarget
         var events = node.Texts("Event");
         if (events.IsEmpty)
         {
-            throw XmlValues.Malformed();
+            throw node.Missing("Event");
         }
 
         if (isStrict && events.FirstOrDefault(name => !NotificationEvents.IsSupported(name)) is { } unknown)

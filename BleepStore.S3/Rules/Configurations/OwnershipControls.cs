@@ -35,11 +35,10 @@ internal sealed record OwnershipControls(ObjectOwnership Ownership)
     };
 
     private static OwnershipControls Parse(XmlNode node)
-        => node.Allow("Rule").Children is [var rule]
-            && rule.Allow("ObjectOwnership").TrimmedText("ObjectOwnership") is { } name
-            && ParseName(name) is { } ownership
-                ? new OwnershipControls(ownership)
-                : throw XmlValues.Malformed();
+    {
+        var value = node.Allow("Rule").Required("Rule").Allow("ObjectOwnership").Required("ObjectOwnership");
+        return new OwnershipControls(ParseName(value.Text.Trim()) ?? throw value.MustBe("ObjectWriter, BucketOwnerPreferred or BucketOwnerEnforced"));
+    }
 
     private static void Write(S3XmlWriter writer, OwnershipControls controls)
     {

@@ -13,6 +13,6 @@ internal sealed record RequestPayment(string Payer)
     public static readonly ConfigurationDocument<RequestPayment> Document = new(
         "requestPayment",
         "RequestPaymentConfiguration",
-        node => new RequestPayment(node.Allow("Payer").OneOf("Payer", "BucketOwner", Requester) ?? throw XmlValues.Malformed()),
+        node => new RequestPayment(node.Allow("Payer").RequiredOneOf("Payer", "BucketOwner", Requester)),
         (writer, payment) => writer.Element("Payer", payment.Payer));
 }

@@ -11,6 +11,6 @@ internal sealed record TransferAcceleration(string? Status)
     public static readonly ConfigurationDocument<TransferAcceleration> Document = new(
         "accelerate",
         "AccelerateConfiguration",
-        node => new TransferAcceleration(node.Allow("Status").OneOf("Status", "Enabled", "Suspended") ?? throw XmlValues.Malformed()),
+        node => new TransferAcceleration(node.Allow("Status").RequiredOneOf("Status", "Enabled", "Suspended")),
         (writer, acceleration) => writer.Optional("Status", acceleration.Status));
 }

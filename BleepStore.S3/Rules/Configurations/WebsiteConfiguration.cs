@@ -58,7 +58,7 @@ internal sealed record WebsiteConfiguration
         var rules = node.Child("RoutingRules")?.Allow("RoutingRule").Children ?? [];
         if (rules.IsEmpty && node.Child("RoutingRules") is not null)
         {
-            throw XmlValues.Malformed();
+            throw node.Required("RoutingRules").Missing("RoutingRule");
         }
 
         return rules.Length <= MaxRules
@@ -134,7 +134,7 @@ internal sealed record RoutingRule
             ErrorCode = condition?.TrimmedText("HttpErrorCodeReturnedEquals") is not { } code ? null
                 : S3Number.TryParse(code, out int number) && number is >= 400 and <= 599 ? number
                 : throw XmlValues.Invalid($"The provided HTTP error code ({code}) is not valid. Valid codes are 4XX or 5XX."),
-            Redirect = WebsiteRedirect.Parse(node.Child("Redirect") ?? throw XmlValues.Malformed()),
+            Redirect = WebsiteRedirect.Parse(node.Required("Redirect")),
         };
     }
 

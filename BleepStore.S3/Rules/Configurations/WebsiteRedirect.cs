@@ -31,7 +31,7 @@ internal sealed record WebsiteRedirect
         node.Allow("Protocol", "HostName", "ReplaceKeyPrefixWith", "ReplaceKeyWith", "HttpRedirectCode");
         if (node.Children.IsEmpty)
         {
-            throw XmlValues.Malformed();
+            throw node.Malformed("must not be empty");
         }
 
         var redirect = new WebsiteRedirect

@@ -18,7 +18,7 @@ internal static class LockConditionKeys
     {
         if (key == "s3:object-lock-remaining-retention-days")
         {
-            return Find("s3:object-lock-retain-until-date", request, definition, document, now) is { } text && LockTime.Parse(text) is { } until
+            return Find("s3:object-lock-retain-until-date", request, definition, document, now) is { } text && Timestamp.Parse(text) is { } until
                 ? Math.Ceiling((until - now).TotalDays).ToString("F0", CultureInfo.InvariantCulture)
                 : null;
         }

@@ -109,7 +109,7 @@ internal static class LockHeaders
     };
 
     private static DateTimeOffset ReadDate(string text, DateTimeOffset now)
-        => LockTime.Parse(text) is { } time
+        => Timestamp.Parse(text) is { } time
             ? CheckFuture(time, RetainUntil, now)
             : throw new S3Exception(S3Errors.Argument(RetainUntil, text, "The retain until date must be provided in ISO 8601 format"));
 

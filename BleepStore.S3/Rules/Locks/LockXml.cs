@@ -16,24 +16,20 @@ internal static class LockXml
     public static DefaultRetention? ReadConfiguration(ReadOnlyMemory<byte> document)
     {
         var root = XmlNode.Parse(document, "ObjectLockConfiguration").Allow("ObjectLockEnabled", "Rule");
-        if (root.TrimmedText("ObjectLockEnabled") != "Enabled")
-        {
-            throw XmlValues.Malformed();
-        }
-
+        root.RequiredOneOf("ObjectLockEnabled", "Enabled");
         if (root.Child("Rule") is not { } rule)
         {
             return null;
         }
 
-        var retention = rule.Allow("DefaultRetention").Child("DefaultRetention")?.Allow("Mode", "Days", "Years") ?? throw XmlValues.Malformed();
+        var retention = rule.Allow("DefaultRetention").Required("DefaultRetention").Allow("Mode", "Days", "Years");
         var mode = ReadMode(retention);
         var (days, years) = (retention.Number("Days"), retention.Number("Years"));
         return (days, years) switch
         {
             ({ } count, null) => new DefaultRetention(mode, Check("Days", count, MaxDays), Years: 0),
             (null, { } count) => new DefaultRetention(mode, Days: 0, Check("Years", count, MaxYears)),
-            _ => throw XmlValues.Malformed(),
+            _ => throw retention.Malformed("must have either Days or Years"),
         };
     }
 
@@ -65,7 +61,8 @@ internal static class LockXml
         }
 
         var mode = ReadMode(root);
-        var until = LockTime.Parse(root.RequiredText("RetainUntilDate")) ?? throw XmlValues.Malformed();
+        var date = root.Required("RetainUntilDate");
+        var until = Timestamp.Parse(date.Text) ?? throw date.MustBe(Timestamp.Description);
         return (mode, LockHeaders.CheckFuture(until, "RetainUntilDate", now));
     }
 
@@ -80,7 +77,7 @@ internal static class LockXml
     /// <summary>Reads a <c>LegalHold</c>: true for ON.</summary>
     /// <exception cref="S3Exception">MalformedXML.</exception>
     public static bool ReadLegalHold(ReadOnlyMemory<byte> document)
-        => (XmlNode.Parse(document, "LegalHold").Allow("Status").OneOf("Status", "ON", "OFF") ?? throw XmlValues.Malformed()) == "ON";
+        => XmlNode.Parse(document, "LegalHold").Allow("Status").RequiredOneOf("Status", "ON", "OFF") == "ON";
 
     public static void WriteLegalHold(S3XmlWriter writer, ObjectLock locked)
     {
@@ -94,12 +91,8 @@ internal static class LockXml
 
     public static string Name(LegalHold hold) => hold == LegalHold.On ? "ON" : "OFF";
 
-    private static RetentionMode ReadMode(XmlNode node) => node.OneOf("Mode", "GOVERNANCE", "COMPLIANCE") switch
-    {
-        "GOVERNANCE" => RetentionMode.Governance,
-        "COMPLIANCE" => RetentionMode.Compliance,
-        _ => throw XmlValues.Malformed(),
-    };
+    private static RetentionMode ReadMode(XmlNode node)
+        => node.RequiredOneOf("Mode", "GOVERNANCE", "COMPLIANCE") == "GOVERNANCE" ? RetentionMode.Governance : RetentionMode.Compliance;
 
     private static int Check(string name, long count, int max)
         => count < 1 ? throw InvalidArgument(name, count, "Default retention period must be a positive integer value.")

@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Rules.Policies;
 
@@ -117,12 +118,9 @@ internal sealed class ConditionValue
             return true;
         }
 
-        return DateTimeOffset.TryParseExact(
-            text,
-            ["yyyy-MM-dd'T'HH:mm:ssK", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK", "yyyy-MM-dd"],
-            CultureInfo.InvariantCulture,
-            DateTimeStyles.AssumeUniversal,
-            out date);
+        var parsed = Timestamp.Parse(text, TimestampSyntax.DateOrTime);
+        date = parsed.GetValueOrDefault();
+        return parsed is not null;
     }
 
     private bool MatchesArn(string value, IConditionKeys keys)

@@ -43,11 +43,6 @@ internal static class Tags
     public static ImmutableArray<KeyValuePair<string, string>> FromXml(ReadOnlyMemory<byte> document)
         => CheckObject(ReadSet(XmlNode.Parse(document, "Tagging")));
 
-    /// <summary>Parses the <c>tagging</c> field of a POST form upload. As in S3, unknown XML elements are ignored.</summary>
-    /// <exception cref="S3Exception">MalformedXML or InvalidTag.</exception>
-    public static ImmutableArray<KeyValuePair<string, string>> FromForm(ReadOnlyMemory<byte> document)
-        => XmlNode.Parse(document) is { Name: "Tagging" } root ? CheckObject([.. (root.Child("TagSet")?.All("Tag") ?? []).Select(ReadTag)]) : [];
-
     /// <summary>Reads a bucket's <c>Tagging</c> document, which may hold more tags than an object's.</summary>
     /// <exception cref="S3Exception">MalformedXML or InvalidTag.</exception>
     public static ImmutableArray<KeyValuePair<string, string>> FromBucketXml(XmlNode document)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Wire.Xml;
@@ -6,8 +7,14 @@ namespace BleepStore.S3.Wire.Xml;
 /// <summary>Reads typed values from configuration XML and validates them as S3 does.</summary>
 internal static class XmlValues
 {
-    /// <summary>Creates the error for a schema violation.</summary>
-    public static S3Exception Malformed() => new(S3Errors.MalformedXML);
+    private static readonly string MalformedPrefix = S3Errors.MalformedXML.Message + ": ";
+
+    /// <summary>Creates a MalformedXML error. S3 sends only a fixed message; we append the reason so that the user can find the mistake.</summary>
+    public static S3Exception Malformed(string reason, Exception? cause = null) => new(S3Errors.MalformedXML.WithMessage(MalformedPrefix + reason), cause);
+
+    /// <summary>Returns an error's message without the fixed text of MalformedXML.</summary>
+    public static string ReasonOf(S3Error error)
+        => error.Message.StartsWith(MalformedPrefix, StringComparison.Ordinal) ? error.Message[MalformedPrefix.Length..] : error.Message;
 
     /// <summary>Creates the error for an invalid value.</summary>
     public static S3Exception Invalid(string message) => new(S3Errors.InvalidRequest.WithMessage(message));
@@ -23,7 +30,11 @@ internal static class XmlValues
 
     /// <summary>Reads a value that must be one of <paramref name="words"/>. Returns null if absent.</summary>
     public static string? OneOf(this XmlNode node, string name, params ReadOnlySpan<string> words)
-        => node.TrimmedText(name) is not { } word ? null : words.Contains(word) ? word : throw Malformed();
+        => node.TrimmedText(name) is not { } word ? null : words.Contains(word) ? word : throw node.Required(name).MustBe(string.Join(" or ", words));
+
+    /// <summary>Reads a required value that must be one of <paramref name="words"/>.</summary>
+    public static string RequiredOneOf(this XmlNode node, string name, params ReadOnlySpan<string> words)
+        => node.OneOf(name, words) ?? throw node.Missing(name);
 
     /// <summary>Reads a Boolean child element. Returns null if absent.</summary>
     public static bool? Flag(this XmlNode node, string name) => node.TrimmedText(name) switch
@@ -31,7 +42,7 @@ internal static class XmlValues
         null => null,
         "true" or "TRUE" or "True" or "1" => true,
         "false" or "FALSE" or "False" or "0" => false,
-        _ => throw Malformed(),
+        _ => throw node.Required(name).MustBe("true or false"),
     };
 
     /// <summary>Reads an integer child element, which may be negative. Returns null if absent.</summary>
@@ -45,7 +56,7 @@ internal static class XmlValues
         var isNegative = word.StartsWith('-');
         return S3Number.TryParse(isNegative ? word.AsSpan(1) : word, out long number) && word.Length > (isNegative ? 1 : 0)
             ? isNegative ? -number : number
-            : throw Malformed();
+            : throw node.Required(name).MustBe("an integer");
     }
 
     /// <summary>Reads a positive 32-bit integer, such as a number of days. Returns null if absent.</summary>
@@ -53,5 +64,6 @@ internal static class XmlValues
     public static int? Positive(this XmlNode node, string name, string action)
         => node.Number(name) is not { } number ? null
             : number is >= 1 and <= int.MaxValue ? (int)number
-            : throw new S3Exception(S3Errors.InvalidArgument.WithMessage($"'{name}' for {action} action must be a positive integer"));
+            : throw new S3Exception(S3Errors.Argument(
+                name, number.ToString(CultureInfo.InvariantCulture), $"'{name}' for {action} action must be a positive integer"));
 }

@@ -159,15 +159,46 @@ public sealed class DeclaredBucketTests(TestServerFixture fixture) : IClassFixtu
     [InlineData("cors: []", "It has no rules.")]
     [InlineData("cors: [{AllowedOrigin: ['*']}]", "AllowedOrigin is not a known field; did you mean AllowedOrigins?")]
     [InlineData("cors: [{AllowedOrigins: ['*'], AllowedMethods: [PATCH]}]", "Rule 1: Found unsupported HTTP method")]
-    [InlineData("lifecycle: [{Status: Enabled, Expiration: {Days: 1}}]", "the lifecycle setting of bucket photos is invalid. Rule 1: A field is missing")]
+    [InlineData("lifecycle: [{Status: Enabled, Expiration: {Days: 1}}]", "the lifecycle setting of bucket photos is invalid. Rule 1: LifecycleConfiguration/Rule is missing Filter")]
     [InlineData("lifecycle: [{Status: Enabled, Filter: logs/, Expiration: {Days: 1}}]", "Filter must be an object")]
-    [InlineData("lifecycle: [{Status: Enabled, Filter: {Prefix: {Key: a}}, Expiration: {Days: 1}}]", "Prefix must be a single value.")]
+    [InlineData("lifecycle: [{Status: Enabled, Filter: {Prefix: {Key: a}}, Expiration: {Days: 1}}]", "Rules[1]/Filter/Prefix must be a single value, but is an object.")]
     [InlineData("lifecycle: [{Status: Enabled, Filter: {Prefix: ~}, Expiration: {Days: 1}}]", "Prefix has no value.")]
+    [InlineData("lifecycle: [{Status: Enabled, Filter: {Prefix: {}}, Expiration: {Days: 1}}]", "Prefix must be a single value")]
+    [InlineData("lifecycle: [{Status: Enabled, Filter: {Prefix: !tmp }, Expiration: {Days: 1}}]", "is a tag in YAML")]
+    [InlineData("lifecycle: [{Status: Enabled, Filter: {}, Expiration: {Days: 30d}}]", "Rule/Expiration/Days must be an integer, but is '30d'.")]
+    [InlineData("lifecycle: [{Status: Enabled, Filter: {}, Expiration: {Days: 0}}]", "'Days' for Expiration action must be a positive integer, but is '0'.")]
+    [InlineData("lifecycle: [{Status: Enabled, Filter: {}, Expiration: {Date: 03/04/2030}}]", "but is '03/04/2030'.")]
+    [InlineData("lifecycle: {Rules: [{Status: Enabled, Filter: {}, Expiration: {Days: 1}}], Prefix: tmp/}", "LifecycleConfiguration must not contain Prefix")]
+    [InlineData("lifecycle: '<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter>tmp/</Filter></Rule></LifecycleConfiguration>'", "the text 'tmp/'")]
+    [InlineData("lifecycle: '<Disabled><Rule/></Disabled>'", "Disabled is the wrong root element")]
+    [InlineData("lifecycle: none, Lifecycle: []", "is given twice")]
+    [InlineData("cors: {CORSRules: [{AllowedOrigins: ['*'], AllowedMethods: [GET]}], CORSRulez: []}", "CORSRulez is not a known field")]
     [InlineData("lifecycle: &loop [*loop]", "server.buckets.0.lifecycle is nested too deeply")]
     [InlineData("versioning: true}, {name: photos", "duplicates an earlier bucket.")]
     [InlineData("versioning: true}, {versioning: true", "server.buckets.1.name: must be set.")]
     public void An_invalid_setting_fails_startup(string setting, string expected)
         => Should.Throw<ConfigurationException>(() => Load($"server: {{buckets: [{{name: photos, {setting}}}]}}")).Lines.ShouldHaveSingleItem().ShouldContain(expected);
+
+    [Theory]
+    [InlineData("aws", """{"TransitionDefaultMinimumObjectSize": "varies_by_storage_class", "Rules": [{"Status": "Enabled", "Prefix": "", "Expiration": {"Days": 7}}]}""", "varies_by")]
+    [InlineData("minio", """{"Rules": [{"Expiration": {"Days": 7}, "ID": "week", "Status": "Enabled"}]}""", "<Days>7</Days>")]
+    [InlineData("minio", """{"Rules": [{"DelMarkerExpiration": {"Days": 3}, "Status": "Enabled"}]}""", "<DelMarkerExpiration>")]
+    public void Exported_lifecycle_rules_are_accepted(string mode, string json, string stored)
+        => Load($"server: {{compatibility: {mode}, buckets: [{{name: logs, lifecycle: '{json}'}}]}}").DeclaredBuckets[0].Settings.Configurations["lifecycle"]!
+            .ShouldContain(stored);
+
+    [Fact]
+    public async Task The_admin_API_shows_declared_settings()
+    {
+        const string AdminToken = "token-of-sixteen-characters";
+        await using var server = await TestServer.StartAsync(options => options.Set("server.admin_port", "0").Set("server.admin_token", AdminToken)
+            .Set("server.buckets.0.name", "photos").Set("server.buckets.0.versioning", "true"));
+        using var client = new HttpClient { BaseAddress = server.AdminEndpoint, DefaultRequestHeaders = { Authorization = new("Bearer", AdminToken) } };
+
+        var settings = System.Text.Json.Nodes.JsonNode.Parse(await client.GetStringAsync("/admin/config", Token))!["settings"]!;
+
+        settings["server.buckets.0.versioning"]!["value"]!.GetValue<string>().ShouldBe("true");
+    }
 
     private static ServerOptions Load(string yaml)
     {

@@ -17,7 +17,9 @@ public sealed class SecretFileTests : IDisposable
     [InlineData("utf-8", "", "\n")]
     [InlineData("utf-8", "\uFEFF", "\r\n")]
     [InlineData("utf-16", "\uFEFF", "\r\n\r\n")]
-    public void A_byte_order_mark_and_trailing_line_breaks_are_not_part_of_the_secret(string encoding, string mark, string end)
+    [InlineData("utf-8", "", " \r\n")]
+    [InlineData("utf-16", "\uFEFF", "\t\n \n")]
+    public void A_byte_order_mark_and_trailing_whitespace_are_not_part_of_the_secret(string encoding, string mark, string end)
     {
         File.WriteAllBytes(_directory.Join("secret"), Encoding.GetEncoding(encoding).GetBytes($"{mark}my-secret-key{end}"));
 
@@ -26,6 +28,10 @@ public sealed class SecretFileTests : IDisposable
         options.Auth.SecretKey.ShouldBe("my-secret-key");
         options.Effective.Single(setting => setting.Key == "auth.secret_key").ShouldBe(new EffectiveSetting("auth.secret_key", "my-secret-key", "BLEEPSTORE__AUTH__SECRET_KEY_FILE", IsSecret: true));
     }
+
+    [Fact]
+    public void A_cluster_secret_keeps_its_trailing_spaces()
+        => SecretFile.Read("cluster.secret_file", Write("shared \r\n")).Secret.ShouldBe("shared ");
 
     [Fact]
     public void Secrets_in_lists_and_event_targets_have_a_file_form()

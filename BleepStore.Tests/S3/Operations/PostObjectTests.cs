@@ -230,9 +230,9 @@ public abstract class PostObjectTests(ApiHost fixture)
         (await CodeAsync("x-amz-meta-a", new string('a', 3000))).ShouldBe("MetadataTooLarge");
         (await CodeAsync("Content-Type", "a\u0001b")).ShouldBe("InvalidArgument");
         (await CodeAsync("x-amz-checksum-crc32", "x")).ShouldBe("InvalidRequest");
+        (await CodeAsync("tagging", "<Other><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Other>")).ShouldBe("MalformedXML");
+        (await CodeAsync("tagging", "<Tagging><TagSet><tag><Key>a</Key><Value>b</Value></tag></TagSet></Tagging>")).ShouldBe("MalformedXML");
         (await bucket.HeadAsync("k")).Status.ShouldBe(404);
-        (await CodeAsync("tagging", "<Other><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Other>")).ShouldBeNull();
-        (await bucket.SendAsync("GET", "k", "tagging", null)).Elements("Tag").ShouldBeEmpty();
     }
 
     internal const string SignatureFields =
