@@ -18,7 +18,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     private readonly List<string> _ignoredSections = [];
     private readonly List<string> _errors = [];
     private readonly List<EffectiveSetting> _effective = [];
-    private ImmutableDictionary<string, string> _assumed = ImmutableDictionary<string, string>.Empty;
+    private string? _assumedTrue;
 
     /// <summary>The effective value of every key read so far.</summary>
     public ImmutableArray<EffectiveSetting> Effective => [.. _effective];
@@ -37,7 +37,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     public T Read<T>(string key, T fallback, SettingType<T> type, bool isSecret = false, bool allowsFile = false)
     {
         _known.Add(Pattern(key));
-        var text = _assumed.GetValueOrDefault(key) ?? (isSecret || allowsFile ? FindValueOrFile(key) : configuration[PathOf(key)]);
+        var text = key == _assumedTrue ? "true" : isSecret || allowsFile ? FindValueOrFile(key) : configuration[PathOf(key)];
         if (text is null)
         {
             _effective.Add(new(key, type.Format(fallback), Origin: null, isSecret));
@@ -213,21 +213,23 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     /// <param name="isSecret">True when the value must not be shown.</param>
     public void Reject(string key, string reason, bool isSecret = false) => AddError($"{Describe(key, isSecret)}: {reason}");
 
-    /// <summary>Records an error for every key in an ignored section that would be unknown if the section were in use.</summary>
+    /// <summary>
+    /// If a section is off only because its <c>enabled</c> key is absent, records an error for every key that would be unknown if it were
+    /// on. Otherwise, a misspelled <c>enabled</c> would go unnoticed.
+    /// </summary>
     /// <param name="read">Reads the section.</param>
-    /// <param name="assumed">The values that put the section in use.</param>
-    public void RejectUnknownIn(string section, Action<SettingReader> read, params (string Key, string Value)[] assumed)
+    public void RejectUnknownIfUnset(string section, Action<SettingReader> read)
     {
-        if (!configuration.GetSection(PathOf(section)).Exists())
+        if (!IsSection(section) || OriginOf(section + ".enabled") is not null)
         {
             return;
         }
 
-        var trial = new SettingReader(configuration) { _assumed = assumed.ToImmutableDictionary(pair => pair.Key, pair => pair.Value, StringComparer.Ordinal) };
+        var trial = new SettingReader(configuration) { _assumedTrue = section + ".enabled" };
         read(trial);
         trial._errors.Clear();
         trial.RejectUnknown();
-        _errors.AddRange([.. trial._errors.Where(error => error.StartsWith(section + ".", StringComparison.Ordinal)).Except(_errors, StringComparer.Ordinal)]);
+        _errors.AddRange(trial._errors.Where(error => error.StartsWith(section + ".", StringComparison.Ordinal)));
     }
 
     /// <summary>Records an error for every key that is set but was never read.</summary>

@@ -14,14 +14,8 @@ internal static class SkippedSettings
 
         RejectUnread(settings);
 
-        // Without these checks, a misspelled "enabled" would turn its section off unnoticed.
-        settings.RejectUnknownIn("cluster", trial => ClusterOptions.Read(trial, new DataDirectory(trial, environment)), ("cluster.enabled", "true"));
-        settings.RejectUnknownIn("queue", trial => QueueOptions.Read(trial, environment), ("queue.enabled", "true"));
-        foreach (var kind in EventSinks.All)
-        {
-            settings.RejectUnknownIn(
-                "queue." + kind.Name, trial => QueueOptions.Read(trial, environment), ("queue.enabled", "true"), ("queue.backend", kind.Name));
-        }
+        settings.RejectUnknownIfUnset("cluster", trial => ClusterOptions.Read(trial, new DataDirectory(trial, environment)));
+        settings.RejectUnknownIfUnset("queue", trial => QueueOptions.Read(trial, environment));
     }
 
     private static void RejectUnread(SettingReader settings)

@@ -6,6 +6,6 @@ internal sealed class PolicyException(string message, string? detail = null, Exc
     /// <summary>Additional detail, which AWS returns for bucket policies.</summary>
     public string? Detail { get; } = detail;
 
-    /// <summary>The message and detail combined for display.</summary>
-    public string Explanation => Detail is null ? Message : $"{Message} {Detail}";
+    /// <summary>The message, the detail and the underlying cause, which AWS does not report, combined for display.</summary>
+    public string Explanation => string.Join(' ', new[] { Message, Detail, InnerException?.Message }.OfType<string>().Distinct(StringComparer.Ordinal));
 }

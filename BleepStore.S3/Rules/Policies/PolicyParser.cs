@@ -62,7 +62,7 @@ internal static class PolicyParser
     {
         if (element.ValueKind != JsonValueKind.Object)
         {
-            throw validator.Syntax();
+            throw validator.Syntax("A statement", "an object", element);
         }
 
         CheckFields(element, validator, "Sid", "Effect", "Principal", "NotPrincipal", "Action", "NotAction", "Resource", "NotResource", "Condition");
@@ -160,7 +160,7 @@ internal static class PolicyParser
         JsonValueKind.Number => element.GetRawText(),
         JsonValueKind.True => "true",
         JsonValueKind.False => "false",
-        _ => throw validator.Syntax(),
+        _ => throw validator.Syntax("A condition value", "a string, number or Boolean", element),
     };
 
     private static (bool IsNegated, ImmutableArray<string> Texts)? ReadEither(JsonElement statement, string name, string negated, PolicyValidator validator)
@@ -168,7 +168,7 @@ internal static class PolicyParser
         var (hasPlain, hasNegated) = (statement.TryGetProperty(name, out var plain), statement.TryGetProperty(negated, out var not));
         return (hasPlain, hasNegated) switch
         {
-            (true, true) => throw validator.Syntax(),
+            (true, true) => throw validator.Syntax($"A statement cannot have both {name} and {negated}."),
             (true, _) => IsEmptyArray(plain, validator) ? null : (false, ReadStrings(plain, validator)),
             (_, true) => IsEmptyArray(not, validator) ? null : (true, ReadStrings(not, validator)),
             _ => null,
@@ -185,17 +185,17 @@ internal static class PolicyParser
     {
         var items = element.ValueKind == JsonValueKind.Array ? [.. element.EnumerateArray()] : ImmutableArray.Create(element);
         return items.IsEmpty || items.Any(item => item.ValueKind != JsonValueKind.String)
-            ? throw validator.Syntax()
+            ? throw validator.Syntax("An action, resource or principal", "a string or a list of strings", element)
             : [.. items.Select(item => item.GetString() ?? "")];
     }
 
     private static string? FindText(JsonElement element, string name, PolicyValidator validator)
         => !element.TryGetProperty(name, out var found) ? null
             : found.ValueKind == JsonValueKind.String ? found.GetString()
-            : throw validator.Syntax();
+            : throw validator.Syntax(name, "a string", found);
 
     private static JsonElement.ObjectEnumerator Properties(JsonElement element, PolicyValidator validator)
-        => element.ValueKind == JsonValueKind.Object ? element.EnumerateObject() : throw validator.Syntax();
+        => element.ValueKind == JsonValueKind.Object ? element.EnumerateObject() : throw validator.Syntax("A condition", "an object", element);
 
     private static void CheckFields(JsonElement element, PolicyValidator validator, params ReadOnlySpan<string> known)
     {

@@ -1,3 +1,5 @@
+using System.Text.Json;
+
 namespace BleepStore.S3.Rules.Policies;
 
 /// <summary>Validates policy elements, using S3 error messages for bucket policies and IAM messages for other types.</summary>
@@ -32,13 +34,24 @@ internal sealed class PolicyValidator(PolicyKind kind)
 
     public PolicyException UnknownField(string field) => CreateError("Unknown field " + field);
 
-    public PolicyException Syntax() => CreateError("Invalid policy syntax.");
+    public PolicyException Syntax(string reason)
+    {
+        var error = CreateError("Invalid policy syntax.");
+        return new(error.Message, error.Detail, new FormatException(reason));
+    }
+
+    public PolicyException Syntax(string subject, string allowed, JsonElement found)
+    {
+        const int maxLength = 64;
+        var text = string.Concat(found.GetRawText().ReplaceLineEndings(" ").EnumerateRunes().Take(maxLength));
+        return Syntax($"{subject} must be {allowed}, but is {text}.");
+    }
 
     public PolicyException Missing(string field) => _isBucket ? new("Missing required field " + field) : field switch
     {
         "Action" => new("Policy statement must contain actions."),
         "Resource" => new("Policy statement must contain resources."),
-        _ => Syntax(),
+        _ => Syntax($"{field} is missing."),
     };
 
     /// <summary>Rejects actions that are invalid for this policy type.</summary>

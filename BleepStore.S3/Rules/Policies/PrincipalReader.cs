@@ -24,7 +24,7 @@ internal static partial class PrincipalReader
 
         return (hasPlain, hasNegated) switch
         {
-            (true, true) => throw validator.Syntax(),
+            (true, true) => throw validator.Syntax("A statement cannot have both Principal and NotPrincipal."),
             (true, _) => new PolicyPrincipals(IsNegated: false, ReadEntries(plain, validator)),
             (_, true) => new PolicyPrincipals(IsNegated: true, ReadEntries(negated, validator)),
             _ => throw validator.Missing("Principal"),

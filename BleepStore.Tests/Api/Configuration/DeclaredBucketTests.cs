@@ -155,6 +155,8 @@ public sealed class DeclaredBucketTests(TestServerFixture fixture) : IClassFixtu
     [InlineData("public_read: true, policy: none", "the public_read setting of bucket photos cannot be combined with policy.")]
     [InlineData("policy: absent.json", "the policy setting of bucket photos must be a document, the path to a file, or none.")]
     [InlineData("policy: {Statement: [{Effect: Allow, Principal: '*', Action: 's3:*', Resource: 'arn:aws:s3:::other/*'}]}", "bucket photos is invalid. Policy has invalid resource")]
+    [InlineData("policy: {Statement: [{Effect: [Deny]}]}", "Effect must be a string, but is [\"Deny\"].")]
+    [InlineData("policy: '{broken'", "LineNumber: 0")]
     [InlineData("cors: '{broken'", "the cors setting of bucket photos is invalid.")]
     [InlineData("cors: []", "It has no rules.")]
     [InlineData("cors: [{AllowedOrigin: ['*']}]", "AllowedOrigin is not a known field; did you mean AllowedOrigins?")]

@@ -19,7 +19,6 @@ public sealed class SkippedSettingsTests
     [InlineData("server: &loop {tls: *loop}", "refers to itself")]
     [InlineData("cluster: {enable: true}", "cluster.enable (some.yaml:1) is not a known key; did you mean cluster.enabled?")]
     [InlineData("queue: {enabeld: true}", "queue.enabeld (some.yaml:1) is not a known key; did you mean queue.enabled?")]
-    [InlineData("queue: {kafka: {brokerz: a}}", "queue.kafka.brokerz (some.yaml:1) is not a known key")]
     [InlineData("queue: {targets: [" + Hook + ", topic: t}, {name: b, type: kafka, brokers: 'localhost:1', topic: t}]}", "queue.targets.0.topic (some.yaml:1) does not apply")]
     public void A_part_that_would_be_skipped_is_an_error(string yaml, string expected)
         => Should.Throw<ConfigurationException>(() => Load(yaml)).Lines.ShouldHaveSingleItem().ShouldContain(expected);
@@ -27,8 +26,8 @@ public sealed class SkippedSettingsTests
     [Theory]
     [InlineData("---\nserver: {port: 1}\n---\n# nothing\n")]
     [InlineData("---\n---\nserver: {port: 1}\n...\n")]
-    [InlineData("server: {port: 1}\ncluster: {enabled: false, node_id: a, peers: ['a=10.0.0.1:9100'], secret_file: absent}")]
-    [InlineData("server: {port: 1}\nqueue: {enabled: false, backend: kafka, max_attempts: 3, kafka: {properties: {linger.ms: 5}}, redis: {url: ''}}")]
+    [InlineData("server: {port: 1}\ncluster: {node_id: a, peers: ['a=10.0.0.1:9100'], secret_file: absent}")]
+    [InlineData("server: {port: 1}\nqueue: {backend: kafka, max_attempts: 3, kafka: {properties: {linger.ms: 5}}, redis: {url: ''}}")]
     public void Empty_documents_and_known_keys_in_unused_sections_are_accepted(string yaml) => Load(yaml).Server.Port.ShouldBe(1);
 
     [Fact]

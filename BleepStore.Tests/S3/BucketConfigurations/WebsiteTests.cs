@@ -41,6 +41,17 @@ public sealed class WebsiteTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_304_response_repeats_the_caching_headers()
+    {
+        var bucket = await CreateAsync(Index);
+        var stored = await bucket.PutAsync("index.html", "home", ("x-amz-acl", "public-read"), ("Cache-Control", "max-age=60"), ("Expires", "0"));
+
+        var response = await BrowseAsync(bucket, "/", "GET", ("If-None-Match", stored.Header("ETag")!));
+
+        (response.Status, response.Header("Cache-Control"), response.Header("Expires")).ShouldBe((304, "max-age=60", "0"));
+    }
+
+    [Fact]
     public async Task An_error_without_a_document_is_a_page_that_escapes_what_the_client_sent()
     {
         var bucket = await CreateAsync(Index, listable: true);

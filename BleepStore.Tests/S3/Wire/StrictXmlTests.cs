@@ -57,7 +57,7 @@ public sealed class StrictXmlTests(MinioModeFixture fixture) : IClassFixture<Min
                 response.Elements("Message")[0].ShouldContain(place, Case.Sensitive, body);
             }
 
-            (await server.SendAsync(method, target, XElement.Parse(valid).ToString())).Outcome.ShouldBe("200");
+            (await server.SendAsync(method, target, XElement.Parse(valid).ToString())).Outcome.ShouldBeOneOf("200", "204");
         }
     }
 

@@ -57,6 +57,8 @@ public sealed class ForeignSourceTests(ImportFixture fixture) : IClassFixture<Im
     [InlineData("<Expiration><Days>9</Days><ExpiredObjectAllVersions>true</ExpiredObjectAllVersions></Expiration>", "<Expiration><Days>9</Days></Expiration>", 1)]
     [InlineData("<Transition><Days>1</Days><StorageClass>COLD</StorageClass></Transition>", "<LifecycleConfiguration />", 1)]
     [InlineData("<Filter><Unknown>a</Unknown></Filter><Expiration><Days>1</Days></Expiration>", "<LifecycleConfiguration />", 1)]
+    [InlineData("<Filter>tmp/</Filter><Expiration><Days>1</Days></Expiration>", "<LifecycleConfiguration />", 1)]
+    [InlineData("<Filter/><Expiration>30</Expiration>", "<LifecycleConfiguration />", 1)]
     public void Lifecycle_rules_are_translated_or_reported(string rule, string expected, int losses)
     {
         var document = S3Documents.Parse($"<LifecycleConfiguration><Rule><ID>r</ID><Status>Enabled</Status>{rule}</Rule><ExpiryUpdatedAt>now</ExpiryUpdatedAt></LifecycleConfiguration>");
