@@ -141,6 +141,7 @@ internal static class Timestamp
 /// <summary>Reads JSON timestamps with <see cref="Timestamp"/>.</summary>
 internal sealed class TimestampConverter : JsonConverter<DateTimeOffset>
 {
+    /// <summary>Parses the text of a JSON string.</summary>
     /// <exception cref="JsonException">The text is not a timestamp.</exception>
     public static DateTimeOffset Parse(string text)
         => Timestamp.Parse(text, TimestampSyntax.DateOrTime)

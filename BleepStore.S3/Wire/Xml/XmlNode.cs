@@ -275,7 +275,8 @@ internal sealed record XmlNode
             };
             if (end < 0)
             {
-                throw XmlValues.Malformed($"The tag that begins with '{Shorten(text[..Math.Min(text.Length, MaxQuotedLength)].ToString())}' is unclosed or too long.");
+                var beginning = text[..Math.Min(text.Length, MaxQuotedLength)].ToString();
+                throw XmlValues.Malformed($"The tag that begins with '{Shorten(beginning)}' is unclosed or too long.");
             }
 
             text = text[end..];

@@ -46,7 +46,7 @@ public sealed class TimestampTests
         LockXml.ReadRetention(Encoding.UTF8.GetBytes(retention), DateTimeOffset.UnixEpoch).RetainUntil.ShouldBe(expected);
         LifecycleConfiguration.Document.Parse(Encoding.UTF8.GetBytes(lifecycle)).Rules[0].ExpirationDate.ShouldBe(expected);
         PostPolicy.Parse(Convert.ToBase64String(Encoding.UTF8.GetBytes(form))).Expiration.ShouldBe(expected);
-        TimestampConverter.Parse(text).ShouldBe(expected);
+        System.Text.Json.JsonSerializer.Deserialize($"\"{text}\"", typeof(DateTimeOffset?), BleepStore.Minio.Import.IamArchiveJson.Default).ShouldBe(expected);
         ConditionValue.Compile(ConditionOperator.Find("DateEquals")!, text, withVariables: false).ShouldNotBeNull();
     }
 }
