@@ -9,4 +9,20 @@ namespace BleepStore.Minio;
 /// True if a configured secret is a well-known default. If all origins were allowed, any web page could use that secret to send requests
 /// from a visitor's browser.
 /// </param>
-internal sealed record MinioOptions(S3Settings S3, string StoreId, string RootAccessKey, bool IsRegionConfigured, bool HasWellKnownSecret);
+internal sealed record MinioOptions(S3Settings S3, string StoreId, string RootAccessKey, bool IsRegionConfigured, bool HasWellKnownSecret)
+{
+    public PublicAcls PublicAcls { get; init; }
+}
+
+/// <summary>Whether an ACL can make data public.</summary>
+internal enum PublicAcls
+{
+    /// <summary>As on MinIO, public ACLs have no effect.</summary>
+    Ignored,
+
+    /// <summary>The operator turned public ACLs on.</summary>
+    Honored,
+
+    /// <summary>The store may already rely on public ACLs, and the operator has not made a choice.</summary>
+    HonoredByDefault,
+}

@@ -1,5 +1,9 @@
+using System.Collections.Immutable;
 using BleepStore.Events.Delivery;
 using BleepStore.Minio.Admin;
+using BleepStore.Minio.Archives;
+using BleepStore.Minio.Deletes;
+using BleepStore.Minio.Requests;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Operations;
 using BleepStore.S3.Operations.Buckets;
@@ -18,6 +22,13 @@ namespace BleepStore.Minio;
 /// <summary>Registers the MinIO adapter's services. They are registered only if <c>server.compatibility</c> is <c>minio</c>.</summary>
 internal static class MinioRegistration
 {
+    /// <summary>The S3 operations as MinIO defines them. An operation that a MinIO header selects never takes precedence over a copy.</summary>
+    public static ImmutableArray<S3Route> Routes =>
+    [
+        .. S3Operations.All.Select(Adapt), .. ImportProtocol.Routes, .. ListenNotification.Routes,
+        S3Route.To<ExtractArchive>(), S3Route.To<ForceDeleteBucket>(), S3Route.To<ForceDeletePrefix>(),
+    ];
+
     /// <summary>Call this before <c>AddS3</c>, which then omits its defaults for the services that the adapter provides.</summary>
     public static IServiceCollection AddMinio(this IServiceCollection services, MinioOptions options)
     {
@@ -30,7 +41,18 @@ internal static class MinioRegistration
         });
         services.AddSingleton(new StoreRegion(options.S3.Region) { AcceptsAny = true });
         services.AddSingleton(MinioCors.CreateDefaults(options));
-        services.AddSingleton(provider => new S3Router([.. S3Operations.All.Select(Adapt), .. ImportProtocol.Routes, .. ListenNotification.Routes], provider));
+        services.AddSingleton(provider => new S3Router(Routes, provider));
+        services.AddSingleton(new S3RequestParser(options.S3.Domains, options.S3.WebsiteDomains)
+        {
+            Dialect = new S3Dialect(IsMinio: true, IgnoresPublicAcls: options.PublicAcls == PublicAcls.Ignored),
+        });
+        services.AddSingleton<IRequestAdapter, MinioRequestAdapter>();
+        services.AddSingleton<VersionPurger>();
+        if (options.PublicAcls == PublicAcls.HonoredByDefault)
+        {
+            services.AddHostedService<PublicAclWarning>();
+        }
+
         services.AddSingleton(new AclSettings(BucketOwnerOwnsObjects: true));
         services.AddSingleton<IListingExtension, ListingMetadata>();
         services.AddSingleton<IConfigurationParser<LifecycleConfiguration>, MinioLifecycleParser>();

@@ -42,7 +42,7 @@ internal static class S3Registration
         services.TryAddSingleton(new StoreRegion(settings.Region));
         services.AddSingleton(new UploadLimits(settings.MaxObjectBytes));
         services.TryAddSingleton(new AuthOptions(settings.Region, settings.SignatureV2, settings.AllowDefaultCredentials));
-        services.AddSingleton(new S3RequestParser(settings.Domains, settings.WebsiteDomains));
+        services.TryAddSingleton(new S3RequestParser(settings.Domains, settings.WebsiteDomains));
         services.AddSingleton<ReaderRegistry>();
         services.AddSingleton<VerifiedRequest.Verifier>();
         services.TryAddSingleton<IPrincipalPolicies, NoPrincipalPolicies>();

@@ -10,6 +10,14 @@ internal enum Compatibility
     Minio,
 }
 
+/// <summary>The values of <c>server.public_acls</c>.</summary>
+internal enum PublicAclSetting
+{
+    Auto,
+    Ignore,
+    Honor,
+}
+
 /// <summary>The <c>server</c> section: listeners and request handling.</summary>
 internal sealed record ServerOptions
 {
@@ -22,6 +30,9 @@ internal sealed record ServerOptions
     public required string Region { get; init; }
 
     public Compatibility Compatibility { get; init; }
+
+    /// <summary>Applies only in the MinIO compatibility mode.</summary>
+    public PublicAclSetting PublicAcls { get; init; }
 
     /// <summary>Base domains for virtual-hosted-style requests.</summary>
     public required ImmutableArray<string> Domains { get; init; }
@@ -82,6 +93,10 @@ internal sealed record ServerOptions
         Region = settings.Read("server.region", "us-east-1", SettingTypes.TextWhere(IsRegion, "a region name of letters, digits and hyphens")),
         Compatibility = settings.Read(
             "server.compatibility", Compatibility.Aws, SettingTypes.OneOf(("aws", Compatibility.Aws), ("minio", Compatibility.Minio))),
+        PublicAcls = settings.Read(
+            "server.public_acls",
+            PublicAclSetting.Auto,
+            SettingTypes.OneOf(("auto", PublicAclSetting.Auto), ("ignore", PublicAclSetting.Ignore), ("honor", PublicAclSetting.Honor))),
         Domains = settings.ReadList("server.domains", SettingTypes.TextWhere(IsDomain, "a domain name such as s3.example.com")),
         WebsiteDomains = settings.ReadList("server.website_domains", SettingTypes.TextWhere(IsDomain, "a domain name such as website.example.com")),
         CorsDefaultOrigins = settings.ReadList(

@@ -30,7 +30,15 @@ internal static class LibrarySettings
         store.StoreId,
         options.Auth.AccessKey,
         IsRegionConfigured: options.Effective.Any(setting => setting is { Key: "server.region", Origin: not null }),
-        options.Auth.HasWellKnownSecret);
+        options.Auth.HasWellKnownSecret)
+    {
+        PublicAcls = options.Server.PublicAcls switch
+        {
+            PublicAclSetting.Ignore => PublicAcls.Ignored,
+            PublicAclSetting.Honor => PublicAcls.Honored,
+            _ => store.IgnoresPublicAclsByDefault ? PublicAcls.Ignored : PublicAcls.HonoredByDefault,
+        },
+    };
 
     public static MaintenanceSettings ForMaintenance(BleepStoreOptions options)
         => new(options.Limits.UploadLease, IsWritable: !options.Server.IsReadOnly) { Scrub = options.Scrub };

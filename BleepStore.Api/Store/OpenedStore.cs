@@ -27,6 +27,9 @@ internal sealed record OpenedStore(IMetadataStore Metadata, IObjectStorage Stora
     /// </summary>
     public ILoggerFactory? Loggers { get; init; }
 
+    /// <summary>See <see cref="PublicAclDefault"/>.</summary>
+    public bool IgnoresPublicAclsByDefault { get; init; }
+
     public StorageOwnership Ownership { get; init; } = StorageOwnership.Untracked(Metadata);
 
     public async ValueTask DisposeAsync()

@@ -135,6 +135,7 @@ internal static class StoreOpener
             {
                 Ownership = store.Ownership,
                 Disks = store.Disks,
+                IgnoresPublicAclsByDefault = await PublicAclDefault.IsIgnoreAsync(store.Metadata, options, cancellationToken),
             };
         }
         catch

@@ -51,6 +51,11 @@ internal sealed partial class StoreSeeding(IMetadataStore metadata, RootKey root
         }
 
         await UpdateStoredKeysAsync([auth.AccessKey, .. auth.Users.Select(user => user.AccessKey)], cancellationToken);
+        if (options.Server.Compatibility == Compatibility.Minio)
+        {
+            await PublicAclDefault.RecordAsync(metadata, rootId, environment.Time, cancellationToken);
+        }
+
         await new BucketSeeding(metadata, options.Server, rootId, environment.Time, WarnNotApplied).SeedAsync(cancellationToken);
     }
 

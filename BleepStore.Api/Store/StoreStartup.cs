@@ -32,6 +32,7 @@ internal sealed partial class StoreStartup
     private StoreStartup(BleepStoreOptions options, HostEnvironmentValues environment, ClusterConversion? conversion)
         => (_options, _environment, _conversion) = (options, environment, conversion);
 
+    [SuppressMessage("Reliability", "CA2000", Justification = "The returned store owns these resources; the catch block closes them on failure.")]
     public static async Task<OpenedStore> RunAsync(BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         RequireRestored(options.Metadata);
@@ -51,7 +52,8 @@ internal sealed partial class StoreStartup
             await startup.FinishPendingChangesAsync(store, cancellationToken);
             await new StoreSeeding(metadata, rootKey, options, environment).SeedAsync(cancellationToken);
             await RenewOwnershipAsync(ownership, cancellationToken);
-            return store with { Ownership = ownership };
+            var ignoresPublicAcls = await PublicAclDefault.IsIgnoreAsync(metadata, options, cancellationToken);
+            return store with { Ownership = ownership, IgnoresPublicAclsByDefault = ignoresPublicAcls };
         }
         catch
         {

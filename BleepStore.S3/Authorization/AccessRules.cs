@@ -123,7 +123,8 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
         }
 
         var acl = request.Requirement.Resource == S3Resource.Object ? request.Object?.Acl : bucket.Acl;
-        return acl is not null && AclRules.Grants(acl, request.Caller, permission, ignorePublic: access.Block.IgnorePublicAcls);
+        var ignorePublic = access.Block.IgnorePublicAcls || request.Request.Incoming.Dialect.IgnoresPublicAcls;
+        return acl is not null && AclRules.Grants(acl, request.Caller, permission, ignorePublic);
     }
 
     private static PolicyDecision GetImplicitDecision(Caller caller)

@@ -37,7 +37,8 @@ internal sealed partial class S3Pipeline(
     ReadOnlyMode readOnly,
     AuditLog audit,
     TimeProvider time,
-    ILogger<S3Pipeline> logger)
+    ILogger<S3Pipeline> logger,
+    IRequestAdapter? adapter = null)
 {
     private readonly IRequestObserver[] _observers = [.. observers];
     private readonly RequestIds _requestIds = new();
@@ -150,6 +151,7 @@ internal sealed partial class S3Pipeline(
 
             if (definition.TakesForm)
             {
+                adapter?.RejectUnsupported(verified, definition);
                 exchange.IsAuthenticating = true;
                 var form = await admission.ReadFormAsync(exchange.Context, verified.Incoming, cancellationToken);
                 verified = await verifier.VerifyFormAsync(verified, form, cancellationToken);
@@ -178,6 +180,13 @@ internal sealed partial class S3Pipeline(
         Exchange exchange, VerifiedRequest verified, S3OperationDefinition definition, IS3Handler handler, CancellationToken cancellationToken)
     {
         await FlushQueuedWritesAsync(definition, cancellationToken);
+        if (adapter is not null)
+        {
+            adapter.RejectUnsupported(verified, definition);
+            exchange.Verified = verified = await adapter.AdaptAsync(verified, definition, cancellationToken);
+            exchange.Incoming = verified.Incoming;
+        }
+
         if (!definition.TakesBody)
         {
             // Register as a reader, so that storage garbage collection does not delete data that this request reads. Requests with a body

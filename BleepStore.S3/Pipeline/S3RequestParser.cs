@@ -21,6 +21,8 @@ internal sealed class S3RequestParser(ImmutableArray<string> domains, params Imm
     private readonly ImmutableArray<string> _domains = [.. domains.OrderByDescending(domain => domain.Length)];
     private readonly ImmutableArray<string> _websiteDomains = [.. websiteDomains.OrderByDescending(domain => domain.Length)];
 
+    public S3Dialect Dialect { get; init; }
+
     /// <summary>Parses the request line and headers.</summary>
     /// <exception cref="S3Exception">InvalidURI, KeyTooLongError, or InvalidRequest for an invalid Content-Length.</exception>
     public IncomingRequest Parse(HttpContext context, string requestId)
@@ -52,9 +54,10 @@ internal sealed class S3RequestParser(ImmutableArray<string> domains, params Imm
             Key = CheckKey(key),
             IsVirtualHostStyle = hostBucket is not null,
             IsWebsite = website is not null,
+            Dialect = Dialect,
             RequestId = requestId,
             Body = context.Request.Body,
-            ContentLength = context.Request.ContentLength,
+            ContentLength = context.Request.ContentLength ?? ImpliedLength(context),
         };
     }
 
@@ -63,6 +66,12 @@ internal sealed class S3RequestParser(ImmutableArray<string> domains, params Imm
 
     /// <summary>Returns true if the request addresses a bucket through its host name.</summary>
     public bool HasHostBucket(HttpContext context) => (FindHostBucket(context, _websiteDomains) ?? FindHostBucket(context, _domains)) is not null;
+
+    // In HTTP, a request without Content-Length or Transfer-Encoding has an empty body. MinIO accepts such a PUT; S3 requires the header.
+    private long? ImpliedLength(HttpContext context)
+        => Dialect.IsMinio && HttpMethods.IsPut(context.Request.Method) && context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody == false
+            ? 0
+            : null;
 
     private static string? FindHostBucket(HttpContext context, ImmutableArray<string> domains)
         => domains.IsEmpty || context.Features.Get<PathStyleFeature>() is not null ? null : FindHostBucket(context.Request.Headers.Host.ToString(), domains);

@@ -120,6 +120,9 @@ internal sealed record S3OperationDefinition(string Name, string Method, S3Resou
     /// </summary>
     public bool HasConditionsOnDocument { get; init; }
 
+    /// <summary>True if the body is an archive, so the data that the operation writes can be much larger than the body.</summary>
+    public bool ExpandsBody { get; init; }
+
     /// <summary>True for the operations on multipart uploads.</summary>
     public bool IsMultipart { get; init; }
 

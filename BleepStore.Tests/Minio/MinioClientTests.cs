@@ -33,6 +33,10 @@ public sealed class MinioClientTests(MinioModeFixture fixture) : IClassFixture<M
             until grep -q 'files/a b' watched; do kill -0 $!; mc cp --quiet --tags 'color=dark red' file 'store/files/a b'; done
             mc cp --quiet file store/files/plain
             test "$(mc find store/files --tags 'color=dark r.*')" = 'store/files/a b'
+            mc cp --quiet file store/files/old/one
+            mc rm --force --purge store/files/old
+            test "$(mc find store/files --name one)" = ''
+            mc rb --force store/files
 
             # The client does not sort the values of a repeated parameter when it signs a request, which AWS requires.
             export MC_HOST_aws="http://$MINIO_ROOT_USER:$MINIO_ROOT_PASSWORD@{{fixture.Aws.Endpoint.Authority}}"

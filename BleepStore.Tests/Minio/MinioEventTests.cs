@@ -189,7 +189,7 @@ public sealed class MinioEventTests(MinioModeFixture fixture) : IClassFixture<Mi
 
     private static string Document(params string[] rules) => $"<NotificationConfiguration>{string.Concat(rules)}</NotificationConfiguration>";
 
-    private static async Task<JsonNode[]> ReceiveAsync(ScriptedSink sink, string bucket, int count)
+    internal static async Task<JsonNode[]> ReceiveAsync(ScriptedSink sink, string bucket, int count)
     {
         await TestTimeout.UntilAsync(() => Find().Length >= count);
         return Find();

@@ -31,6 +31,9 @@ internal sealed class RemoteBucket
     /// <summary>Whether versions can have their own ACLs. If false, the ACL request for each version is skipped.</summary>
     public bool HasAcls { get; set; } = true;
 
+    /// <summary>False if user metadata is copied between two servers that both return it as it was sent, without RFC 2047 encoding.</summary>
+    public bool DecodesMetadata { get; set; } = true;
+
     /// <summary>
     /// Whether the server is MinIO. It is assumed to be MinIO if the Server header says so, or if the bucket's ACL has an empty owner ID.
     /// </summary>
@@ -147,7 +150,7 @@ internal sealed class RemoteBucket
             HasAcls = false;
         }
 
-        return headers.Describe(record) with
+        return headers.Describe(record, DecodesMetadata) with
         {
             Tags = [.. (tagging?.Descendants("Tag") ?? []).Select(tag => KeyValuePair.Create(tag.Text("Key") ?? "", tag.Text("Value") ?? ""))],
             Acl = acl is null ? ImportedAcl.Private : ParseAcl(acl),

@@ -35,15 +35,17 @@ internal sealed class RemoteHeaders
     /// Returns a copy of a record with the properties from these headers. Tags and the ACL are not included, because they require separate
     /// requests.
     /// </summary>
+    /// <param name="decodesMetadata">Whether to decode RFC 2047 encoded words in user metadata.</param>
     /// <exception cref="InvalidDataException">The version has a lock or an encryption mode that cannot be represented.</exception>
-    public ObjectRecord Describe(ObjectRecord version) => version with
+    public ObjectRecord Describe(ObjectRecord version, bool decodesMetadata) => version with
     {
         Headers = new ContentHeaders(
             this["Content-Type"], this["Content-Encoding"], this["Content-Language"], this["Content-Disposition"], this["Cache-Control"], this["Expires"]),
         UserMetadata =
         [
             .. _values.Where(header => header.Key.Length > MetadataPrefix.Length && header.Key.StartsWith(MetadataPrefix, StringComparison.OrdinalIgnoreCase))
-                .Select(header => KeyValuePair.Create(header.Key[MetadataPrefix.Length..].ToLowerInvariant(), EncodedWords.Decode(header.Value))),
+                .Select(header => KeyValuePair.Create(
+                    header.Key[MetadataPrefix.Length..].ToLowerInvariant(), decodesMetadata ? EncodedWords.Decode(header.Value) : header.Value)),
         ],
         StorageClass = this["x-amz-storage-class"] ?? "STANDARD",
         WebsiteRedirect = this["x-amz-website-redirect-location"],

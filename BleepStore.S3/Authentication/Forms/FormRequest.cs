@@ -58,6 +58,7 @@ internal static class FormRequest
             Bucket = request.Bucket,
             Key = ReadKey(form),
             IsVirtualHostStyle = request.IsVirtualHostStyle,
+            Dialect = request.Dialect,
             RequestId = request.RequestId,
             Body = form.File,
             ContentLength = null,

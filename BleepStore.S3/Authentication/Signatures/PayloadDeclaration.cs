@@ -13,6 +13,7 @@ internal readonly record struct PayloadDeclaration
     private const string StreamingSigned = "STREAMING-AWS4-HMAC-SHA256-PAYLOAD";
     private const string StreamingSignedTrailer = "STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER";
     private const string StreamingUnsignedTrailer = "STREAMING-UNSIGNED-PAYLOAD-TRAILER";
+    private const string EmptyHash = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
     private static readonly PayloadMode Unsigned = new PayloadMode.Unsigned();
     private static readonly PayloadMode UnsignedTrailer = new PayloadMode.StreamingUnsignedTrailer();
@@ -27,6 +28,8 @@ internal readonly record struct PayloadDeclaration
     /// <summary>The value of <c>x-amz-content-sha256</c>. SigV4 uses it unchanged as the last line of the canonical request.</summary>
     public required string Text { get; init; }
 
+    private bool IsBodyUnsigned { get; init; }
+
     /// <summary>
     /// Returns true if an <c>x-amz-*</c> header may be omitted from the signed header list. Only <c>x-amz-content-sha256</c> may be
     /// omitted, because its value is part of the canonical request anyway. If the value is <c>STREAMING-*</c>, however, the header is
@@ -36,11 +39,21 @@ internal readonly record struct PayloadDeclaration
         => header.Key.Equals(HeaderName, StringComparison.OrdinalIgnoreCase)
             && header.Value.ToString() is not (StreamingSigned or StreamingSignedTrailer or StreamingUnsignedTrailer);
 
-    /// <summary>Reads <c>x-amz-content-sha256</c>, which is required in a request with a SigV4 Authorization header.</summary>
+    /// <summary>Reads <c>x-amz-content-sha256</c>, which S3 requires in a request with a SigV4 Authorization header.</summary>
     /// <exception cref="S3Exception">InvalidArgument if the value is unknown. InvalidRequest if it is missing or not allowed.</exception>
     public static PayloadDeclaration ForSignedHeader(IncomingRequest request)
-        => Validate(request, Find(request, isPresigned: false)
-            ?? throw new S3Exception(S3Errors.InvalidRequest.WithMessage("Missing required header for this request: x-amz-content-sha256")));
+    {
+        if (Find(request, isPresigned: false) is { } text)
+        {
+            return Validate(request, text);
+        }
+
+        // MinIO assumes that the client signed the hash of an empty body, which curl 7 does even when it uploads a file. Only object data
+        // may then differ from that hash. Paths under /minio/ are admin calls, not uploads.
+        return request.Dialect.IsMinio
+            ? new PayloadDeclaration { Text = EmptyHash, IsBodyUnsigned = IsUpload(request) && request.Bucket != "minio" }
+            : throw new S3Exception(S3Errors.InvalidRequest.WithMessage("Missing required header for this request: x-amz-content-sha256"));
+    }
 
     /// <summary>Reads the value for a presigned URL. Defaults to UNSIGNED-PAYLOAD.</summary>
     /// <exception cref="S3Exception">InvalidArgument for an unknown value, or InvalidRequest if it is not allowed.</exception>
@@ -61,7 +74,7 @@ internal readonly record struct PayloadDeclaration
         UnsignedPayload => Unsigned,
         StreamingUnsignedTrailer => UnsignedTrailer,
         StreamingSigned or StreamingSignedTrailer => throw new InvalidOperationException("Signed chunks require a signed request."),
-        _ => new PayloadMode.SignedHash(Convert.FromHexString(Text)),
+        _ => IsBodyUnsigned ? Unsigned : new PayloadMode.SignedHash(Convert.FromHexString(Text)),
     };
 
     /// <summary>Returns the payload mode. Call only after verifying the request signature.</summary>

@@ -74,6 +74,15 @@ internal static class PresignedHeaders
         return all ?? sent;
     }
 
+    /// <summary>Returns the request as if the client had not sent the header. A query parameter of the same name is then promoted.</summary>
+    public static IncomingRequest Without(IncomingRequest request, string name)
+    {
+        var sent = Copy(request.Headers);
+        sent.Remove(name);
+        var headers = Merge(sent, request.Query, out var promoted);
+        return request with { Headers = headers, PromotedHeaders = request.PromotedHeaders.Concat(promoted).ToHashSet(StringComparer.OrdinalIgnoreCase) };
+    }
+
     private static bool IsAmz(string name) => name.StartsWith("x-amz-", StringComparison.OrdinalIgnoreCase);
 
     private static bool IsListed(ReadOnlySpan<char> list, ReadOnlySpan<char> name)
@@ -89,7 +98,7 @@ internal static class PresignedHeaders
         return false;
     }
 
-    private static HeaderDictionary Copy(IHeaderDictionary sent)
+    public static HeaderDictionary Copy(IHeaderDictionary sent)
     {
         var copy = new HeaderDictionary(sent.Count + 4);
         foreach (var (name, values) in sent)

@@ -14,12 +14,39 @@ internal sealed partial class VerifiedRequest
         // The signature of a form upload covers the POST policy, not the file content.
         private static readonly PayloadMode FormPayload = new PayloadMode.Unsigned();
         private const string SessionTokenName = "x-amz-security-token";
+        private const string AclHeader = "x-amz-acl";
 
         private readonly SigningKeyCache _signingKeys = new();
 
         /// <summary>Authenticates a request without reading its body.</summary>
         /// <exception cref="S3Exception">Authentication failed.</exception>
         public ValueTask<VerifiedRequest> VerifyAsync(IncomingRequest request, CancellationToken cancellationToken)
+            => request.Dialect.IsMinio && request.Headers.ContainsKey(AclHeader)
+                ? VerifyWithOptionalAclAsync(request, cancellationToken)
+                : VerifyEitherQueryAsync(request, cancellationToken);
+
+        // MinIO accepts an x-amz-acl header that the signature does not cover. Such a request continues without the header, so the holder
+        // of a presigned URL cannot choose the ACL.
+        private async ValueTask<VerifiedRequest> VerifyWithOptionalAclAsync(IncomingRequest request, CancellationToken cancellationToken)
+        {
+            try
+            {
+                return await VerifyEitherQueryAsync(request, cancellationToken);
+            }
+            catch (S3Exception first) when (first.Error.Status == StatusCodes.Status403Forbidden && !request.PromotedHeaders.Contains(AclHeader))
+            {
+                try
+                {
+                    return await VerifyEitherQueryAsync(PresignedHeaders.Without(request, AclHeader), cancellationToken);
+                }
+                catch (S3Exception)
+                {
+                    throw first;
+                }
+            }
+        }
+
+        private ValueTask<VerifiedRequest> VerifyEitherQueryAsync(IncomingRequest request, CancellationToken cancellationToken)
             => request.Query.WithLiteralPlus is { } query
                 ? VerifyEitherAsync(request, request with { Query = query }, cancellationToken)
                 : VerifyCoreAsync(request, cancellationToken);

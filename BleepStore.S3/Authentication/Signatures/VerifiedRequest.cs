@@ -50,6 +50,14 @@ internal sealed partial class VerifiedRequest
     /// <summary>The header's value, or null when absent.</summary>
     public string? Header(string name) => Incoming.Header(name);
 
+    /// <summary>Returns a request from the same caller that has another key or other headers. The result must be authorized separately.</summary>
+    public VerifiedRequest With(string? key, IHeaderDictionary headers)
+        => new(Incoming with { Key = key, Headers = headers }, Signer, Payload, IsPresigned, VerifiedAt) { Upload = Upload };
+
+    /// <summary>Returns a request from the same caller that uploads part of this request's body, which must already be verified.</summary>
+    public VerifiedRequest WithContent(Stream content, long length)
+        => new(Incoming with { Body = content, ContentLength = length }, Signer, new PayloadMode.Unsigned(), IsPresigned, VerifiedAt);
+
     /// <summary>Returns the headers with the given prefix, keyed by lowercase name.</summary>
     public IReadOnlyDictionary<string, string> HeadersStartingWith(string prefix)
     {

@@ -91,6 +91,11 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
     {
         foreach (var entry in entries.Where(entry => entry.Error is null))
         {
+            if (request.Incoming.Dialect.IsMinio)
+            {
+                entry.Key = await LeadingSlash.ResolveAsync(metadata, request.Bucket, entry.Key, cancellationToken);
+            }
+
             var requirement = AccessRequirement.OnKeyVersion(entry.VersionId, request.Incoming) with { Key = entry.Key };
             var bypass = bypasses && entry.VersionId is not null ? requirement with { Action = GovernanceBypass.Action, Permission = null } : null;
             if (!await authorizer.IsAllowedAsync(request.Verified, Definition, requirement, request.Bucket, cancellationToken)
@@ -150,7 +155,10 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
     /// <summary>A requested deletion and its result. Uses reference equality so that duplicate keys get separate results.</summary>
     private sealed class Entry(string key, string? versionId, string? ifMatch, S3Error? rejection)
     {
-        public string Key { get; } = key;
+        // Clients match each result to its request by the key that they sent.
+        private readonly string _requestedKey = key;
+
+        public string Key { get; set; } = key;
 
         public string? VersionId { get; } = versionId;
 
@@ -171,7 +179,7 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
         public void Write(S3XmlWriter writer)
         {
             writer.Start(Error is null ? "Deleted" : "Error");
-            writer.Element("Key", Key);
+            writer.Element("Key", _requestedKey);
             writer.Optional("VersionId", VersionId);
             if (Error is not null)
             {

@@ -75,7 +75,7 @@ internal static class ObjectHeaders
         var metadata = request.Verified.HeadersStartingWith(MetadataPrefix)
             .Select(header => KeyValuePair.Create(
                 HeaderText.CheckName(header.Key[MetadataPrefix.Length..], header.Value),
-                EncodedWords.Decode(header.Value.Trim([' ', '\t']))))
+                DecodeMetadata(request, header.Value.Trim([' ', '\t']))))
             .ToImmutableArray();
         var size = metadata.Sum(pair => Encoding.UTF8.GetByteCount(pair.Key) + Encoding.UTF8.GetByteCount(pair.Value));
         return size <= S3Limits.MaxUserMetadataBytes
@@ -109,7 +109,7 @@ internal static class ObjectHeaders
             .With("x-amz-storage-class", record.StorageClass == "STANDARD" ? null : record.StorageClass);
         foreach (var (name, value) in record.UserMetadata)
         {
-            response.WithAllowEmpty(MetadataPrefix + name, EncodedWords.Encode(value));
+            response.WithAllowEmpty(MetadataPrefix + name, EncodeMetadata(request, value));
         }
 
         if (request.Query["versionId"] is null)
@@ -152,6 +152,13 @@ internal static class ObjectHeaders
     /// <summary>Formats a stored checksum for a response.</summary>
     public static string Format(ChecksumRecord checksum, int partCount)
         => MultipartChecksum.Format(checksum.Value.Span, (ChecksumType)checksum.Type, partCount);
+
+    // MinIO returns user metadata exactly as it was sent.
+    private static string DecodeMetadata(S3Request request, string value) => request.Incoming.Dialect.IsMinio ? value : EncodedWords.Decode(value);
+
+    // A control character is encoded in every dialect, because it is not valid in a header.
+    private static string EncodeMetadata(S3Request request, string value)
+        => request.Incoming.Dialect.IsMinio && !value.Any(c => char.IsControl(c) && c != '\t') ? value : EncodedWords.Encode(value);
 
     /// <summary>
     /// Removes <c>aws-chunked</c> from a Content-Encoding value. It describes how the request body was sent, not the object itself.

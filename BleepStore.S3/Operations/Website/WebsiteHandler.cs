@@ -123,6 +123,7 @@ internal sealed class WebsiteHandler(IMetadataStore metadata, VerifiedRequest.Ve
             Bucket = request.Bucket,
             Key = key,
             IsVirtualHostStyle = true,
+            Dialect = request.Dialect,
             RequestId = request.RequestId,
             Body = Stream.Null,
             ContentLength = null,

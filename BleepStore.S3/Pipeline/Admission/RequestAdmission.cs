@@ -84,6 +84,14 @@ internal sealed class RequestAdmission(MemoryBudget budget, BufferSizes buffers,
             return ReserveAsync(exchange, buffers.ForCopy(source.Size), body: null, cancellationToken);
         }
 
+        if (definition.ExpandsBody)
+        {
+            // Even a small archive can hold a large object. Extracting it reads and writes at the same time.
+            var upload = buffers.ForUpload(long.MaxValue, HttpProtocol.IsHttp2(exchange.Context.Request.Protocol));
+            var extraction = upload with { Bytes = upload.Bytes + buffers.ReadBytes + buffers.ShardReadBytes };
+            return ReserveAsync(exchange, extraction, exchange.Incoming?.Body, cancellationToken);
+        }
+
         if (definition.RequestBody.Kind is not (S3BodyKind.Bytes or S3BodyKind.Form)
             || exchange.Incoming is not { } incoming
             || MaxLengthOf(exchange.Context, incoming) is not (> BufferSizes.ExemptBytes and var length))

@@ -14,9 +14,15 @@ internal static class AclRestrictions
     public static void Check(S3Request request, AccessControlList acl) => Check(request, request.Bucket, acl);
 
     /// <summary>Rejects an ACL that the specified bucket does not allow.</summary>
-    /// <exception cref="S3Exception">AccessControlListNotSupported or AccessDenied.</exception>
+    /// <exception cref="S3Exception">AccessControlListNotSupported, AccessDenied or NotImplemented.</exception>
     public static void Check(S3Request request, BucketRecord bucket, AccessControlList acl)
     {
+        if (request.Incoming.Dialect.IgnoresPublicAcls && AclRules.IsPublic(acl))
+        {
+            throw new S3Exception(S3Errors.NotImplemented.WithMessage(
+                "This server ignores public ACLs (server.public_acls). To grant public access, use a bucket policy."));
+        }
+
         var access = BucketAccess.ForBucket(bucket);
         if (access.AreAclsDisabled && !IsBucketOwnerFullControl(request, bucket, acl))
         {
@@ -56,9 +62,9 @@ internal static class AclRestrictions
     public static AccessControlList GetEffectiveAcl(BucketRecord bucket, AccessControlList acl)
         => BucketAccess.ForBucket(bucket).AreAclsDisabled ? CannedAcl.Private(bucket.OwnerId) : acl;
 
-    // Accepts either the canned ACL or the equivalent explicit grant.
+    // Accepts either the canned ACL or the equivalent explicit grant. On MinIO, "private" is always accepted and means the same.
     private static bool IsBucketOwnerFullControl(S3Request request, BucketRecord bucket, AccessControlList acl)
         => request.Header("x-amz-acl") is { } canned
-            ? canned == CannedAcl.BucketOwnerFullControl
+            ? canned == CannedAcl.BucketOwnerFullControl || (canned == "private" && request.Incoming.Dialect.IsMinio)
             : acl.Grants is [{ Kind: GranteeKind.CanonicalUser, Permission: AclPermission.FullControl } grant] && grant.Grantee == bucket.OwnerId;
 }

@@ -61,8 +61,8 @@ internal static class WriteConditions
             throw NotImplemented("If-None-Match");
         }
 
-        // "If-Match: *" is supported only for deletes.
-        if (ifMatch is not null && ((ifMatch == "*" && !isDelete) || ifMatch.Contains(',', StringComparison.Ordinal)))
+        // "If-Match: *" is supported only for deletes, except on MinIO.
+        if (ifMatch is not null && ((ifMatch == "*" && !isDelete && !request.Incoming.Dialect.IsMinio) || ifMatch.Contains(',', StringComparison.Ordinal)))
         {
             throw NotImplemented("If-Match");
         }

@@ -44,7 +44,7 @@ internal sealed record ExpectedDigests
         var (algorithm, checksum) = requirements.ChecksumHeadersDescribeObject
             ? (null, null)
             : ReadChecksum(request, trailers, HasTrailers(payload));
-        if (requirements.RequiresChecksum && contentMd5 is null && algorithm is null)
+        if (requirements.RequiresChecksum && contentMd5 is null && algorithm is null && !IsChecksumOptional(request))
             throw BodyRejection.IntegrityMissing.Exception();
 
         RequireAlgorithm(requirements, algorithm);
@@ -59,6 +59,9 @@ internal sealed record ExpectedDigests
             Trailers = trailers,
         };
     }
+
+    // MinIO's SDKs omit the checksum from uploads with a retention and from some bucket settings, but never from DeleteObjects.
+    private static bool IsChecksumOptional(IncomingRequest request) => request.Dialect.IsMinio && !request.Query.Contains("delete");
 
     private static bool HasTrailers(PayloadMode payload)
         => payload is PayloadMode.StreamingUnsignedTrailer or PayloadMode.StreamingSigned { HasTrailer: true };

@@ -49,6 +49,8 @@ internal sealed record IncomingRequest
     /// <summary>Whether the host is a bucket's website endpoint.</summary>
     public bool IsWebsite { get; init; }
 
+    public S3Dialect Dialect { get; init; }
+
     /// <summary>The 16-digit hex ID included in the response and logs.</summary>
     public required string RequestId { get; init; }
 

@@ -20,6 +20,24 @@ public sealed class MinioImportTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    public async Task Encoded_user_metadata_is_kept_as_it_was_sent_in_the_MinIO_mode()
+    {
+        const string Encoded = "=?UTF-8?B?w6k=?=";
+        await using var minio = await MinioServer.StartAsync();
+        using var source = minio.Connect();
+        await source.PutBucketAsync("names", Token);
+        await source.PutObjectAsync(
+            new Amazon.S3.Model.PutObjectRequest { BucketName = "names", Key = "k", ContentBody = "x", Metadata = { ["name"] = Encoded } }, Token);
+        await using var target = await TestServer.StartAsync(options => options.Set("server.compatibility", "minio"));
+        var environment = ImportFixture.CreateEnvironment(MinioServer.AccessKey, MinioServer.SecretKey, target);
+
+        await ImportFixture.RunAsync(0, environment, minio.Endpoint, target.Endpoint, "s3://names");
+
+        (await target.Client.GetObjectMetadataAsync("names", "k", Token)).Metadata["name"].ShouldBe(Encoded);
+        (await ImportFixture.RunAsync(0, environment, minio.Endpoint, target.Endpoint, "s3://names", "--verify")).ShouldContain(" 0 differences");
+    }
+
+    [Fact]
     public async Task An_import_that_is_killed_repeatedly_ends_with_an_exact_copy()
     {
         await using var minio = await MinioServer.StartAsync();

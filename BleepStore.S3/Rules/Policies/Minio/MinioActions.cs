@@ -38,11 +38,11 @@ internal sealed class MinioActions
     ], StringComparer.Ordinal);
 
     /// <summary>Actions that are valid in identity policies but not in bucket policies.</summary>
-    private static readonly string[] IdentityOnly = ["s3:ListAllMyBuckets", "s3:ListenBucketNotification", "s3:ListenNotification"];
+    private static readonly string[] IdentityOnly = ["s3:ListAllMyBuckets", "s3:ListenBucketNotification", "s3:ListenNotification", "s3:ForceDeleteBucket"];
 
     /// <summary>Valid MinIO actions that are not reported as unknown, even though they may have no AWS equivalent.</summary>
     private static readonly string[] WithoutEffect =
-        ["s3:HeadBucket", "s3:ForceDeleteBucket", "s3:DeleteBucketCors", "s3:ResetBucketReplicationState", "s3:PutObjectFanOut", .. IdentityOnly];
+        ["s3:HeadBucket", "s3:DeleteBucketCors", "s3:ResetBucketReplicationState", "s3:PutObjectFanOut", .. IdentityOnly];
 
     private readonly Dictionary<string, ActionTarget> _candidates;
     private readonly HashSet<string> _covered;

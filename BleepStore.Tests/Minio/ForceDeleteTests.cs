@@ -1,0 +1,90 @@
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
+using static BleepStore.Tests.Minio.MinioModeFixture;
+
+namespace BleepStore.Tests.Minio;
+
+/// <summary>Deleting a prefix or a bucket with <c>x-minio-force-delete</c>.</summary>
+public sealed class ForceDeleteTests(MinioModeFixture fixture) : IClassFixture<MinioModeFixture>
+{
+    private static readonly (string, string) Force = ("x-minio-force-delete", "true");
+
+    private TestServer Minio => fixture.Minio;
+
+    [Theory]
+    [InlineData("a", false, "a-b ab")]
+    [InlineData("a", true, "a-b ab")]
+    [InlineData("a/", true, "a a a-b ab")]
+    [InlineData("/a/b", false, "a a-b a/1 ab")]
+    public async Task Deletes_all_versions_of_a_key_and_of_the_keys_below_it(string key, bool isVersioned, string remaining)
+    {
+        var bucket = await CreateAsync(isVersioned, "a", "a", "a-b", "a/1", "a/b/2", "ab");
+        await Minio.SendAsync("DELETE", $"/{bucket}/a/b/2");
+        (await Minio.SendAsync("DELETE", $"/{bucket}/{key}", headers: Force)).Status.ShouldBe(204);
+        (await ListAsync(bucket)).ShouldBe(remaining);
+    }
+
+    [Fact]
+    public async Task Deletes_a_bucket_with_several_pages_of_versions()
+    {
+        var bucket = await CreateAsync(isVersioned: true, "a", "b");
+        await Minio.SendAsync("POST", $"/{bucket}?delete", $"<Delete>{string.Concat(Enumerable.Repeat("<Object><Key>a</Key></Object>", 600))}</Delete>");
+        (await Minio.SendAsync("DELETE", "/" + bucket, headers: ("x-minio-force-delete", "false"))).Outcome.ShouldBe("409 BucketNotEmpty");
+        (await Minio.SendAsync("DELETE", "/" + bucket, headers: ("x-minio-force-delete", "yes"))).Outcome.ShouldBe("400 InvalidArgument");
+        (await Minio.SendAsync("DELETE", "/" + bucket, headers: Force)).Status.ShouldBe(204);
+        (await Minio.SendAsync("HEAD", "/" + bucket)).Status.ShouldBe(404);
+    }
+
+    [Theory]
+    [InlineData("", "s3:DeleteObject", "/a/2")]
+    [InlineData("", "s3:ForceDeleteBucket", "")]
+    [InlineData("/a", "s3:DeleteObject", "/a/2")]
+    [InlineData("/a", "s3:DeleteObjectVersion", "/a/2")]
+    public async Task Deletes_nothing_if_one_permission_is_missing(string target, string action, string resource)
+    {
+        var bucket = await CreateAsync(isVersioned: true, "a", "a/1", "a/2");
+        var user = await fixture.CreateUserAsync(Minio, Statement("s3:*", "*") + "," + Statement(action, bucket + resource, "Deny"));
+        (await Minio.SendAsync("DELETE", $"/{bucket}{target}", "", user.Signer, Force)).Outcome.ShouldBe("403 AccessDenied");
+        (await ListAsync(bucket)).ShouldBe("a a/1 a/2");
+    }
+
+    [Fact]
+    public async Task Is_rejected_in_a_bucket_with_Object_Lock()
+    {
+        await Minio.SendAsync("PUT", "/locked", headers: ("x-amz-bucket-object-lock-enabled", "true"));
+        await Minio.SendAsync("PUT", "/locked/a/1", "x");
+        (await Minio.SendAsync("DELETE", "/locked/a", headers: Force)).Status.ShouldBe(400);
+        (await Minio.SendAsync("DELETE", "/locked", headers: Force)).Status.ShouldBe(405);
+        (await ListAsync("locked")).ShouldBe("a/1");
+    }
+
+    [Fact]
+    public async Task Cannot_widen_a_presigned_a_conditional_or_a_versioned_delete()
+    {
+        var bucket = await CreateAsync(isVersioned: false, "a", "a/1");
+        var request = new TestRequest("DELETE", $"/{bucket}/a", Minio.Endpoint.Authority);
+        new TestSigner(Minio.AccessKey, Minio.SecretKey, Minio.Region).Presign(request, TimeProvider.System.GetUtcNow());
+        (await Minio.SendAsync(request.With("x-minio-force-delete", "true"))).Outcome.ShouldBe("403 AccessDenied");
+        (await Minio.SendAsync("DELETE", $"/{bucket}/a?versionId=null", headers: Force)).Status.ShouldBe(400);
+        (await Minio.SendAsync("DELETE", $"/{bucket}/a", headers: [Force, ("If-Match", "\"other\"")])).Status.ShouldBe(400);
+        (await ListAsync(bucket)).ShouldBe("a a/1");
+    }
+
+    private async Task<string> CreateAsync(bool isVersioned, params string[] keys)
+    {
+        var bucket = await fixture.CreateBucketAsync();
+        if (isVersioned)
+        {
+            await Minio.SendAsync("PUT", $"/{bucket}?versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>");
+        }
+
+        foreach (var key in keys)
+        {
+            (await Minio.SendAsync("PUT", $"/{bucket}/{key}", "x")).Status.ShouldBe(200);
+        }
+
+        return bucket;
+    }
+
+    private async Task<string> ListAsync(string bucket) => string.Join(' ', (await Minio.SendAsync("GET", $"/{bucket}?versions")).Elements("Key"));
+}
