@@ -62,7 +62,7 @@ internal sealed class CredentialRoutes(CredentialStore credentials) : IAdminRout
             return Missing;
         }
 
-        return await credentials.SetActiveAsync(credential, status.Active, cancellationToken) is { } conflict
+        return await credentials.SetActiveAsync(credential, status.Active, KeyAuthority.Operator, cancellationToken) is { } conflict
             ? AdminResponse.Conflict(conflict)
             : AdminResponse.Ok(View(credential with { Active = status.Active }));
     }

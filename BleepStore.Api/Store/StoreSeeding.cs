@@ -26,6 +26,10 @@ internal sealed partial class StoreSeeding(IMetadataStore metadata, RootKey root
         var auth = options.Auth;
         var rootId = (await RootAccount.ResolveAsync(metadata, auth.AccessKey, cancellationToken)).Id;
         var users = auth.Users.Select(user => user.Account == auth.AccessKey ? user with { Account = rootId } : user).ToArray();
+
+        // Do this before the keys are seeded, because seeding can move a configured key to another user.
+        var owners = users.Select(user => RemovedUserKeys.OwnerOf(user.Account ?? user.Id, user.Account is null ? null : user.Id));
+        WarnDisabled(await new RemovedUserKeys(metadata, environment.Time).DisableAsync([(rootId, null), .. owners], cancellationToken));
         await SeedAccountAsync(new AccountRecord(rootId, rootId, Email: null), cancellationToken);
         await SeedCredentialAsync(
             auth.SecretKey,
@@ -84,11 +88,17 @@ internal sealed partial class StoreSeeding(IMetadataStore metadata, RootKey root
         if (await metadata.FindCredentialAsync(wanted.AccessKey, cancellationToken) is { } present)
         {
             var isSameSecret = CryptographicOperations.FixedTimeEquals(rootKey.Unwrap(present.WrappedSecret.Span, context), Encoding.UTF8.GetBytes(secret));
+            if (isSameSecret && !wanted.IsStoreRoot && present is { Active: false, DisabledBy: not (KeyAuthority.None or KeyAuthority.Configuration) })
+            {
+                // The key was disabled through an API, perhaps because its secret leaked. A restart must not undo that.
+                wanted = wanted with { Active = false, DisabledBy = present.DisabledBy };
+            }
 
             // Changing an access key's creation time revokes the session tokens that were issued for that key. Session tokens store times
             // in whole seconds, so the new time must be in a later second than the time in any existing token.
             var changedAt = DateTimeOffset.FromUnixTimeSeconds(Math.Max(present.CreatedAt.ToUnixTimeSeconds(), wanted.CreatedAt.ToUnixTimeSeconds()) + 1);
-            wanted = wanted with { CreatedAt = isSameSecret && present.Active ? present.CreatedAt : changedAt, WrappedSecret = present.WrappedSecret };
+            var isUnchanged = isSameSecret && present.Active == wanted.Active;
+            wanted = wanted with { CreatedAt = isUnchanged ? present.CreatedAt : changedAt, WrappedSecret = present.WrappedSecret };
             if (present == wanted)
             {
                 return;
@@ -146,8 +156,26 @@ internal sealed partial class StoreSeeding(IMetadataStore metadata, RootKey root
         Log.NotApplied(loggers.CreateLogger<StoreSeeding>(), bucket, setting, reason);
     }
 
+    private void WarnDisabled(List<CredentialRecord> keys)
+    {
+        if (keys.Count == 0)
+        {
+            return;
+        }
+
+        using var loggers = environment.CreateLoggers(options);
+        var logger = loggers.CreateLogger<StoreSeeding>();
+        foreach (var key in keys)
+        {
+            Log.KeyDisabled(logger, key.AccessKey, LogText.Escape(key.PrincipalId));
+        }
+    }
+
     private static partial class Log
     {
+        [LoggerMessage(5140, LogLevel.Warning, "Disabled access key {AccessKey}, because its owner {Owner} was removed from auth.users")]
+        public static partial void KeyDisabled(ILogger logger, string accessKey, string owner);
+
         [LoggerMessage(4402, LogLevel.Warning, "Skipped {Setting} of bucket {Bucket} in server.buckets: {Reason}")]
         public static partial void NotApplied(ILogger logger, string bucket, string setting, string reason);
     }

@@ -30,6 +30,7 @@ internal static class CredentialRecordEncoding
         writer.OptionalText(15, record.Description);
         writer.Flag(16, record.IsImported);
         writer.Flag(17, record.WasImported);
+        writer.Number(18, (int)record.DisabledBy);
         return writer.Written;
     }
 
@@ -39,7 +40,7 @@ internal static class CredentialRecordEncoding
         var (key, secret, account, principal, name) = ("", Array.Empty<byte>(), "", "", "");
         var (accountRoot, storeRoot, active, origin, created) = (false, false, true, default(CredentialOrigin), default(DateTimeOffset));
         var (policy, expires, label, description) = (default(string), default(DateTimeOffset?), default(string), default(string));
-        var (imported, wasImported) = (false, false);
+        var (imported, wasImported, disabledBy) = (false, false, KeyAuthority.None);
         while (reader.Next(out var field))
         {
             switch (field)
@@ -61,6 +62,7 @@ internal static class CredentialRecordEncoding
                 case 15: description = reader.Text(); break;
                 case 16: imported = reader.Flag(); break;
                 case 17: wasImported = reader.Flag(); break;
+                case 18: disabledBy = (KeyAuthority)reader.Int32(); break;
             }
         }
 
@@ -74,6 +76,7 @@ internal static class CredentialRecordEncoding
             IsAccountRoot = accountRoot,
             IsStoreRoot = storeRoot,
             Active = active,
+            DisabledBy = disabledBy,
             Origin = origin,
             CreatedAt = created,
             Policy = policy,

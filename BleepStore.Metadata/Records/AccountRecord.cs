@@ -20,6 +20,25 @@ public enum CredentialOrigin
     Admin = 2,
 }
 
+/// <summary>Who changes the status of an access key, from the lowest rank to the highest. The numeric values are persisted.</summary>
+internal enum KeyAuthority
+{
+    /// <summary>Not recorded. The key is active, or was disabled by an earlier release, an import or a key rotation in the configuration.</summary>
+    None = 0,
+
+    /// <summary>The key's own user, who may not manage the keys of other users.</summary>
+    Owner = 1,
+
+    /// <summary>An administrator of the key's account.</summary>
+    Administrator = 2,
+
+    /// <summary>The admin API, or an administrator of the root account.</summary>
+    Operator = 3,
+
+    /// <summary>Marks a configured key whose owner was removed from the configuration, after all of the owner's keys were disabled.</summary>
+    Configuration = 4,
+}
+
 /// <summary>An access key. Its secret is encrypted with the root key (the store's master encryption key) and never stored in plaintext.</summary>
 public sealed record CredentialRecord
 {
@@ -43,6 +62,11 @@ public sealed record CredentialRecord
     public bool IsStoreRoot { get; init; }
 
     public bool Active { get; init; } = true;
+
+    /// <summary>Who disabled the key. A lower authority cannot enable it. Earlier releases ignore this value.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    internal KeyAuthority DisabledBy { get; init; }
 
     public CredentialOrigin Origin { get; init; }
 

@@ -44,6 +44,19 @@ internal sealed class AdminAuthorizer(IPrincipalPolicies policies, QueryAuthoriz
     public Task RequireForOwnerAsync(AdminCall call, string? user, string action, string iamAction, CancellationToken cancellationToken)
         => call.RequireAsync(token => CheckForOwnerAsync(call, user, action, iamAction, token), cancellationToken);
 
+    /// <summary>Returns the caller's authority over a key that it may manage: an administrator's if a policy allows the action.</summary>
+    public async Task<KeyAuthority> GetAuthorityAsync(AdminCall call, string action, CancellationToken cancellationToken)
+    {
+        if (!await IsAllowedAsync(call, action, cancellationToken))
+        {
+            return KeyAuthority.Owner;
+        }
+
+        // Include the permission in the call's rechecks.
+        await RequireAsync(call, action, cancellationToken);
+        return root.AuthorityOf(call.Account);
+    }
+
     private async ValueTask CheckAsync(AdminCall call, string action, CancellationToken cancellationToken)
     {
         if (!await IsAllowedAsync(call, action, cancellationToken))

@@ -7,7 +7,8 @@ using BleepStore.S3.Authentication.Identities;
 namespace BleepStore.Minio.Admin;
 
 /// <summary>The calls that change service accounts: <c>mc admin accesskey</c> and <c>mc admin user svcacct</c>.</summary>
-internal sealed class ServiceAccountOperations(ServiceAccounts accounts, MinioKeys keys, CredentialStore credentials, TimeProvider time) : IAdminOperations
+internal sealed class ServiceAccountOperations(
+    ServiceAccounts accounts, MinioKeys keys, CredentialStore credentials, AdminAuthorizer authorizer, TimeProvider time) : IAdminOperations
 {
     private const int MaxKeysPerOwner = 1000;
     private const int MaxLabelLength = 256;
@@ -79,12 +80,21 @@ internal sealed class ServiceAccountOperations(ServiceAccounts accounts, MinioKe
             // MinIO removes the key's policy when an update omits it. Keep the policy instead, so that an update that only disables or
             // enables the key does not increase the key's permissions.
             Policy = body.NewPolicy.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null ? key.Policy : ToPolicy(body.NewPolicy),
-            Active = string.IsNullOrEmpty(body.NewStatus) ? key.Active : !AdminViews.ParseIsDisabled(body.NewStatus),
             ExpiresAt = body.NewExpiration is null ? key.ExpiresAt : ToExpiry(body.NewExpiration),
             Name = ToLabel(body.NewName) ?? key.Name,
             Description = ToLabel(body.NewDescription) ?? key.Description,
             IsImported = false,
         };
+        if (!string.IsNullOrEmpty(body.NewStatus))
+        {
+            var active = !AdminViews.ParseIsDisabled(body.NewStatus);
+            updated = updated.WithStatus(active, await authorizer.GetAuthorityAsync(call, "admin:UpdateServiceAccount", cancellationToken));
+            if (updated.Active != active)
+            {
+                throw AdminErrors.AccessDenied(KeyStatus.DisabledMessage(key));
+            }
+        }
+
         if (!string.IsNullOrEmpty(body.NewSecretKey))
         {
             AdminViews.CheckCredentials(key.AccessKey, body.NewSecretKey);
@@ -105,6 +115,12 @@ internal sealed class ServiceAccountOperations(ServiceAccounts accounts, MinioKe
     private async Task<JsonNode?> DeleteAsync(AdminCall call, CancellationToken cancellationToken)
     {
         var key = await accounts.GetAsync(call, "admin:RemoveServiceAccount", "iam:DeleteAccessKey", cancellationToken);
+        if (KeyStatus.IsLocked(key, await authorizer.GetAuthorityAsync(call, "admin:RemoveServiceAccount", cancellationToken)))
+        {
+            // The caller could otherwise create the key again, with the same secret.
+            throw AdminErrors.AccessDenied(KeyStatus.DisabledMessage(key));
+        }
+
         return await credentials.DeleteAsync(key, cancellationToken) is { } conflict ? throw AdminErrors.Conflict(conflict) : null;
     }
 

@@ -60,7 +60,7 @@ internal sealed class UserOperations(IdentityEditor identities, MinioKeys keys, 
             throw AdminErrors.Conflict($"The user {user.Name} exists. User names cannot differ only in case.");
         }
 
-        await SetPasswordAsync(user, secret, cancellationToken);
+        await SetPasswordAsync(user, secret, await authorizer.GetAuthorityAsync(call, "admin:CreateUser", cancellationToken), cancellationToken);
         if (user.IsDisabled != isDisabled && !isOwnPassword)
         {
             AdminErrors.Check(await identities.ChangeAsync(user, new ChangeAccess { IsDisabled = isDisabled }, cancellationToken), IdentityKind.User, name);
@@ -69,13 +69,18 @@ internal sealed class UserOperations(IdentityEditor identities, MinioKeys keys, 
         return null;
     }
 
-    private async Task SetPasswordAsync(IdentityRecord user, string secret, CancellationToken cancellationToken)
+    private async Task SetPasswordAsync(IdentityRecord user, string secret, KeyAuthority authority, CancellationToken cancellationToken)
     {
         var status = await keys.CreateAsync(keys.NewRecord(user.AccountId, user.Name, user.Name, secret), int.MaxValue, cancellationToken);
         if (status == IdentityStatus.Exists && await keys.FindAsync(user.Name, cancellationToken) is { IsAccountRoot: false } key
             && (key.AccountId, key.PrincipalId) == (user.AccountId, user.Name))
         {
-            var updated = keys.WithSecret(key, secret) with { Active = true };
+            if (KeyStatus.IsLocked(key, authority))
+            {
+                throw AdminErrors.AccessDenied(KeyStatus.DisabledMessage(key));
+            }
+
+            var updated = keys.WithSecret(key, secret).WithStatus(active: true, authority);
             status = updated == key ? IdentityStatus.Done : await keys.ReplaceAsync(key, updated with { IsImported = false }, cancellationToken);
         }
 

@@ -11,6 +11,9 @@ internal sealed record RootAccount(string Id)
 {
     private const int PageSize = 1000;
 
+    /// <summary>Returns the authority that an account's administrators have over its access keys.</summary>
+    public KeyAuthority AuthorityOf(string accountId) => accountId == Id ? KeyAuthority.Operator : KeyAuthority.Administrator;
+
     /// <summary>Determines the root account for the configured access key. Writes nothing.</summary>
     public static async Task<RootAccount> ResolveAsync(IMetadataStore metadata, string accessKey, CancellationToken cancellationToken)
     {

@@ -103,7 +103,7 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
     }
 
     /// <summary>Enables or disables an access key immediately. Returns a conflict message, or null on success.</summary>
-    public async ValueTask<string?> SetActiveAsync(CredentialRecord credential, bool active, CancellationToken cancellationToken)
+    public async ValueTask<string?> SetActiveAsync(CredentialRecord credential, bool active, KeyAuthority authority, CancellationToken cancellationToken)
     {
         if (credential.IsStoreRoot && !active)
         {
@@ -115,13 +115,24 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
             return $"The access key {credential.AccessKey} was removed from the configuration and cannot be enabled. Create a new key.";
         }
 
-        if (credential.Active != active)
+        // Replace only the record that was read. Overwriting a newer record could restore a deleted key or an old secret.
+        for (var key = credential; key is not null && (key.AccountId, key.PrincipalId) == (credential.AccountId, credential.PrincipalId);)
         {
-            var changed = credential with { Active = active, IsImported = false };
-            await metadata.ExecuteAsync(new PutCredential { Time = time.GetUtcNow(), Credential = changed }, cancellationToken);
+            if (active && KeyStatus.IsLocked(key, authority))
+            {
+                return KeyStatus.DisabledMessage(key);
+            }
+
+            var command = new ReplaceAccessKey { Time = time.GetUtcNow(), Before = key, After = key.WithStatus(active, authority) };
+            if (command.After == key || await metadata.ExecuteAsync(command, cancellationToken) == IdentityStatus.Done)
+            {
+                return null;
+            }
+
+            key = await metadata.FindCredentialAsync(key.AccessKey, cancellationToken);
         }
 
-        return null;
+        return $"Another request deleted the access key {credential.AccessKey} or renamed its user. Try again.";
     }
 }
 

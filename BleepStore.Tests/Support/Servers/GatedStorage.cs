@@ -5,6 +5,11 @@ namespace BleepStore.Tests.Support.Servers;
 /// <summary>Simulates a slow or broken disk: the test can block or fail copies and writes.</summary>
 internal sealed class GatedStorage(IObjectStorage inner) : IObjectStorage
 {
+    private int _waits;
+
+    /// <summary>The number of copies and writes that have reached <see cref="Gate"/>.</summary>
+    public int Waits => Volatile.Read(ref _waits);
+
     /// <summary>What copies and writes wait for; none by default.</summary>
     public Task Gate { get; set; } = Task.CompletedTask;
 
@@ -43,6 +48,7 @@ internal sealed class GatedStorage(IObjectStorage inner) : IObjectStorage
 
     private async Task PassAsync(CancellationToken cancellationToken)
     {
+        Interlocked.Increment(ref _waits);
         await Gate.WaitAsync(cancellationToken);
         if (Failure is { } failure)
         {

@@ -9,7 +9,7 @@ namespace BleepStore.S3.Operations.QueryApi.Iam;
 /// <summary>
 /// IAM access key actions. Only CreateAccessKey returns the secret. See https://docs.aws.amazon.com/IAM/latest/APIReference/API_CreateAccessKey.html
 /// </summary>
-internal sealed class AccessKeyActions(IMetadataStore metadata, CredentialStore credentials) : IQueryActions
+internal sealed class AccessKeyActions(IMetadataStore metadata, CredentialStore credentials, QueryAuthorizer authorizer, RootAccount root) : IQueryActions
 {
     private const string Name = "UserName";
     private const string KeyId = "AccessKeyId";
@@ -102,10 +102,24 @@ internal sealed class AccessKeyActions(IMetadataStore metadata, CredentialStore 
         }
 
         var credential = await GetKeyAsync(request, cancellationToken);
-        return await credentials.SetActiveAsync(credential, status == "Active", cancellationToken) is { } conflict
+        var authority = await GetAuthorityAsync(request, credential, cancellationToken);
+        if (status == "Active" && KeyStatus.IsLocked(credential, authority))
+        {
+            return QueryErrors.AccessDenied.WithMessage(KeyStatus.DisabledMessage(credential));
+        }
+
+        return await credentials.SetActiveAsync(credential, status == "Active", authority, cancellationToken) is { } conflict
             ? QueryErrors.UnmodifiableEntity.WithMessage(conflict)
             : QueryResponse.Success;
     }
+
+    // A policy that lets users rotate their own keys does not make them administrators of those keys.
+    private async ValueTask<KeyAuthority> GetAuthorityAsync(QueryRequest request, CredentialRecord key, CancellationToken cancellationToken)
+        => !key.IsAccountRoot && string.Equals(request.Caller.User, key.PrincipalId, StringComparison.OrdinalIgnoreCase)
+            && !await authorizer.IsAllowedAsync(
+                request, "iam:UpdateAccessKey", IdentityArn.Of(request.Caller.AccountNumber, IdentityKind.User, "/", "*"), cancellationToken)
+                ? KeyAuthority.Owner
+                : root.AuthorityOf(request.AccountId);
 
     private async ValueTask<QueryResponse> DeleteAsync(QueryRequest request, CancellationToken cancellationToken)
     {
