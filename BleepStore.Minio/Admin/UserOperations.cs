@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
+using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Operations.QueryApi.Iam;
 
 namespace BleepStore.Minio.Admin;

@@ -2,6 +2,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Wire.Protocol;
 
@@ -42,6 +43,11 @@ internal sealed class Reauthorizer(VerifiedRequest.Verifier verifier, Authorizer
                 var bucket = found?.BucketId == before.BucketId ? found
                     : check.Requirement.IsCopySource ? before
                     : throw new S3Exception(Authorizer.MissingBucket(before.Name));
+                if (!check.Requirement.IsCopySource && IsNewlyBlocked(check, BucketAccess.ForBucket(before).Block, BucketAccess.ForBucket(bucket).Block))
+                {
+                    throw new S3Exception(S3Errors.OperationAborted.WithMessage("The bucket's public access block changed during the request. Try again."));
+                }
+
                 target = check.Requirement.IsCopySource ? target : bucket;
                 check = check with { Bucket = bucket, Object = await FindObjectAsync(check, bucket, cancellationToken) };
             }
@@ -54,6 +60,14 @@ internal sealed class Reauthorizer(VerifiedRequest.Verifier verifier, Authorizer
 
         return request.With(verified, target);
     }
+
+    // The handler compared the new policy or ACL with the earlier block. A retry compares it with the current block.
+    private static bool IsNewlyBlocked(in AuthorizationRequest check, PublicAccessBlock before, PublicAccessBlock now)
+        => (now.BlockPublicPolicy && !before.BlockPublicPolicy && check.Definition.Name == "PutBucketPolicy")
+            || (now.BlockPublicAcls && !before.BlockPublicAcls
+                && (check.Definition.Name is "PutBucketAcl" or "PutObjectAcl"
+                    || check.Request.Header("x-amz-acl") is "public-read" or "public-read-write" or "authenticated-read"
+                    || check.Request.HeadersStartingWith("x-amz-grant-").Count > 0));
 
     // Reloads the version for which the request was authorized, because its ACL and tags can change. Neither affects an owner without policies.
     private async ValueTask<ObjectRecord?> FindObjectAsync(AuthorizationRequest check, BucketRecord bucket, CancellationToken cancellationToken)

@@ -1,8 +1,13 @@
 using System.Text;
 using System.Text.Json;
+using BleepStore.Metadata.RecordEncoding;
+using BleepStore.Metadata.Records;
 using BleepStore.Minio.Admin;
+using BleepStore.S3.Authentication.Identities;
 using BleepStore.Tests.Minio;
 using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Support.Servers;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Api.Accounts;
 

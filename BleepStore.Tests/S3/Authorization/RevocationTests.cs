@@ -1,9 +1,16 @@
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Minio.Admin;
+using BleepStore.Api.Store;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.Minio;
+using BleepStore.S3.Accounts;
+using BleepStore.Storage;
 using BleepStore.Tests.Minio;
 using BleepStore.Tests.S3.QueryApi;
-using Microsoft.Extensions.Time.Testing;
+using BleepStore.Tests.Support.Http;
+using BleepStore.Tests.Support.Servers;
+using Microsoft.Extensions.DependencyInjection;
 using static BleepStore.Tests.Minio.MinioModeFixture;
 
 namespace BleepStore.Tests.S3.Authorization;
@@ -81,15 +88,33 @@ public sealed class RevocationTests(MinioModeFixture fixture) : IClassFixture<Mi
     {
         var bucket = await fixture.CreateBucketAsync();
         await Server.SendAsync("DELETE", $"/{bucket}?ownershipControls");
-        (await Server.SendAsync("PUT", $"/{bucket}/key", "x", headers: ("x-amz-grant-full-control", "id=other"))).Status.ShouldBe(200);
+        (await Server.SendAsync("PUT", $"/{bucket}/key", "x", headers: [("x-amz-grant-full-control", "id=other")])).Status.ShouldBe(200);
         var acl = (await Server.SendAsync("GET", $"/{bucket}/key?acl")).Text;
         var other = new TestSigner("other", "other-secret", "us-east-1");
 
         var response = await SendAroundAsync(
-            Server, Sign(other, "PUT", $"/{bucket}/key?acl", acl), () => Server.SendAsync("PUT", $"/{bucket}/key?acl", headers: ("x-amz-acl", "private")));
+            Server, Sign(other, "PUT", $"/{bucket}/key?acl", acl), () => Server.SendAsync("PUT", $"/{bucket}/key?acl", headers: [("x-amz-acl", "private")]));
 
         response.Status.ShouldBe(403);
         (await Server.SendAsync("GET", $"/{bucket}/key", signer: other)).Status.ShouldBe(403);
+    }
+
+    [Theory]
+    [InlineData("?policy", "private", 409)]
+    [InlineData("/key", "public-read", 409)]
+    [InlineData("/key", "private", 200)]
+    public async Task A_request_in_progress_cannot_bypass_a_new_public_access_block(string target, string acl, int status)
+    {
+        var bucket = await fixture.CreateBucketAsync();
+        await Server.SendAsync("DELETE", $"/{bucket}?ownershipControls");
+        await Server.SendAsync("DELETE", $"/{bucket}?publicAccessBlock");
+        var policy = Policy($$"""{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::{{bucket}}/*"}""");
+        var request = Sign(new TestSigner(Server.AccessKey, Server.SecretKey, Server.Region), "PUT", "/" + bucket + target, policy, ("x-amz-acl", acl));
+        const string block = "<PublicAccessBlockConfiguration><BlockPublicAcls>true</BlockPublicAcls><BlockPublicPolicy>true</BlockPublicPolicy></PublicAccessBlockConfiguration>";
+
+        (await SendAroundAsync(Server, request, () => Server.SendAsync("PUT", $"/{bucket}?publicAccessBlock", block))).Status.ShouldBe(status);
+
+        (await Server.SendUnsignedAsync("GET", $"/{bucket}/key")).Status.ShouldBe(403);
     }
 
     [Theory]
