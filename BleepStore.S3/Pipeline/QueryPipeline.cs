@@ -132,6 +132,12 @@ internal sealed partial class QueryPipeline(
     private async ValueTask<QueryResponse> ExecuteAsync(QueryRequest request, QueryAction action, CancellationToken cancellationToken)
     {
         using IDisposable? lease = action.IsListing ? await listings.AcquireAsync(new Tenant(request.AccountId), cancellationToken) : null;
+        if (lease is not null)
+        {
+            // The listing may have waited in the queue.
+            await AccessGuard.CheckAsync(cancellationToken);
+        }
+
         return await action.Handler(request, cancellationToken);
     }
 

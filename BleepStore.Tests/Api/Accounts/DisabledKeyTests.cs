@@ -4,6 +4,7 @@ using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Records;
 using BleepStore.Minio.Admin;
 using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Requests;
 using BleepStore.Tests.Minio;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Servers;
@@ -48,7 +49,8 @@ public sealed class DisabledKeyTests : IDisposable
         await using var server = await StartAsync(options => WithAnn(options.Set("server.compatibility", "minio")));
         await AddKeyAsync(server, "spare", "ann");
         var ann = new SignedClient(server.Endpoint, "ann", Secret);
-        var enable = (await server.Services.GetRequiredService<PayloadCipher>().CreateEncryptorAsync(Secret, Token))("""{"newStatus":"on"}"""u8.ToArray());
+        var encrypt = await server.Services.GetRequiredService<PayloadCipher>().CreateEncryptorAsync(new(new Tenant("account"), "user"), Secret, Token);
+        var enable = encrypt("""{"newStatus":"on"}"""u8.ToArray());
 
         await SetStatusAsync(server, "ann", "spare", active: false);
         (await ann.SendAsync("POST", "/minio/admin/v3/update-service-account?accessKey=spare", enable)).Status.ShouldBe(204);

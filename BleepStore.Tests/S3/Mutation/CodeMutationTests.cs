@@ -73,7 +73,7 @@ public sealed class CodeMutationTests(ITestOutputHelper output)
 
     [Theory(Explicit = true)]
     [InlineData("Authorization.AccessRules.", "Auth.AccessRulesTests")]
-    [InlineData("Authorization.AuthorizationRequest.", Access)]
+    [InlineData("Requests.AuthorizationRequest.", Access)]
     [InlineData("Authorization.PrincipalPolicies.", "Auth.AccessRulesTests")]
     [InlineData("Authorization.PolicyCallers.", "Auth.AccessRulesTests Access.ConditionKeyTests")]
     [InlineData("Authorization.Authorizer.", Access + " Access.ConditionKeyTests Api.AccessTableTests " + Versions)]
