@@ -245,7 +245,12 @@ internal sealed class ClusterNode : IAsyncDisposable
         {
             File.Delete(path + ".new");
             await Task.Run(() => rows.CopyTo(path + ".new"), cancellationToken);
-            File.Move(path + ".new", path, overwrite: true);
+            using (var copy = File.OpenHandle(path + ".new", access: FileAccess.ReadWrite))
+            {
+                DurableFile.Sync(copy, path);
+            }
+
+            DurableFile.Move(path + ".new", path, overwrite: true);
             return new ClusterSnapshot(
                 path, new FileInfo(path).Length, status.Term, status.Nodes.FirstOrDefault(node => node.Id == _settings.Self.Id)?.AppliedIndex ?? 0);
         }
@@ -371,7 +376,7 @@ internal sealed class ClusterNode : IAsyncDisposable
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // The disk is full, or another request is writing the file. The next refresh retries.
+                // The disk is full or failed. The next refresh retries.
             }
         }
     }

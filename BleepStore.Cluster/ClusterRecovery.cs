@@ -2,7 +2,6 @@ using BleepStore.Cluster.Coordination;
 using BleepStore.Cluster.Log;
 using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
-using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Cluster;
@@ -59,8 +58,7 @@ internal static class ClusterRecovery
 
         // This marker file lets the next start resume the recovery after a crash. The replica's own marker (IsRecovering) is not enough,
         // because it is removed below, as soon as the replica starts following the old commit log.
-        await File.WriteAllTextAsync(marker, "", cancellationToken);
-        FileCalls.SyncDirectory(settings.Directory);
+        DurableFile.Write(marker, "");
         if (!EtcdProcess.IsNew(settings))
         {
             rows.Recover();
@@ -76,7 +74,7 @@ internal static class ClusterRecovery
         var discarded = data + ".discarded";
         if (Directory.Exists(data))
         {
-            Directory.Move(data, discarded);
+            DurableFile.MoveDirectory(data, discarded);
         }
 
         if (Directory.Exists(discarded))
@@ -85,7 +83,7 @@ internal static class ClusterRecovery
         }
 
         File.Delete(marker);
-        FileCalls.SyncDirectory(settings.Directory);
+        DurableFile.SyncDirectory(settings.Directory);
     }
 
     private static async Task<bool> HasWholeLogAsync(ReplicatedRowStore store, CancellationToken cancellationToken)

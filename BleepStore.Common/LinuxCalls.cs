@@ -3,7 +3,10 @@ using Microsoft.Win32.SafeHandles;
 
 namespace BleepStore.Common;
 
-/// <summary>System calls that .NET does not expose, for 64-bit Linux with glibc or musl. Methods that return an int return 0 or errno.</summary>
+/// <summary>
+/// System calls that .NET does not expose, for 64-bit Linux with glibc or musl. <see cref="Sync"/> and a read-only <see cref="Open"/> also
+/// work on macOS. Methods that return an int return 0 or errno.
+/// </summary>
 internal static partial class LinuxCalls
 {
     public const int NotPermitted = 1;
@@ -32,6 +35,9 @@ internal static partial class LinuxCalls
     private const int KeepSize = 1;
     private const int DontNeed = 4;
     private const int PunchHoleMode = 2;
+    private const int DoNotFollowLinks = 0x100;
+    private const uint BasicFields = 0x7ff;
+    private const int BlockSize = 512;
 
     private static readonly bool IsArm = RuntimeInformation.ProcessArchitecture is Architecture.Arm64 or Architecture.Arm;
 
@@ -49,7 +55,7 @@ internal static partial class LinuxCalls
         const uint OwnerOnly = 0x180;
         while (true)
         {
-            int descriptor = OpenCore(path, flags | CloseOnExec, OwnerOnly);
+            int descriptor = OpenCore(path, flags | (OperatingSystem.IsLinux() ? CloseOnExec : 0), OwnerOnly);
             error = descriptor < 0 ? Marshal.GetLastPInvokeError() : 0;
             if (error != Interrupted)
             {
@@ -88,8 +94,8 @@ internal static partial class LinuxCalls
     public static void StartWriteback(SafeFileHandle file, long offset, long length) =>
         _ = SyncRangeCore(file, offset, length, StartWritebackOnly);
 
-    /// <summary>Drops the file's clean pages from the page cache.</summary>
-    public static void DropCached(SafeFileHandle file) => _ = AdviseCore(file, 0, 0, DontNeed);
+    /// <summary>Drops the file's clean pages from the page cache. Does nothing on other systems.</summary>
+    public static void DropCached(SafeFileHandle file) => _ = OperatingSystem.IsLinux() ? AdviseCore(file, 0, 0, DontNeed) : 0;
 
     /// <summary>Returns the free bytes that are available to an unprivileged process, or null on error.</summary>
     public static unsafe long? FreeBytes(string path)
@@ -97,6 +103,27 @@ internal static partial class LinuxCalls
         // struct statvfs is 112 bytes and starts with the same fields in glibc and musl: f_bsize, f_frsize, f_blocks, f_bfree, f_bavail.
         ulong* fields = stackalloc ulong[32];
         return StatFileSystemCore(path, fields) == 0 ? checked((long)(fields[4] * fields[1])) : null;
+    }
+
+    /// <summary>Returns a file's inode number and allocated size, or null if they are unavailable.</summary>
+    public static unsafe (ulong Inode, long Allocated)? Measure(string path)
+    {
+        if (!OperatingSystem.IsLinux())
+        {
+            return null;
+        }
+
+        // struct statx is 256 bytes on every architecture, with stx_ino at offset 32 and stx_blocks at offset 48.
+        var fields = stackalloc ulong[32];
+        try
+        {
+            return StatXCore(CurrentDirectory, path, DoNotFollowLinks, BasicFields, fields) == 0 ? (fields[4], (long)fields[6] * BlockSize) : null;
+        }
+        catch (EntryPointNotFoundException)
+        {
+            // Older C libraries do not export statx.
+            return null;
+        }
     }
 
     private static int Allocate(SafeFileHandle file, int mode, long offset, long length)
@@ -166,4 +193,8 @@ internal static partial class LinuxCalls
     [LibraryImport("libc", EntryPoint = "statvfs", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static unsafe partial int StatFileSystemCore(string path, ulong* result);
+
+    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static unsafe partial int StatXCore(int directory, string path, int flags, uint mask, ulong* fields);
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net.Http.Headers;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
@@ -107,25 +106,8 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
         return ServerConnection.GetLocalUrl(server.AdminHost, port, server.IsTls);
     }
 
-    private void Sign(HttpRequestMessage request, byte[] body)
-    {
-        var now = TimeProvider.System.GetUtcNow();
-        var (time, date) = (RequestTime.ToBasic(now), now.ToString("yyyyMMdd", CultureInfo.InvariantCulture));
-        var hash = Convert.ToHexStringLower(SHA256.HashData(body));
-        request.Headers.Add("x-amz-date", time);
-        request.Headers.Add(PayloadDeclaration.HeaderName, hash);
-        const string signed = "host;x-amz-content-sha256;x-amz-date";
-        var uri = request.RequestUri!;
-        var query = string.Join('&', uri.Query.TrimStart('?').Split('&', StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal));
-        var canonical = $"{request.Method}\n{uri.AbsolutePath}\n{query}\nhost:{uri.Authority}\n"
-            + $"x-amz-content-sha256:{hash}\nx-amz-date:{time}\n\n{signed}\n{hash}";
-        var scope = $"{date}/{options.Server.Region}/{CredentialScope.Service}/aws4_request";
-        var toSign = $"{SignatureV4.Algorithm}\n{time}\n{scope}\n{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(canonical)))}";
-        var key = SigningKeyCache.Derive(options.Auth.SecretKey, date, options.Server.Region, CredentialScope.Service);
-        var signature = Convert.ToHexStringLower(HMACSHA256.HashData(key, Encoding.UTF8.GetBytes(toSign)));
-        request.Headers.TryAddWithoutValidation(
-            "Authorization", $"{SignatureV4.Algorithm} Credential={options.Auth.AccessKey}/{scope}, SignedHeaders={signed}, Signature={signature}");
-    }
+    private void Sign(HttpRequestMessage request, byte[] body) => new ClientSigner(TimeProvider.System).Sign(
+        request, Convert.ToHexStringLower(SHA256.HashData(body)), options.Server.Region, (options.Auth.AccessKey, options.Auth.SecretKey), headers: []);
 
     private static string GetErrorMessage(string text)
     {

@@ -4,6 +4,7 @@ using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
+using BleepStore.Common;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Files;
 using BleepStore.S3.Authentication.Signatures;
@@ -70,11 +71,11 @@ internal sealed class MetaCommands(CommandBuilder cli)
                 count = await new MetadataExport(snapshot, new ExportSettings(sections, rootKey))
                     .WriteAsync(buffered, TimeProvider.System.GetUtcNow(), cancellationToken);
                 await buffered.FlushAsync(cancellationToken);
-                FileCalls.SyncFile(file.SafeFileHandle, unfinished);
+                DurableFile.Sync(file.SafeFileHandle, unfinished);
             }
         }
 
-        File.Move(unfinished, path, overwrite: true);
+        DurableFile.Move(unfinished, path, overwrite: true);
         await cli.Output.WriteLineAsync(
             string.Create(CultureInfo.InvariantCulture, $"export: {count} entries from {options.Metadata.Location} written to {path}"));
         return ExitCodes.Success;

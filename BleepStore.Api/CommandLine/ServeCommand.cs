@@ -31,7 +31,7 @@ internal static class ServeCommand
             await using var server = await retry.RunAsync(token => BleepStoreServer.StartAsync(options, environment, token), signals.Stop);
             if (arguments.ReadyFile is { } path)
             {
-                await ReadyFile.WriteAsync(path, server.S3Url, server.AdminUrl, cancellationToken);
+                ReadyFile.Write(path, server.S3Url, server.AdminUrl);
             }
 
             // This has no effect outside a systemd unit with Type=notify.

@@ -1,20 +1,19 @@
 using System.Buffers;
 using System.Text.Json;
 using BleepStore.Api.Startup;
+using BleepStore.Common;
 
 namespace BleepStore.Api.Hosting;
 
 /// <summary>Atomically writes the process ID and listener URLs to a file once the server is ready.</summary>
 internal static class ReadyFile
 {
-    public static async Task WriteAsync(string path, Uri s3, Uri? admin, CancellationToken cancellationToken)
+    public static void Write(string path, Uri s3, Uri? admin)
     {
         var content = ToJson(s3, admin);
-        var temporaryPath = path + ".new";
         try
         {
-            await File.WriteAllBytesAsync(temporaryPath, content, cancellationToken);
-            File.Move(temporaryPath, path, overwrite: true);
+            DurableFile.Write(path, file => file.Write(content.Span));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

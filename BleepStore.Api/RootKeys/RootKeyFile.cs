@@ -2,10 +2,9 @@ using System.Text;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Cluster;
+using BleepStore.Common;
 using BleepStore.Metadata;
-using BleepStore.Metadata.Files;
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Api.RootKeys;
 
@@ -92,7 +91,7 @@ internal static class RootKeyFile
             {
                 // An earlier process may have crashed right after creating the file. Sync the directory, so that the file is durable before
                 // the key encrypts anything.
-                TrySyncDirectoryOf(path);
+                _ = DurableFile.TrySyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
             }
 
             return existing;
@@ -140,8 +139,7 @@ internal static class RootKeyFile
             }
 
             Write(path + PreviousSuffix, current.ToHex());
-            File.Move(path + NextSuffix, path, overwrite: true);
-            SyncDirectoryOf(path);
+            DurableFile.Move(path + NextSuffix, path, overwrite: true);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -161,7 +159,7 @@ internal static class RootKeyFile
         try
         {
             File.Delete(path);
-            SyncDirectoryOf(path);
+            DurableFile.SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -185,19 +183,6 @@ internal static class RootKeyFile
         }
     }
 
-    // Ignores access errors. If this process cannot read the directory, the key file was provided by the operator, not created by the
-    // server, so the directory needs no sync.
-    private static void TrySyncDirectoryOf(string path)
-    {
-        try
-        {
-            SyncDirectoryOf(path);
-        }
-        catch (UnauthorizedAccessException)
-        {
-        }
-    }
-
     private static RootKey Create(string path)
     {
         var key = RootKey.Generate();
@@ -207,36 +192,13 @@ internal static class RootKeyFile
 
     private static void Write(string path, string hex)
     {
-        var unfinished = path + ".new";
         try
         {
-            // A temporary file left by a crash was never used, so it is safe to delete. CreateNew does not follow symbolic links.
-            File.Delete(unfinished);
-            var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-            if (!OperatingSystem.IsWindows())
-            {
-                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-            }
-
-            using (var file = new FileStream(unfinished, options))
-            {
-                file.Write(Encoding.ASCII.GetBytes(hex + "\n"));
-                FileCalls.SyncFile(file);
-            }
-
-            File.Move(unfinished, path, overwrite: path.EndsWith(PreviousSuffix, StringComparison.Ordinal));
-            SyncDirectoryOf(path);
+            DurableFile.Write(path, hex + "\n", isPrivate: true, overwrite: path.EndsWith(PreviousSuffix, StringComparison.Ordinal));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new RootKeyException($"The root key file {path} cannot be created: {e.Message}", e);
         }
-    }
-
-    // A new file is durable only after its directory is synced.
-    private static void SyncDirectoryOf(string path)
-    {
-        using var directory = new PhysicalFileSystem().OpenDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
-        directory.Sync();
     }
 }

@@ -1,11 +1,10 @@
 using System.Security.Cryptography;
-using System.Text;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Cluster;
+using BleepStore.Common;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
-using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Shared;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
@@ -157,10 +156,7 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
         if (id.Length == 0 && !IsReadOnly)
         {
             id = RandomNumberGenerator.GetHexString(32, lowercase: true);
-            using var file = File.OpenHandle(path, FileMode.Create, FileAccess.Write);
-            RandomAccess.Write(file, Encoding.ASCII.GetBytes(id + "\n"), fileOffset: 0);
-            FileCalls.SyncFile(file, path);
-            FileCalls.SyncDirectory(directory);
+            DurableFile.Write(path, id + "\n");
         }
 
         return id;

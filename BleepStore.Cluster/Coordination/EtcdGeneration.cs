@@ -1,7 +1,5 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using System.Text;
-using BleepStore.Metadata.Files;
 
 namespace BleepStore.Cluster.Coordination;
 
@@ -66,14 +64,7 @@ internal sealed class EtcdGeneration
         var next = new Generation(directoryId, (_current?.Counter ?? 0) + 1, memberId, clusterId);
         try
         {
-            using (var file = MetadataFiles.CreatePrivate(_path + ".new", FileShare.None))
-            {
-                file.Write(Encoding.ASCII.GetBytes(next.ToString()));
-                FileCalls.SyncFile(file);
-            }
-
-            File.Move(_path + ".new", _path, overwrite: true);
-            FileCalls.SyncDirectory(Path.GetDirectoryName(_path)!);
+            DurableFile.Write(_path, next.ToString(), isPrivate: true);
             _current = next;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -36,7 +36,7 @@ internal sealed class EtcdJoiner(
     public void BeginReplacement()
     {
         Directory.CreateDirectory(settings.Directory);
-        File.WriteAllText(_replacementMarker, "");
+        DurableFile.Write(_replacementMarker, "");
     }
 
     public void EndReplacement()
@@ -116,7 +116,7 @@ internal sealed class EtcdJoiner(
         {
             MembershipLog.Rejoining(logger, former.MemberId);
             BeginReplacement();
-            await File.WriteAllTextAsync(_selfRemovalMarker, "", cancellationToken);
+            DurableFile.Write(_selfRemovalMarker, "");
             await BeforeSelfRemoval(cancellationToken);
             await others.RemoveAsync(former, cancellationToken);
             former = null;

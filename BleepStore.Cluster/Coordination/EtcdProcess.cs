@@ -204,7 +204,7 @@ internal sealed class EtcdProcess : IDisposable
             _joiner.EndReplacement();
             if (isNew)
             {
-                File.WriteAllText(BootstrapMarkerPath(_settings), "");
+                DurableFile.Write(BootstrapMarkerPath(_settings), "");
             }
         }
 

@@ -148,9 +148,7 @@ internal sealed class ExternalEtcdMembership : IMembership
     private static void WriteMemberId(ClusterSettings settings, ulong number)
     {
         Directory.CreateDirectory(settings.Directory);
-        var path = MemberIdPath(settings);
-        File.WriteAllText(path + ".new", number.ToString("x", CultureInfo.InvariantCulture));
-        File.Move(path + ".new", path, overwrite: true);
+        DurableFile.Write(MemberIdPath(settings), number.ToString("x", CultureInfo.InvariantCulture));
     }
 
     private async Task<bool> TryJoinAsync(bool hasBlobs, bool isConverting, ILogger logger, CancellationToken cancellationToken)

@@ -35,8 +35,7 @@ internal sealed class PeerGenerations
             _highest[peer.Addr] = generation;
             try
             {
-                File.WriteAllLines(_path + ".new", _highest.Select(entry => $"{entry.Key} {entry.Value}"));
-                File.Move(_path + ".new", _path, overwrite: true);
+                DurableFile.Write(_path, string.Concat(_highest.Select(entry => $"{entry.Key} {entry.Value}\n")));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

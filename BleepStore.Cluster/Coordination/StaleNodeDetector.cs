@@ -158,7 +158,7 @@ internal sealed class StaleNodeDetector(
     {
         try
         {
-            File.WriteAllText(ConflictPath(settings), message);
+            DurableFile.Write(ConflictPath(settings), message);
         }
         finally
         {

@@ -54,8 +54,7 @@ internal sealed class ReplicaDirectory(string path)
             throw new ClusterChangeException($"The metadata in {file} is corrupt. Recover from another node, or restore a backup.");
         }
 
-        File.WriteAllText(RecoveryMarker, "");
-        FileCalls.SyncDirectory(path);
+        DurableFile.Write(RecoveryMarker, "");
     }
 
     public void EndRecovery() => File.Delete(RecoveryMarker);
@@ -72,8 +71,7 @@ internal sealed class ReplicaDirectory(string path)
     public void Install(string snapshotPath)
     {
         var former = FindNumbers().ToArray();
-        File.Move(snapshotPath, PathOf(former.FirstOrDefault() + 1));
-        FileCalls.SyncDirectory(path);
+        DurableFile.Move(snapshotPath, PathOf(former.FirstOrDefault() + 1));
         foreach (var number in former)
         {
             ReplicaFile.Delete(PathOf(number));

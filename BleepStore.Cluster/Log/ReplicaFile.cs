@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using BleepStore.Metadata;
-using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Rows;
 using BleepStore.Metadata.Sqlite;
@@ -178,7 +177,7 @@ internal sealed class ReplicaFile : IRowReader
                 database.Execute("COMMIT");
                 if ((bytes += record.Length) > BytesPerSync)
                 {
-                    FileCalls.SyncFile(handle, path);
+                    DurableFile.Sync(handle, path);
                     bytes = 0;
                 }
             }
@@ -187,7 +186,7 @@ internal sealed class ReplicaFile : IRowReader
         }
 
         using var file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite);
-        FileCalls.SyncFile(file, path);
+        DurableFile.Sync(file, path);
     }
 
     /// <summary>Deletes a closed replica file and its WAL.</summary>
@@ -243,7 +242,7 @@ internal sealed class ReplicaFile : IRowReader
             // The file may have been deleted already, because an open snapshot can outlive the file.
             if (!_isCorrupt && File.Exists(Path))
             {
-                File.WriteAllBytes(Path + CorruptSuffix, []);
+                DurableFile.Write(Path + CorruptSuffix, "");
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -316,10 +315,10 @@ internal sealed class ReplicaFile : IRowReader
         {
             // Only the WAL needs a sync. SQLite synced all other pages when it checkpointed them.
             using var file = File.OpenHandle(wal, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
-            FileCalls.SyncFile(file, wal);
+            DurableFile.Sync(file, wal);
             if (!_isDirectorySynced)
             {
-                FileCalls.SyncDirectory(System.IO.Path.GetDirectoryName(Path)!);
+                DurableFile.SyncDirectory(System.IO.Path.GetDirectoryName(Path)!);
                 _isDirectorySynced = true;
             }
 

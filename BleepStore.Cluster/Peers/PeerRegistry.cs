@@ -10,6 +10,9 @@ internal static class PeerRegistry
 {
     private const string Name = "machines";
 
+    // Concurrent saves would share one temporary file.
+    private static readonly Lock Gate = new();
+
     /// <summary>Returns all known nodes except this one.</summary>
     public static ImmutableArray<ClusterPeer> GetPeers(ClusterSettings settings)
         => [.. Read(settings).Concat(settings.Others).Where(peer => peer.Addr != settings.Self.Addr).DistinctBy(peer => peer.Addr)];
@@ -24,12 +27,13 @@ internal static class PeerRegistry
     public static void Save(ClusterSettings settings, IEnumerable<ClusterPeer> others)
     {
         var lines = others.Select(PeerProtocol.Write).Order(StringComparer.Ordinal).ToArray();
-        if (!Read(settings).Select(PeerProtocol.Write).SequenceEqual(lines))
+        lock (Gate)
         {
-            Directory.CreateDirectory(settings.Directory);
-            var path = Path.Join(settings.Directory, Name);
-            File.WriteAllLines(path + ".new", lines);
-            File.Move(path + ".new", path, overwrite: true);
+            if (!Read(settings).Select(PeerProtocol.Write).SequenceEqual(lines))
+            {
+                Directory.CreateDirectory(settings.Directory);
+                DurableFile.Write(Path.Join(settings.Directory, Name), string.Concat(lines.Select(line => line + "\n")));
+            }
         }
     }
 

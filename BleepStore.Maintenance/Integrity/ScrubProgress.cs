@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using BleepStore.Common;
 using BleepStore.Storage;
 
 namespace BleepStore.Maintenance.Integrity;
@@ -53,8 +54,7 @@ internal sealed partial class ScrubProgress
 
         try
         {
-            File.WriteAllBytes(_path + ".new", JsonSerializer.SerializeToUtf8Bytes(_state, StateJson.Default.State));
-            File.Move(_path + ".new", _path, overwrite: true);
+            DurableFile.Write(_path, JsonSerializer.Serialize(_state, StateJson.Default.State));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

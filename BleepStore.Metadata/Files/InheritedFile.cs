@@ -15,28 +15,14 @@ internal static class InheritedFile
 
     /// <summary>Replaces a file with a synced copy, so that all currently readable data is on disk. Used for write-ahead logs.</summary>
     /// <exception cref="IOException">The disk is full or failed. The file is unchanged.</exception>
-    public static void ReplaceWithDurableCopy(string path)
-    {
-        var renewed = path + ".new";
-        try
+    public static void ReplaceWithDurableCopy(string path) => DurableFile.Write(
+        path,
+        target =>
         {
-            using (var source = MetadataFiles.OpenPrivate(path, FileMode.Open, FileShare.ReadWrite))
-            using (var target = MetadataFiles.CreatePrivate(renewed, FileShare.None))
-            {
-                source.CopyTo(target, CopyBufferSize);
-                FileCalls.SyncFile(target);
-            }
-
-            File.Move(renewed, path, overwrite: true);
-        }
-        catch
-        {
-            File.Delete(renewed);
-            throw;
-        }
-
-        FileCalls.SyncDirectory(Path.GetDirectoryName(path)!);
-    }
+            using var source = MetadataFiles.OpenPrivate(path, FileMode.Open, FileShare.ReadWrite);
+            source.CopyTo(target, CopyBufferSize);
+        },
+        isPrivate: true);
 
     /// <summary>
     /// Evicts a file from the page cache, so that later reads return what is really on disk. Use this for a file that is too large to copy.
@@ -49,16 +35,16 @@ internal static class InheritedFile
         try
         {
             // Flush first, because only clean pages can be evicted.
-            FileCalls.SyncFile(file);
+            DurableFile.Sync(file);
         }
         catch (IOException)
         {
             // The error may be left over from the earlier process, and the kernel reports it only once. Evict the affected pages and retry.
             // A second failure aborts startup.
-            FileCalls.DropCached(file.SafeFileHandle);
-            FileCalls.SyncFile(file);
+            LinuxCalls.DropCached(file.SafeFileHandle);
+            DurableFile.Sync(file);
         }
 
-        FileCalls.DropCached(file.SafeFileHandle);
+        LinuxCalls.DropCached(file.SafeFileHandle);
     }
 }

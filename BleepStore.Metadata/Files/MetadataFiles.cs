@@ -66,12 +66,12 @@ internal static class MetadataFiles
         {
             EnsureDirectory(parent!);
             Directory.CreateDirectory(directory, OwnerOnlyDirectory);
-            FileCalls.SyncDirectory(parent!);
+            DurableFile.SyncDirectory(parent!);
         }
         else if (parent is not null)
         {
             // An earlier process may have crashed after creating the directory but before syncing its parent.
-            FileCalls.TrySyncDirectory(parent);
+            _ = DurableFile.TrySyncDirectory(parent);
         }
     }
 }

@@ -46,7 +46,7 @@ internal sealed class LocalRowStore : IRowStore
             }
 
             _journal = Compact();
-            FileCalls.SyncDirectory(Path.GetDirectoryName(_path)!);
+            DurableFile.SyncDirectory(Path.GetDirectoryName(_path)!);
         }
         catch
         {
@@ -154,7 +154,7 @@ internal sealed class LocalRowStore : IRowStore
             _journal.Position = end;
             _journal.Write(line.Span);
         }
-        catch (IOException e) when (FileCalls.IsFull(e))
+        catch (IOException e) when (DurableFile.IsFull(e))
         {
             _journal.SetLength(end);
             throw new RowStoreException(RowStoreFault.Full, "Not enough free space to write metadata.", e);
@@ -166,7 +166,7 @@ internal sealed class LocalRowStore : IRowStore
 
         try
         {
-            FileCalls.SyncFile(_journal.SafeFileHandle, _path);
+            DurableFile.Sync(_journal.SafeFileHandle, _path);
         }
         catch (IOException e)
         {
@@ -203,7 +203,7 @@ internal sealed class LocalRowStore : IRowStore
 
         try
         {
-            FileCalls.SyncDirectory(Path.GetDirectoryName(_path)!);
+            DurableFile.SyncDirectory(Path.GetDirectoryName(_path)!);
         }
         catch (IOException e)
         {
@@ -234,8 +234,8 @@ internal sealed class LocalRowStore : IRowStore
                 file.Write(JournalLine.Write(head, []).Span);
             }
 
-            FileCalls.SyncFile(file.SafeFileHandle, path);
-            File.Move(path, _path, overwrite: true);
+            DurableFile.Sync(file.SafeFileHandle, path);
+            DurableFile.Rename(path, _path, overwrite: true);
             _lengthAfterCompaction = file.Length;
             return file;
         }

@@ -39,8 +39,8 @@ internal static class ChecksumMigration
             }
 
             // The WAL's deletion must be durable before the rename.
-            FileCalls.SyncDirectory(directory);
-            File.Move(copy, path, overwrite: true);
+            DurableFile.SyncDirectory(directory);
+            DurableFile.Rename(copy, path, overwrite: true);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
@@ -51,7 +51,7 @@ internal static class ChecksumMigration
             return $"Failed to add checksums to {Path.GetFileName(path)} ({cause}), so corruption can go undetected. Fix the cause and restart the server.";
         }
 
-        FileCalls.SyncDirectory(directory);
+        DurableFile.SyncDirectory(directory);
         return null;
     }
 
@@ -88,7 +88,7 @@ internal static class ChecksumMigration
             file.Write(buffer, 0, length);
         }
 
-        FileCalls.SyncFile(file.SafeFileHandle, target);
+        DurableFile.Sync(file.SafeFileHandle, target);
     }
 
     private static long? FindFreeBytes(string directory)

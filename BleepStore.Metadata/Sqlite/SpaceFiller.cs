@@ -35,7 +35,7 @@ internal sealed class SpaceFiller : IDisposable
             return false;
         }
 
-        if (FileCalls.Measure(path) is not var (inode, allocated))
+        if (LinuxCalls.Measure(path) is not var (inode, allocated))
         {
             return true;
         }
@@ -76,7 +76,7 @@ internal sealed class SpaceFiller : IDisposable
                 random.NextBytes(bytes);
                 if (file.Position == 0 && bytes.Length >= sizeof(ulong))
                 {
-                    BinaryPrimitives.WriteUInt64LittleEndian(bytes, FileCalls.Measure(_path)?.Inode ?? 0);
+                    BinaryPrimitives.WriteUInt64LittleEndian(bytes, LinuxCalls.Measure(_path)?.Inode ?? 0);
                 }
 
                 file.Write(bytes, 0, (int)Math.Min(bytes.Length, _sizeBytes - file.Position));

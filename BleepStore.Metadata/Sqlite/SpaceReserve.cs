@@ -34,7 +34,7 @@ internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>?
     {
         if (sizeBytes > 0 && File.Exists(_path) && !SpaceFiller.IsFilled(_path, sizeBytes))
         {
-            var (_, allocated) = FileCalls.Measure(_path) ?? (0, sizeBytes);
+            var (_, allocated) = LinuxCalls.Measure(_path) ?? (0, sizeBytes);
             if (allocated >= sizeBytes)
             {
                 // The reserve file has its disk space but has not been filled yet. Fill the existing file. If the file were deleted and
@@ -98,7 +98,7 @@ internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>?
             {
             }
 
-            File.Move(temporary, _path);
+            DurableFile.Rename(temporary, _path, overwrite: false);
         }
         catch (IOException)
         {

@@ -95,7 +95,7 @@ internal sealed class SqliteWal(SqliteDatabase database, bool isMarked)
         {
             InheritedFile.ReplaceWithDurableCopy(PathOf(path));
         }
-        catch (IOException error) when (FileCalls.IsFull(error))
+        catch (IOException error) when (DurableFile.IsFull(error))
         {
             // There is no space to copy the WAL. Evict it from the page cache instead, and use what is on disk. This is safe, because
             // commits that never reached the disk were never acknowledged.

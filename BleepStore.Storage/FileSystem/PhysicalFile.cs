@@ -31,7 +31,7 @@ internal sealed class PhysicalFile(SafeFileHandle handle, string path, IFatalErr
         {
             RandomAccess.Write(handle, bytes, offset);
         }
-        catch (IOException exception) when (FileErrors.IsFull(exception))
+        catch (IOException exception) when (DurableFile.IsFull(exception))
         {
             throw new StorageFullException($"Not enough free space to write {path}", exception);
         }
@@ -43,7 +43,7 @@ internal sealed class PhysicalFile(SafeFileHandle handle, string path, IFatalErr
         {
             RandomAccess.SetLength(handle, length);
         }
-        catch (IOException exception) when (FileErrors.IsFull(exception))
+        catch (IOException exception) when (DurableFile.IsFull(exception))
         {
             throw new StorageFullException($"Not enough free space to extend {path}", exception);
         }

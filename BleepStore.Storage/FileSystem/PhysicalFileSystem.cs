@@ -115,7 +115,7 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
     {
         if (!OperatingSystem.IsLinux())
         {
-            File.Move(from, to, overwrite: false);
+            DurableFile.Rename(from, to, overwrite: false);
             return;
         }
 
@@ -135,7 +135,7 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
     }
 
     /// <inheritdoc/>
-    public void Replace(string from, string to) => File.Move(from, to, overwrite: true);
+    public void Replace(string from, string to) => DurableFile.Rename(from, to, overwrite: true);
 
     /// <inheritdoc/>
     public bool Delete(string path)
@@ -174,7 +174,7 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
         {
             return LockFile.TryAcquire(path, out var holder) ?? throw new StoreLockedException(path, holder);
         }
-        catch (IOException exception) when (FileErrors.IsFull(exception))
+        catch (IOException exception) when (DurableFile.IsFull(exception))
         {
             throw new StorageFullException(exception.Message);
         }

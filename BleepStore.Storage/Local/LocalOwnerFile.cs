@@ -33,24 +33,6 @@ internal sealed class LocalOwnerFile(StorageRoot root) : IOwnerFile
     {
         // Create the file in the temporary directory, and then move it into place. If the disk was unmounted, the temporary directory is
         // missing, so the write fails instead of creating a file in the empty mount point.
-        var temporary = Path.Join(root.Temporary, IOwnerFile.Name);
-        try
-        {
-            using (var file = root.FileSystem.CreateFile(temporary, preallocateBytes: 0))
-            {
-                file.Write(content, 0);
-                file.Sync();
-            }
-
-            root.FileSystem.Replace(temporary, _path);
-        }
-        catch
-        {
-            root.FileSystem.TryDelete(temporary);
-            throw;
-        }
-
-        using var directory = root.FileSystem.OpenDirectory(root.Path);
-        directory.Sync();
+        root.FileSystem.WriteDurably(_path, Path.Join(root.Temporary, IOwnerFile.Name), content);
     }
 }

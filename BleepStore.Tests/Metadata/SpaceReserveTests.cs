@@ -84,6 +84,6 @@ public sealed class SpaceReserveTests : IDisposable
         reserve.IsMissing.ShouldBeFalse();
         reserve.WaitUntilFilled();
         SpaceFiller.IsFilled(FilePath, Size).ShouldBeTrue();
-        (FileCalls.Measure(FilePath)?.Allocated ?? Size).ShouldBeGreaterThanOrEqualTo(Size);
+        (LinuxCalls.Measure(FilePath)?.Allocated ?? Size).ShouldBeGreaterThanOrEqualTo(Size);
     }
 }

@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
-using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Xml;
 using System.Xml.Linq;
 using Amazon.Runtime;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Transfer.Import;
@@ -32,7 +32,7 @@ internal sealed class S3Endpoint(string name, Func<string, Uri> urlOf, string re
 
     private readonly HttpMessageInvoker _client = new(handler, disposeHandler: false);
     private readonly ConcurrentDictionary<string, string> _regions = new(StringComparer.Ordinal);
-    private Tuple<string, string, byte[]>? _signingKey;
+    private readonly ClientSigner _signer = new(time);
 
     /// <summary>The server's base URL. Later imports use it to recognize the same server.</summary>
     public string Address { get; } = urlOf(region).GetLeftPart(UriPartial.Path).TrimEnd('/');
@@ -114,7 +114,6 @@ internal sealed class S3Endpoint(string name, Func<string, Uri> urlOf, string re
         }
     }
 
-    // https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html
     private HttpRequestMessage Sign(S3Call call, string signedRegion, ImmutableCredentials keys)
     {
         var url = urlOf(signedRegion);
@@ -123,38 +122,17 @@ internal sealed class S3Endpoint(string name, Func<string, Uri> urlOf, string re
                 + $"{(call.Key is null ? "" : "/" + PercentEncoding.Encode(call.Key, keepSlash: true))}");
         var query = string.Join('&', call.Query.Where(parameter => parameter.Value is not null).OrderBy(parameter => parameter.Name, StringComparer.Ordinal)
             .Select(parameter => $"{parameter.Name}={PercentEncoding.Encode(parameter.Value!, keepSlash: false)}"));
-        var timestamp = time.GetUtcNow().ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
         var payload = call.Content is not null ? UnsignedPayload
             : call.Document is null ? EmptyPayload
             : Convert.ToHexStringLower(SHA256.HashData(call.Document));
-        var host = url.HostNameType == UriHostNameType.Dns ? url.IdnHost : url.Host;
-        List<(string Name, string Value)> headers =
-            [("host", url.IsDefaultPort ? host : $"{host}:{url.Port}"), ("x-amz-content-sha256", payload), ("x-amz-date", timestamp), .. call.Headers];
-        if (keys.UseToken)
-        {
-            headers.Add(("x-amz-security-token", keys.Token));
-        }
-
-        headers.Sort((one, other) => string.CompareOrdinal(one.Name, other.Name));
-        var names = string.Join(';', headers.Select(header => header.Name));
-        var headerLines = string.Concat(headers.Select(header => $"{header.Name}:{header.Value}\n"));
-        var canonical = $"{call.Method.Method}\n{path}\n{query}\n{headerLines}\n{names}\n{payload}";
-        var scope = $"{timestamp[..8]}/{signedRegion}/s3/aws4_request";
-        var toSign = $"AWS4-HMAC-SHA256\n{timestamp}\n{scope}\n{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(canonical)))}";
-        var signature = Convert.ToHexStringLower(HMACSHA256.HashData(GetSigningKey(keys.SecretKey, scope), Encoding.UTF8.GetBytes(toSign)));
-        headers.Add(("Authorization", $"AWS4-HMAC-SHA256 Credential={keys.AccessKey}/{scope}, SignedHeaders={names}, Signature={signature}"));
-        headers.Add(("User-Agent", "bleepstore-import"));
-
         var request = new HttpRequestMessage(
             call.Method, new Uri($"{url.GetLeftPart(UriPartial.Authority)}{path}{(query.Length == 0 ? "" : "?")}{query}", Verbatim))
         {
             Content = call.Content ?? (call.Document is null ? null : new ByteArrayContent(call.Document)),
         };
-        foreach (var (header, value) in headers)
-        {
-            request.Headers.TryAddWithoutValidation(header, value);
-        }
-
+        var headers = keys.UseToken ? [.. call.Headers, ("x-amz-security-token", keys.Token)] : call.Headers;
+        _signer.Sign(request, payload, signedRegion, (keys.AccessKey, keys.SecretKey), headers);
+        request.Headers.TryAddWithoutValidation("User-Agent", "bleepstore-import");
         // Send "Expect: 100-continue" with a large body. Without this header, the server could reject the request while the body is still
         // being sent, and the client would see only a broken connection.
         if (call.Content?.Headers.ContentLength > ExpectContinueBytes)
@@ -163,18 +141,5 @@ internal sealed class S3Endpoint(string name, Func<string, Uri> urlOf, string re
         }
 
         return request;
-    }
-
-    private byte[] GetSigningKey(string secret, string scope)
-    {
-        if (_signingKey is { } known && known.Item1 == secret && known.Item2 == scope)
-        {
-            return known.Item3;
-        }
-
-        var key = scope.Split('/')
-            .Aggregate(Encoding.UTF8.GetBytes("AWS4" + secret), (current, part) => HMACSHA256.HashData(current, Encoding.UTF8.GetBytes(part)));
-        _signingKey = Tuple.Create(secret, scope, key);
-        return key;
     }
 }

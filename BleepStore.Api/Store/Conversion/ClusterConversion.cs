@@ -1,12 +1,11 @@
-using System.Text;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store.Restore;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Peers;
+using BleepStore.Common;
 using BleepStore.Metadata;
-using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Transfer.Migration;
@@ -101,13 +100,7 @@ internal sealed class ClusterConversion : IAsyncDisposable
     public static void MarkDatabaseAsCurrent(ClusterSettings cluster, string storeId)
     {
         Directory.CreateDirectory(cluster.Directory);
-        using (var marker = File.Create(MarkerPathOf(cluster)))
-        {
-            marker.Write(Encoding.UTF8.GetBytes($"The standalone database of store {storeId} supersedes the metadata in this directory.\n"));
-            FileCalls.SyncFile(marker);
-        }
-
-        FileCalls.SyncDirectory(cluster.Directory);
+        DurableFile.Write(MarkerPathOf(cluster), $"The standalone database of store {storeId} supersedes the metadata in this directory.\n");
     }
 
     /// <summary>Copies the metadata into the cluster.</summary>

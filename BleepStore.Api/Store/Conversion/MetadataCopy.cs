@@ -1,8 +1,8 @@
+using BleepStore.Common;
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
-using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Snapshots;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Writing;
@@ -63,9 +63,9 @@ internal static class MetadataCopy
 
         foreach (var extension in ((string[])["", "-wal", "-shm"]).Where(extension => File.Exists(database + extension)))
         {
-            File.Move(database + extension, target + extension);
+            DurableFile.Rename(database + extension, target + extension, overwrite: false);
         }
 
-        FileCalls.SyncDirectory(Path.GetDirectoryName(database)!);
+        DurableFile.SyncDirectory(Path.GetDirectoryName(database)!);
     }
 }

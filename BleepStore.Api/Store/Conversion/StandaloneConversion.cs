@@ -3,6 +3,7 @@ using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Peers;
+using BleepStore.Common;
 using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.S3.Authentication.Signatures;
@@ -101,7 +102,6 @@ internal static class StandaloneConversion
         // final name. If the process stops before the rename, the next cluster startup finds no standalone database and deletes the marker
         // file.
         ClusterConversion.MarkDatabaseAsCurrent(cluster, store.StoreId);
-        File.Move(database + UnfinishedSuffix, database);
-        FileCalls.SyncDirectory(directory);
+        DurableFile.Move(database + UnfinishedSuffix, database);
     }
 }

@@ -51,9 +51,7 @@ internal sealed class LocalRestoreTarget : RestoreTarget
     public override async Task FinishAsync()
     {
         await DisposeAsync();
-        File.Move(_database + UnfinishedSuffix, _database);
-        using var directory = new PhysicalFileSystem().OpenDirectory(Path.GetDirectoryName(_database)!);
-        directory.Sync();
+        DurableFile.Move(_database + UnfinishedSuffix, _database);
     }
 
     [SuppressMessage("Reliability", "CA2000", Justification = "Owned by the restore target, or disposed in the catch block.")]

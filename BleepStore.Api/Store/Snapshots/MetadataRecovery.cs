@@ -177,8 +177,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
                 new KnownDisks(DiskFiles.Format, info.StoreId, [.. info.Disks]).Write(new PhysicalFileSystem(), list);
             }
 
-            File.Move(RestoredFile, _database, overwrite: true);
-            FileCalls.SyncDirectory(options.Metadata.Directory!);
+            DurableFile.Move(RestoredFile, _database, overwrite: true);
             return true;
         }
         finally
@@ -220,7 +219,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
             return true;
         }
         catch (Exception e) when (e is InvalidDataException or MetadataFormatException or UnauthorizedAccessException
-            || (e is IOException error && !FileCalls.IsFull(error)))
+            || (e is IOException error && !DurableFile.IsFull(error)))
         {
             warn($"Skipped the snapshot {directory}. {e.Message}");
             return false;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using BleepStore.Metadata.Files;
+using BleepStore.Common;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Status;
@@ -110,7 +110,7 @@ internal sealed partial class SnapshotDistributor(string metadataDevice, TimePro
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or TimeoutException)
         {
             LogFailed(logger, e is StorageFullException ? LogLevel.Debug : LogLevel.Warning, disk.Id, disk.Status.Path, e.Message);
-            return e is IOException full && FileCalls.IsFull(full) ? new StorageFullException(e.Message) : e;
+            return e is IOException full && DurableFile.IsFull(full) ? new StorageFullException(e.Message) : e;
         }
         finally
         {

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using BleepStore.Common;
 using BleepStore.Metadata.Files;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool.Disks;
@@ -49,8 +50,8 @@ internal sealed partial class SnapshotFolder(string disk)
     {
         using var file = MetadataFiles.CreatePrivate(path, FileShare.Read);
         var isIntact = Copy(source, file, onProgress) == hash;
-        FileCalls.SyncFile(file.SafeFileHandle, path);
-        FileCalls.DropCached(file.SafeFileHandle);
+        DurableFile.Sync(file.SafeFileHandle, path);
+        LinuxCalls.DropCached(file.SafeFileHandle);
         file.Position = 0;
         if (!isIntact || Hash(file, onProgress) != hash)
         {
@@ -103,11 +104,10 @@ internal sealed partial class SnapshotFolder(string disk)
 
             using var description = new MemoryStream(JsonSerializer.SerializeToUtf8Bytes(info, Json.Default.SnapshotInfo));
             CopyVerified(description, Path.Join(unfinished, InfoFile), Convert.ToHexStringLower(SHA256.HashData(description.ToArray())), onProgress);
-            FileCalls.SyncDirectory(unfinished);
+            DurableFile.SyncDirectory(unfinished);
             onProgress();
-            Directory.Move(unfinished, Path.Join(_path, NameOf(info)));
-            FileCalls.SyncDirectory(_path);
-            FileCalls.SyncDirectory(disk);
+            DurableFile.MoveDirectory(unfinished, Path.Join(_path, NameOf(info)));
+            DurableFile.SyncDirectory(disk);
         }
         finally
         {
@@ -139,7 +139,7 @@ internal sealed partial class SnapshotFolder(string disk)
             target?.Write(buffer, 0, length);
             if (target is not null && count % BuffersPerSync == 0)
             {
-                FileCalls.SyncFile(target.SafeFileHandle, target.Name);
+                DurableFile.Sync(target.SafeFileHandle, target.Name);
             }
 
             onProgress();

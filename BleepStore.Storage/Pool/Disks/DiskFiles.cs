@@ -81,15 +81,7 @@ internal static class DiskFiles
     {
         var temporary = path + TemporarySuffix;
         fileSystem.Delete(temporary);
-        using (var file = fileSystem.CreateFile(temporary, preallocateBytes: 0))
-        {
-            file.Write([.. JsonSerializer.SerializeToUtf8Bytes(value, type), (byte)'\n'], 0);
-            file.Sync();
-        }
-
-        fileSystem.Replace(temporary, path);
-        using var directory = fileSystem.OpenDirectory(Path.GetDirectoryName(path)!);
-        directory.Sync();
+        fileSystem.WriteDurably(path, temporary, [.. JsonSerializer.SerializeToUtf8Bytes(value, type), (byte)'\n']);
     }
 }
 

@@ -88,10 +88,7 @@ internal sealed class DiskGeneration
     private IStorageFile Create(string temporaryPath)
     {
         var files = _root.FileSystem;
-        files.CreateFile(temporaryPath, preallocateBytes: 0).Dispose();
-        files.Replace(temporaryPath, _path);
-        using var directory = files.OpenDirectory(_root.Path);
-        directory.Sync();
+        files.WriteDurably(_path, temporaryPath, []);
         return files.OpenFile(_path, writable: true) ?? throw new FileNotFoundException($"{_path} was deleted.");
     }
 }

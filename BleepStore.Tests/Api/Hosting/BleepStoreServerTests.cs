@@ -205,7 +205,7 @@ public sealed class BleepStoreServerTests
         try
         {
             var path = Path.Combine(directory.FullName, "ready.json");
-            await ReadyFile.WriteAsync(path, new Uri("http://127.0.0.1:9000"), admin: null, Token);
+            ReadyFile.Write(path, new Uri("http://127.0.0.1:9000"), admin: null);
             using var json = JsonDocument.Parse(await File.ReadAllBytesAsync(path, Token));
             json.RootElement.ToString().ShouldBe(
                 string.Create(CultureInfo.InvariantCulture, $$$"""{"pid":{{{Environment.ProcessId}}},"urls":{"s3":"http://127.0.0.1:9000","admin":null}}"""));

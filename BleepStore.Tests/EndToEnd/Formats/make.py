@@ -4,7 +4,7 @@
 Usage: make.py SERVER KIND FOLDER
 
   SERVER  the release's bleepstore executable
-  KIND    sqlite, journal, sqlite-storage, gateway, postgres, dynamodb, firestore, cluster, backup or export
+  KIND    sqlite, pool, journal, sqlite-storage, gateway, postgres, dynamodb, firestore, cluster, backup or export
   FOLDER  the output folder, for example BleepStore.Tests/EndToEnd/Formats/postgres-2
 
 Each fixture contains every record type and blob layout. Compressible bodies and low thresholds keep it small.
@@ -21,7 +21,7 @@ if len(sys.argv) != 4:
     raise SystemExit(__doc__)
 SERVER, KIND, FOLDER = os.path.abspath(sys.argv[1]), sys.argv[2], sys.argv[3]
 PORT, UPSTREAM_PORT, POSTGRES_PORT, EMULATOR_PORT = 20900, 20905, 20906, 20907
-ROOT = os.path.abspath(f'{__file__}/../../..')
+ROOT = os.path.abspath(f'{__file__}/../../../..')
 # etcd stores these ports, so FormatTests uses the same ones.
 PEER_PORTS = 20910, 20913, 20916
 URL = f'http://127.0.0.1:{PORT}'
@@ -230,7 +230,9 @@ def populate(data, settings):
 def save(name, data, store):
     os.makedirs(FOLDER, exist_ok=True)
     with zipfile.ZipFile(f'{FOLDER}/{name}.zip', 'w', zipfile.ZIP_DEFLATED, compresslevel=9) as archive:
-        for folder, _, files in os.walk(data):
+        for folder, folders, files in os.walk(data):
+            if not folders and not files:
+                archive.write(folder, os.path.relpath(folder, data))
             for file in sorted(files):
                 path = os.path.join(folder, file)
                 is_recreated = file in ('lock', 'lock.holder', 'store.lock', 'reserve') or file.endswith(('-shm', '.tmp')) or folder.endswith('/tls')
@@ -242,9 +244,9 @@ def save(name, data, store):
     print(KIND, name, os.path.getsize(f'{FOLDER}/{name}.zip'), 'bytes')
 
 
-def make_embedded(data, engine):
+def make_embedded(data, settings):
     killed = temporary_directory()
-    server = Server(killed, QUEUE | {'metadata.engine': engine}).ready()
+    server = Server(killed, QUEUE | settings).ready()
     store = fill()
     # An open download delays garbage collection, so the garbage is still queued when the process dies.
     store.put_parts('plain', 'read', [5 << 20])
@@ -256,7 +258,7 @@ def make_embedded(data, engine):
     store.s3.delete_object(Bucket='plain', Key='read')
     server.stop(signal.SIGKILL)
     save('killed', killed, store)
-    return populate(data, {'metadata.engine': engine})
+    return populate(data, settings)
 
 
 def make_gateway(data, settings):
@@ -367,8 +369,9 @@ def make_export(data):
 
 
 KINDS = {
-    'sqlite': lambda data: make_embedded(data, 'sqlite'),
-    'journal': lambda data: make_embedded(data, 'local'),
+    'sqlite': lambda data: make_embedded(data, {}),
+    'pool': lambda data: make_embedded(data, {'storage.disks': 'd1,d2,d3,d4,d5,d6'}),
+    'journal': lambda data: make_embedded(data, {'metadata.engine': 'local'}),
     'sqlite-storage': lambda data: populate(data, {'storage.backend': 'sqlite', 'storage.sqlite.path': 'blobs.db'}),
     'gateway': lambda data: make_gateway(data, {'storage.aws.naming': 'key'}),
     'postgres': make_postgres,
