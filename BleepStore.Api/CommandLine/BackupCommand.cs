@@ -79,7 +79,7 @@ internal static class BackupCommand
 
             await output.WriteLineAsync(arguments.IsJson
                 ? JsonSerializer.Serialize(SnapshotView.Of(snapshot), (JsonTypeInfo<SnapshotView>)OneLine.GetTypeInfo(typeof(SnapshotView)))
-                : $"{name}  {snapshot.Objects} objects in {snapshot.Buckets} buckets, {CheckReport.FormatSize(snapshot.Bytes)}"
+                : $"{name}  {snapshot.Objects} objects in {snapshot.Buckets} buckets, {ByteSizes.Describe(snapshot.Bytes)}"
                     + (snapshot.Damaged > 0 ? $", {snapshot.Damaged} damaged" : "") + (snapshot.RootKey is null ? "" : ", with root key")
                     + (snapshot.Source is { Timeline: not Timelines.First } source
                         ? LogText.Escape($", timeline {source.Timeline} ({source.Host}: {source.Location})", 512)
@@ -136,7 +136,7 @@ internal static class BackupCommand
         }
 
         await output.WriteLineAsync(
-            $"prune: {result.Removed.Count} snapshots {removed} from {target.Name}, freeing {CheckReport.FormatSize(result.FreedBytes)}");
+            $"prune: {result.Removed.Count} snapshots {removed} from {target.Name}, freeing {ByteSizes.Describe(result.FreedBytes)}");
         return result.Corrupt.Count > 0 ? ExitCodes.DamageFound : ExitCodes.Success;
     }
 

@@ -47,25 +47,12 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
             WriteLine($"{run.Name}: {failure}");
         }
 
-        WriteLine($"{run.Name}: {tally.Records} objects and parts, {FormatSize(tally.BytesRead)} read{end}: {verdict}{repaired}{orphans}");
+        WriteLine($"{run.Name}: {tally.Records} objects and parts, {ByteSizes.Describe(tally.BytesRead)} read{end}: {verdict}{repaired}{orphans}");
     }
 
     /// <summary>Prints the name of the backup snapshot being created or restored.</summary>
     public void ShowSnapshot(string name, string target)
         => WriteLine(_isJson ? CheckJson.SnapshotLine(name, target) : $"snapshot {name} in {target}");
-
-    /// <summary>Formats a size in binary units.</summary>
-    internal static string FormatSize(double bytes)
-    {
-        string[] units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
-        var unit = 0;
-        for (; bytes >= 1024 && unit < units.Length - 1; unit++)
-        {
-            bytes /= 1024;
-        }
-
-        return string.Create(CultureInfo.InvariantCulture, $"{bytes:0.#} {units[unit]}");
-    }
 
     private void WriteLine(string line)
     {
@@ -150,8 +137,8 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
             }
 
             var tally = _run.GetTotals();
-            var numbers = $"{tally.Records} objects and parts, {FormatSize(tally.BytesRead)} read, "
-                + $"{FormatSize(tally.BytesRead / elapsed.TotalSeconds)}/s, {tally.Damaged} damaged";
+            var numbers = $"{tally.Records} objects and parts, {ByteSizes.Describe(tally.BytesRead)} read, "
+                + $"{ByteSizes.Describe(tally.BytesRead / elapsed.TotalSeconds)}/s, {tally.Damaged} damaged";
             var percent = _run.Progress is { } known ? string.Create(CultureInfo.InvariantCulture, $" {known * 100:0}%") : "";
             if (_report._hasBar)
             {

@@ -60,7 +60,7 @@ internal static class DiskTable
         _ => disk.State,
     };
 
-    private static string Size(long? bytes) => bytes is { } known ? CheckReport.FormatSize(known) : "-";
+    private static string Size(long? bytes) => bytes is { } known ? ByteSizes.Describe(known) : "-";
 
     private static string Tally(BlobTally tally) => RedundancyText.Count(tally.Blobs, "blob") + (tally.Blobs > 0 ? $" ({Size(tally.Bytes)})" : "");
 }

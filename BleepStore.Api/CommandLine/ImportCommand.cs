@@ -142,7 +142,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
 
     private static string Describe(ImportProgress progress, bool isDryRun, bool verifies)
     {
-        var (size, would) = (CheckReport.FormatSize(progress[ImportCount.Bytes]), isDryRun ? "would be " : "");
+        var (size, would) = (ByteSizes.Describe(progress[ImportCount.Bytes]), isDryRun ? "would be " : "");
         (ImportCount Count, string Text)[] optional =
         [
             (ImportCount.Updated, would + "updated"), (ImportCount.Removed, would + "removed"), (ImportCount.DeletedAtSource, "deleted at the source"),

@@ -66,7 +66,7 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
         .. result.Notes,
         .. result.ConflictKeys.Distinct().Order(StringComparer.Ordinal)
             .Select(key => $"conflict: {LogText.Escape(key, MaxKeyLength)}: not restored, because the existing object has different data"),
-        $"{(result.DryRun ? "Would restore" : "Restored")} {result.Restored} versions ({CheckReport.FormatSize(result.RestoredBytes)}); "
+        $"{(result.DryRun ? "Would restore" : "Restored")} {result.Restored} versions ({ByteSizes.Describe(result.RestoredBytes)}); "
             + $"{result.Unchanged} unchanged, {result.Conflicts} conflicts."
             + (result.Conflicts > 0 && !overwrite ? " Use --overwrite to replace changed objects, or --to-bucket to restore into another bucket." : ""),
     ];

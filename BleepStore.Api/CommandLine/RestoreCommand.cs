@@ -121,8 +121,8 @@ internal static class RestoreCommand
         if (destination.Storage.FreeBytes < manifest.Bytes)
         {
             throw new IOException(
-                $"The snapshot needs {CheckReport.FormatSize(manifest.Bytes)}, "
-                + $"but the disk has only {CheckReport.FormatSize(destination.Storage.FreeBytes ?? 0)} free.");
+                $"The snapshot needs {ByteSizes.Describe(manifest.Bytes)}, "
+                + $"but the disk has only {ByteSizes.Describe(destination.Storage.FreeBytes ?? 0)} free.");
         }
     }
 }

@@ -51,4 +51,17 @@ internal static class ByteSizes
 
         return string.Create(CultureInfo.InvariantCulture, $"{value / unit.Bytes}{unit.Unit}");
     }
+
+    /// <summary>Formats a size in binary units.</summary>
+    internal static string Describe(double bytes)
+    {
+        string[] units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+        var unit = 0;
+        for (; bytes >= 1024 && unit < units.Length - 1; unit++)
+        {
+            bytes /= 1024;
+        }
+
+        return string.Create(CultureInfo.InvariantCulture, $"{bytes:0.#} {units[unit]}");
+    }
 }

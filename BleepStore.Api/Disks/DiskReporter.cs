@@ -85,7 +85,7 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
                 : options.Storage.IsRemote ? $"It is stored in {options.Storage.Location}, so its durability depends on the cloud provider."
                 : options.Storage.Backend == StorageBackend.Memory ? "It is kept in memory and is lost when the server stops."
                 : $"It has one copy, in {options.Storage.Location}, and does not survive the loss of that disk without a backup.",
-            inline > 0 ? $"{metadata} Objects of up to {CommandLine.CheckReport.FormatSize(inline)} are stored in the metadata." : metadata,
+            inline > 0 ? $"{metadata} Objects of up to {ByteSizes.Describe(inline)} are stored in the metadata." : metadata,
             status?.Tolerance);
     }
 

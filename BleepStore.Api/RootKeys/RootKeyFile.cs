@@ -90,7 +90,7 @@ internal static class RootKeyFile
             if (mayCreate)
             {
                 // An earlier process may have crashed right after creating the file. Sync the directory, so that the file is durable before
-                // the key encrypts anything.
+                // the key encrypts anything. If the directory is unreadable, the operator provided the file, and it needs no sync.
                 _ = DurableFile.TrySyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
             }
 

@@ -136,21 +136,21 @@ internal sealed partial class AccessLogDelivery(
 
     private static partial class Log
     {
-        [LoggerMessage(1251, LogLevel.Warning, "Dropped {Count} bucket access log lines because the buffer was full")]
+        [LoggerMessage(5251, LogLevel.Warning, "Dropped {Count} bucket access log lines because the buffer was full")]
         public static partial void Dropped(ILogger logger, long count);
 
-        [LoggerMessage(1252, LogLevel.Error, "Failed to deliver the access log for bucket {Bucket} to bucket {Target}; the lines were discarded")]
+        [LoggerMessage(5252, LogLevel.Error, "Failed to deliver the access log for bucket {Bucket} to bucket {Target}; the lines were discarded")]
         public static partial void Failed(ILogger logger, string bucket, string? target, Exception exception);
 
         [LoggerMessage(
-            1253,
+            5253,
             LogLevel.Warning,
             "Discarded the access log for bucket {Bucket}: target bucket {Target} does not exist or belongs to another account. "
                 + "Create the target bucket or change the logging configuration")]
         public static partial void NoTarget(ILogger logger, string bucket, string? target);
 
         [LoggerMessage(
-            1254,
+            5254,
             LogLevel.Warning,
             "Discarded the access log for bucket {Bucket}: the policy of target bucket {Target} denies s3:PutObject to logging.s3.amazonaws.com. "
                 + "Allow that action in the policy")]

@@ -287,7 +287,7 @@ internal sealed partial class QueryPipeline(
 
     private static partial class Log
     {
-        [LoggerMessage(1501, LogLevel.Error, "Request {RequestId}: {Action} failed")]
+        [LoggerMessage(5501, LogLevel.Error, "Request {RequestId}: {Action} failed")]
         public static partial void Failed(ILogger logger, string requestId, string? action, Exception exception);
     }
 }

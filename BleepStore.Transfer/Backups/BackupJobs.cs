@@ -76,11 +76,11 @@ internal sealed partial class BackupJobs : IAsyncDisposable
 
     private static partial class Log
     {
-        [LoggerMessage(1241, LogLevel.Error, "Found a problem during a backup: {Finding}")]
+        [LoggerMessage(5241, LogLevel.Error, "Found a problem during a backup: {Finding}")]
         public static partial void CorruptionFound(ILogger logger, Finding finding);
 
         [LoggerMessage(
-            1242,
+            5242,
             LogLevel.Information,
             "Backup to {Target} ended ({State}): processed {Records} objects and parts; copied {Blobs} blobs ({Bytes} bytes); found {Damaged} errors")]
         public static partial void Ended(ILogger logger, string target, CheckState state, long records, long blobs, long bytes, long damaged);

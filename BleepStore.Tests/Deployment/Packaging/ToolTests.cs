@@ -66,8 +66,9 @@ public sealed class ToolTests
         var packable = Directory.GetDirectories(RepositoryPaths.Root, "BleepStore.*")
             .SelectMany(directory => Directory.GetFiles(directory, "*.csproj"))
             .Select(path => (Name: Path.GetFileNameWithoutExtension(path), Properties: XDocument.Load(path).Descendants("PropertyGroup").Elements().ToLookup(
-                property => property.Name.LocalName, property => property.Value, StringComparer.Ordinal)))
-            .Where(project => !project.Properties["IsPackable"].Contains("false"))
+                property => property.Name.LocalName, property => property.Value, StringComparer.Ordinal),
+                IsServerLibrary: File.ReadAllText(path).Contains("ServerLibrary.props", StringComparison.Ordinal)))
+            .Where(project => !project.Properties["IsPackable"].Contains("false") && !project.IsServerLibrary)
             .ToArray();
         packable.Select(project => project.Name).ShouldBeSubsetOf(
         [

@@ -20,6 +20,9 @@ internal sealed class OperationEvidence
     private readonly Dictionary<string, string> _commands = MostOf(
         CliStoryFile.ReadAll().SelectMany(story => story.Steps.OfType<CliCommand>().Where(command => command.Service == "s3api").Select(command => ((string?)command.Operation, story.Area))));
 
+    /// <summary>True if a conformance case sends a request that the router assigns to the operation, and checks the response.</summary>
+    public bool IsCalled(string operation) => _documented.ContainsKey(operation);
+
     /// <summary>Returns Markdown links to the documented cases and the AWS CLI session that best cover the operation.</summary>
     public string Links(string operation) => string.Join(' ', Links(operation, _documented, "aws", "Aws").Concat(Links(operation, _commands, "cli", "Cli")));
 

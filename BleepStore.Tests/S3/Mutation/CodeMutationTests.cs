@@ -10,20 +10,20 @@ namespace BleepStore.Tests.S3.Mutation;
 /// </summary>
 public sealed class CodeMutationTests(ITestOutputHelper output)
 {
-    private const string Policy = "Policies.PolicyDocumentTests Policies.ConditionTests Policies.PublicPolicyTests Policies.PolicyParserTests";
-    private const string Signer = "Auth.AwsExampleTests Auth.SignatureV4HeaderTests Auth.SignatureV4QueryTests Auth.SignatureV2Tests Auth.PayloadDeclarationTests Auth.BotocoreSignatureTests Auth.AuthMechanismTests";
-    private const string Forms = "Auth.FormSignatureTests Auth.VerifiedRequestTests";
-    private const string Bodies = "Bodies.AwsStreamingVectorTests Bodies.BodyRejectionTests Bodies.RequestBodyTests Bodies.ChunkedBodyPropertyTests Bodies.KestrelBodyTests";
-    private const string Lists = "Api.AclTests Access.OwnershipControlsTests Access.PublicAccessBlockTests";
-    private const string Access = "Auth.AccessRulesTests Access.AuthorizationAttackTests Access.PolicyAttackTests Access.BucketPolicyTests Access.TagCopyAuthorizerTests Access.CreateBucketRightsTests " + Lists;
-    private const string Versions = "Api.MemoryVersioningTests Api.MemoryVersionSubresourceTests Api.MemoryCopyTests Api.MemoryObjectWriteTests";
+    private const string Policy = "PolicyDocumentTests ConditionTests PublicPolicyTests PolicyParserTests";
+    private const string Signer = "AwsExampleTests SignatureV4HeaderTests SignatureV4QueryTests SignatureV2Tests PayloadDeclarationTests BotocoreSignatureTests AuthMechanismTests";
+    private const string Forms = "FormSignatureTests VerifiedRequestTests";
+    private const string Bodies = "AwsStreamingVectorTests BodyRejectionTests RequestBodyTests ChunkedBodyPropertyTests KestrelBodyTests";
+    private const string Lists = "AclTests OwnershipControlsTests PublicAccessBlockTests";
+    private const string Access = "AccessRulesTests AuthorizationAttackTests PolicyAttackTests BucketPolicyTests TagCopyAuthorizerTests CreateBucketRightsTests " + Lists;
+    private const string Versions = "MemoryVersioningTests MemoryVersionSubresourceTests MemoryCopyTests MemoryObjectWriteTests";
 
     [Fact]
     public Task Every_mutant_of_the_policy_engine_core_is_detected()
-        => NoticeAsync(["Rules.Policies.PolicyDocument.Evaluate", "Rules.Policies.PolicyStatement.Match", "Rules.Policies.PolicyPatterns.Matches"], "Policies.PolicyDocumentTests Policies.PolicyParserTests", workers: 1);
+        => NoticeAsync(["Rules.Policies.PolicyDocument.Evaluate", "Rules.Policies.PolicyStatement.Match", "Rules.Policies.PolicyPatterns.Matches"], "PolicyDocumentTests PolicyParserTests", workers: 1);
 
     [Fact]
-    public Task Every_mutant_of_the_signer_core_is_detected() => NoticeAsync(["Authentication.Signatures.SignatureV4.Matches"], "Auth.AwsExampleTests Auth.FormSignatureTests Auth.SignedFormsTests", workers: 1);
+    public Task Every_mutant_of_the_signer_core_is_detected() => NoticeAsync(["Authentication.Signatures.SignatureV4.Matches"], "AwsExampleTests FormSignatureTests SignedFormsTests", workers: 1);
 
     [Theory(Explicit = true)]
     [InlineData("Authentication.Signatures.SignatureV4.", Signer)]
@@ -38,8 +38,8 @@ public sealed class CodeMutationTests(ITestOutputHelper output)
     [InlineData("Authentication.Signatures.RequestTime.", Signer)]
     [InlineData("Authentication.Signatures.SigningKeyCache.", Forms)]
     [InlineData("Authentication.Signatures.FormSignature.", Forms)]
-    [InlineData("Authentication.Signatures.VerifiedRequest.", Signer + " " + Forms + " QueryApi.StsTests Api.MemoryPostObjectTests Api.PostObjectAttackTests")]
-    [InlineData("Authentication.Identities.SessionTokens.", "Identities.SessionTokensTests")]
+    [InlineData("Authentication.Signatures.VerifiedRequest.", Signer + " " + Forms + " StsTests MemoryPostObjectTests PostObjectAttackTests")]
+    [InlineData("Authentication.Identities.SessionTokens.", "SessionTokensTests")]
     public Task Every_mutant_of_the_signer_is_detected(string area, string tests) => NoticeAsync([area], tests);
 
     [Theory(Explicit = true)]
@@ -49,7 +49,7 @@ public sealed class CodeMutationTests(ITestOutputHelper output)
     [InlineData("Wire.Bodies.ChunkHeader.", Bodies)]
     [InlineData("Wire.Bodies.ChunkTrailers.", Bodies)]
     [InlineData("Wire.Bodies.RequestBody.", Bodies)]
-    [InlineData("Wire.Bodies.BodyDigests.", Bodies + " Api.UnnamedAlgorithmTests")]
+    [InlineData("Wire.Bodies.BodyDigests.", Bodies + " UnnamedAlgorithmTests")]
     [InlineData("Wire.Bodies.ExpectedDigests.", Bodies)]
     public Task Every_mutant_of_body_verification_is_detected(string area, string tests) => NoticeAsync([area], tests);
 
@@ -60,7 +60,7 @@ public sealed class CodeMutationTests(ITestOutputHelper output)
     [InlineData("Rules.Policies.BucketPolicyRules.", Policy)]
     [InlineData("Rules.Policies.PolicyDocument.", Policy)]
     [InlineData("Rules.Policies.PolicyStatement.", Policy)]
-    [InlineData("Rules.Policies.PolicyPrincipals.", Policy + " QueryApi.PrincipalBindingTests")]
+    [InlineData("Rules.Policies.PolicyPrincipals.", Policy + " PrincipalBindingTests")]
     [InlineData("Rules.Policies.PolicyCaller.", Policy)]
     [InlineData("Rules.Policies.PolicyCondition.", Policy)]
     [InlineData("Rules.Policies.Glob.", Policy)]
@@ -72,17 +72,17 @@ public sealed class CodeMutationTests(ITestOutputHelper output)
     public Task Every_mutant_of_the_policy_engine_is_detected(string area, string tests) => NoticeAsync([area], tests);
 
     [Theory(Explicit = true)]
-    [InlineData("Authorization.AccessRules.", "Auth.AccessRulesTests")]
+    [InlineData("Authorization.AccessRules.", "AccessRulesTests")]
     [InlineData("Requests.AuthorizationRequest.", Access)]
-    [InlineData("Authorization.PrincipalPolicies.", "Auth.AccessRulesTests")]
-    [InlineData("Authorization.PolicyCallers.", "Auth.AccessRulesTests Access.ConditionKeyTests")]
-    [InlineData("Authorization.Authorizer.", Access + " Access.ConditionKeyTests Api.AccessTableTests " + Versions)]
-    [InlineData("Authorization.RequesterPays.", "Configurations.DocumentRuleTests")]
-    [InlineData("Authorization.RequestConditionKeys.", "Auth.RequestConditionKeysTests")]
-    [InlineData("Authorization.CallerConditionKeys.", "Auth.CallerConditionKeysTests")]
-    [InlineData("Authorization.BodyConditionValues.", "Auth.RequestConditionKeysTests")]
+    [InlineData("Authorization.PrincipalPolicies.", "AccessRulesTests")]
+    [InlineData("Authorization.PolicyCallers.", "AccessRulesTests ConditionKeyTests")]
+    [InlineData("Authorization.Authorizer.", Access + " ConditionKeyTests AccessTableTests " + Versions)]
+    [InlineData("Authorization.RequesterPays.", "DocumentRuleTests")]
+    [InlineData("Authorization.RequestConditionKeys.", "RequestConditionKeysTests")]
+    [InlineData("Authorization.CallerConditionKeys.", "CallerConditionKeysTests")]
+    [InlineData("Authorization.BodyConditionValues.", "RequestConditionKeysTests")]
     [InlineData("Rules.Policies.BucketAccess.", Access)]
-    [InlineData("Rules.Acl.AclRules.", Lists + " Auth.AccessRulesTests Access.AuthorizationAttackTests Api.AccessTableTests")]
+    [InlineData("Rules.Acl.AclRules.", Lists + " AccessRulesTests AuthorizationAttackTests AccessTableTests")]
     [InlineData("Rules.Acl.CannedAcl.", Lists)]
     [InlineData("Rules.Acl.AclReader.", Lists)]
     [InlineData("Rules.Acl.AclRequest.", Lists)]
@@ -93,9 +93,9 @@ public sealed class CodeMutationTests(ITestOutputHelper output)
 
     private async Task NoticeAsync(string[] methods, string tests, int workers = 2)
     {
-        var classes = tests.Split(' ').Select(name => "BleepStore.Tests." + name).ToArray();
+        var classes = tests.Split(' ').Select(name => GetType().Assembly.GetExportedTypes().Single(type => type.Name == name).FullName!).ToArray();
         using var lines = new SourceLines(typeof(PolicyDocument).Assembly.Location);
-        var mutants = IlMutant.Find(MutantRun.Server, lines, name => methods.Any(part => name.StartsWith("BleepStore.Api." + part, StringComparison.Ordinal)));
+        var mutants = IlMutant.Find(MutantRun.Server, lines, name => methods.Any(part => name.StartsWith("BleepStore.S3." + part, StringComparison.Ordinal)));
         mutants.ShouldNotBeEmpty();
         var left = new ConcurrentQueue<IlMutant>(mutants);
         var survivors = (await Task.WhenAll(Enumerable.Range(0, workers).Select(_ => TryAsync(left, classes)))).SelectMany(list => list).ToList();

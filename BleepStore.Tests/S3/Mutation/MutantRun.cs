@@ -11,7 +11,11 @@ namespace BleepStore.Tests.S3.Mutation;
 internal sealed class MutantRun(byte[] server, IReadOnlyList<string> testClasses)
 {
     private static readonly string s_server = typeof(PolicyDocument).Assembly.GetName().Name!;
-    private static readonly byte[] s_tests = File.ReadAllBytes(typeof(MutantRun).Assembly.Location);
+
+    // Every assembly that refers to the mutated one needs its own copy too.
+    private static readonly Dictionary<string, byte[]> s_dependents = Directory.EnumerateFiles(AppContext.BaseDirectory, "*leep*.dll")
+        .Where(RefersToServer)
+        .ToDictionary(path => Path.GetFileNameWithoutExtension(path), File.ReadAllBytes);
 
     private readonly List<string> _passed = [];
     private readonly List<string> _failed = [];
@@ -153,12 +157,18 @@ internal sealed class MutantRun(byte[] server, IReadOnlyList<string> testClasses
         }
     }
 
-    /// <summary>Loads the mutated server and a second copy of the tests that is bound to it.</summary>
+    private static bool RefersToServer(string path)
+    {
+        using var module = Mono.Cecil.ModuleDefinition.ReadModule(path);
+        return module.AssemblyReferences.Any(reference => reference.Name == s_server);
+    }
+
+    /// <summary>Loads the mutated assembly, and second copies of the server and the tests that are bound to it.</summary>
     private sealed class Copies(byte[] server) : AssemblyLoadContext(isCollectible: true)
     {
         protected override Assembly? Load(AssemblyName assemblyName)
             => assemblyName.Name == s_server ? LoadFromStream(new MemoryStream(server))
-                : assemblyName.Name == typeof(MutantRun).Assembly.GetName().Name ? LoadFromStream(new MemoryStream(s_tests))
+                : s_dependents.TryGetValue(assemblyName.Name!, out var dependent) ? LoadFromStream(new MemoryStream(dependent))
                 : null;
     }
 }

@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using BleepStore.S3.Operations;
 using BleepStore.S3.Wire.Protocol;
+using BleepStore.Tests.EndToEnd.Documentation;
 
 namespace BleepStore.Tests.Support.Repository;
 
@@ -10,6 +11,10 @@ namespace BleepStore.Tests.Support.Repository;
 public sealed class ConventionTests
 {
     private const int MaxLines = 400;
+    private const int MaxColumns = 160;
+
+    private static readonly string[] ServerLibraries =
+        ["BleepStore.S3", "BleepStore.Maintenance", "BleepStore.Transfer", "BleepStore.Minio", "BleepStore.WebConsole"];
 
     [Theory]
     [InlineData("BleepStore.Common")]
@@ -18,7 +23,11 @@ public sealed class ConventionTests
     [InlineData("BleepStore.ServiceDefaults")]
     [InlineData("BleepStore.Cluster", "BleepStore.Metadata", "BleepStore.Storage")]
     [InlineData("BleepStore.Events", "BleepStore.Metadata")]
-    [InlineData("BleepStore.Api", "BleepStore.Metadata", "BleepStore.Storage", "BleepStore.Cluster", "BleepStore.Events", "BleepStore.ServiceDefaults")]
+    [InlineData("BleepStore.S3", "BleepStore.Metadata", "BleepStore.Storage", "BleepStore.Events")]
+    [InlineData("BleepStore.Maintenance", "BleepStore.S3", "BleepStore.ServiceDefaults")]
+    [InlineData("BleepStore.Transfer", "BleepStore.Maintenance")]
+    [InlineData("BleepStore.Minio", "BleepStore.S3", "BleepStore.ServiceDefaults")]
+    [InlineData("BleepStore.WebConsole", "BleepStore.S3")]
     [InlineData("BleepStore.Aspire.Hosting")]
     [InlineData("BleepStore.Benchmarks", "BleepStore.Api", "BleepStore.Metadata", "BleepStore.Storage", "BleepStore.ServiceDefaults")]
     public void References_point_one_way(string project, params string[] allowed)
@@ -39,7 +48,9 @@ public sealed class ConventionTests
             .Descendants()
             .Where(element => kinds.Contains(element.Name.LocalName))
             .Select(reference => reference.Attribute("Include")!.Value)];
-        ReferencesOf("BleepStore.Api").Except(ReferencesOf("BleepStore.Testing")).ShouldBeEmpty();
+        ServerLibraries.Append("BleepStore.Api").SelectMany(ReferencesOf).Except(ReferencesOf("BleepStore.Testing")).ShouldBeEmpty();
+        var project = File.ReadAllText(RepositoryFiles.Absolute("BleepStore.Testing/BleepStore.Testing.csproj"));
+        ServerLibraries.ShouldAllBe(library => project.Contains($"$(OutputPath){library}.dll", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -70,28 +81,40 @@ public sealed class ConventionTests
     [Fact]
     public void Every_operation_has_a_file_named_after_it()
     {
-        var files = RepositoryFiles.Find(".cs", "BleepStore.Api/Operations").Select(Path.GetFileNameWithoutExtension).ToHashSet();
+        var files = RepositoryFiles.Find(".cs", "BleepStore.S3/Operations").Select(Path.GetFileNameWithoutExtension).ToHashSet();
         S3Operations.All.Select(route => route.Definition.Name).Where(name => !files.Contains(name)).ShouldBeEmpty();
     }
 
     [Fact]
-    public void Every_operation_is_tested()
+    public void Every_operation_is_called_by_a_conformance_case()
     {
-        string[] tables = ["BleepStore.Tests/Support/Repository/", "BleepStore.Tests/S3/OpenApi/", "BleepStore.Tests/EndToEnd/Documentation/", "BleepStore.Tests/Api/Observability/"];
-        var tests = RepositoryFiles.Find(".cs", "BleepStore.Tests")
-            .Where(path => !tables.Any(table => RepositoryFiles.Relative(path).StartsWith(table, StringComparison.Ordinal)))
-            .Select(File.ReadAllText)
-            .ToArray();
-        S3Operations.All
-            .Select(route => route.Definition.Name)
-            .Where(name => !tests.Any(test => Regex.IsMatch(test, $@"\b{name}(Async|Request|Tests)?\b", RegexOptions.None, TimeSpan.FromSeconds(10))))
-            .ShouldBeEmpty("no test mentions them");
+        var evidence = new OperationEvidence();
+        S3Operations.All.Select(route => route.Definition.Name).Where(name => !evidence.IsCalled(name)).ShouldBeEmpty();
     }
+
+    [Fact]
+    public void No_product_line_exceeds_160_columns()
+        => RepositoryFiles.Find(".cs")
+            .Select(RepositoryFiles.Relative)
+            .Where(path => !path.StartsWith("BleepStore.Tests/", StringComparison.Ordinal))
+            .SelectMany(path => File.ReadLines(RepositoryFiles.Absolute(path)).Index()
+                .Where(line => line.Item.Length > MaxColumns)
+                .Select(line => $"{path}:{line.Index + 1}"))
+            .ShouldBeEmpty();
+
+    [Fact]
+    public void Test_folders_mirror_the_projects()
+        => RepositoryFiles.Find(".cs", "BleepStore.Tests")
+            .Select(path => RepositoryFiles.Relative(path).Split('/')[1])
+            .Except(["Program.cs", "EndToEnd", "Faults", "Deployment", "Support"])
+            .Where(folder => !Directory.Exists(RepositoryFiles.Absolute("BleepStore." + folder)))
+            .ShouldBeEmpty();
 
     [Fact]
     public void Every_error_is_used()
     {
-        var sources = RepositoryFiles.Find(".cs", "BleepStore.Api").Where(path => Path.GetFileName(path) != "S3Errors.cs").Select(File.ReadAllText).ToArray();
+        var sources = ServerLibraries.Append("BleepStore.Api").SelectMany(project => RepositoryFiles.Find(".cs", project))
+            .Where(path => Path.GetFileName(path) != "S3Errors.cs").Select(File.ReadAllText).ToArray();
         typeof(S3Errors).GetFields(BindingFlags.Public | BindingFlags.Static)
             .Select(field => field.Name)
             .Where(name => !sources.Any(source => Regex.IsMatch(source, $@"\bS3Errors\.{name}\b", RegexOptions.None, TimeSpan.FromSeconds(10))))

@@ -10,11 +10,14 @@ namespace BleepStore.Tests.Support.Repository;
 public sealed class LayeringTests
 {
     [Theory]
-    [InlineData("bleepstore", "BleepStore.Api", "Wire", "Authentication", "Requests", "Rules", "Authorization", "Operations", "Pipeline", "CloudCredentials", "Maintenance", "Server,WebConsole,Minio", ".")]
+    [InlineData("bleepstore", "BleepStore.Api", "Configuration", "Startup", "RootKeys", "Store", "Accounts", "Observability", "Clustering", "Disks", "Admin", "Hosting", "CommandLine", ".")]
+    [InlineData("BleepStore.S3", "BleepStore.S3", "Wire", "Authentication", "Requests", "Rules", "Content", "Authorization", "Accounts", "Operations", "Pipeline", ".")]
+    [InlineData("BleepStore.Maintenance", "BleepStore.Maintenance", "AccessLogs,Background,Integrity,Lifecycle,Ownership,Pool,Presence", ".")]
+    [InlineData("BleepStore.Transfer", "BleepStore.Transfer", "Backups,Import,Migration", ".")]
     [InlineData("BleepStore.Metadata", "BleepStore.Metadata", "Records,RecordEncoding,Commands,Listing,Snapshots,.", "Files", "Engines", "Memory,Sqlite,Shared", "Local,Postgres,DynamoDb,Cosmos,Firestore,Etcd")]
-    [InlineData("BleepStore.Storage", "BleepStore.Storage", "Checksums", ".", "FileSystem", "Local,Memory", "Pool", "Gateways", "Aws,Azure,Gcp,Sqlite")]
-    [InlineData("BleepStore.Cluster", "BleepStore.Cluster", "Members", ".", "Peers", "Log", "Coordination", "Disks", "ClusterRecovery", "ClusterNode")]
-    [InlineData("BleepStore.Events", "BleepStore.Events", ".", "Http", "Messages", "Dispatch", "Kafka,Nats,RabbitMq,Redis,Webhook", "EventSinks")]
+    [InlineData("BleepStore.Storage", "BleepStore.Storage", "Checksums", ".", "FileSystem", "Local,Memory", "Pool", "Gateways", "Aws,Azure,Gcp,Sqlite", "CloudCredentials")]
+    [InlineData("BleepStore.Cluster", "BleepStore.Cluster", "Members", ".", "Peers", "Log", "Coordination", "Disks", "ClusterRecovery", "ClusterNode", "Monitoring")]
+    [InlineData("BleepStore.Events", "BleepStore.Events", ".", "Http", "Messages", "Dispatch", "Kafka,Nats,RabbitMq,Redis,Webhook", "EventSinks", "Delivery")]
     public void No_type_depends_on_a_higher_layer(string assembly, string root, params string[] layers)
     {
         using var module = ModuleDefinition.ReadModule(Path.Combine(AppContext.BaseDirectory, assembly + ".dll"));

@@ -81,7 +81,6 @@ public sealed class CliStoryTests(CliServer fixture) : IClassFixture<CliServer>
     private static IEnumerable<string> Actions()
         => typeof(IQueryActions).Assembly.GetTypes()
             .Where(type => type is { IsClass: true, IsAbstract: false } && type.IsAssignableTo(typeof(IQueryActions)))
-            .Where(type => type != typeof(BleepStore.Minio.MinioAssumeRole)) // It wraps the actions of another class.
             .SelectMany(type => ((IQueryActions)RuntimeHelpers.GetUninitializedObject(type)).Actions)
             .Select(action => action.Name);
 }
