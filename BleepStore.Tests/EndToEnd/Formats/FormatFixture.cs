@@ -85,14 +85,6 @@ internal sealed class FormatFixture : IDisposable
     /// <summary>Verifies that the server returns the recorded responses, accepts writes and is healthy.</summary>
     public async Task VerifyAsync(ServerProcess server)
     {
-        using var client = new CrashClient { Endpoint = server.S3Url, Name = "plain" };
-        (await client.PutAsync("new", new byte[9000], Token)).Expect(HttpStatusCode.OK);
-        (await client.DeleteAsync("new", Token)).Expect(HttpStatusCode.NoContent);
-        foreach (var expected in _expected)
-        {
-            await VerifyResponseAsync(client, expected);
-        }
-
         // A cluster node is degraded until it has heard from its peers and checked its replicas.
         using var http = new HttpClient();
         await TestTimeout.UntilAsync(async () =>
@@ -100,6 +92,20 @@ internal sealed class FormatFixture : IDisposable
             using var health = JsonDocument.Parse(await http.GetStringAsync(new Uri(server.S3Url, "/health"), Token));
             return health.RootElement.GetProperty("status").GetString() == "ok";
         });
+
+        using var client = new CrashClient { Endpoint = server.S3Url, Name = "plain" };
+        (await client.PutAsync("new", new byte[9000], Token)).Expect(HttpStatusCode.OK);
+        (await client.DeleteAsync("new", Token)).Expect(HttpStatusCode.NoContent);
+        await VerifyResponsesAsync(server);
+    }
+
+    public async Task VerifyResponsesAsync(ServerProcess server)
+    {
+        using var client = new CrashClient { Endpoint = server.S3Url, Name = "plain" };
+        foreach (var expected in _expected)
+        {
+            await VerifyResponseAsync(client, expected);
+        }
     }
 
     public void Dispose() => _directory.Dispose();

@@ -37,6 +37,25 @@ public sealed class FormatTests
     }
 
     [Theory]
+    [MemberData(nameof(Fixtures), "pool-")]
+    public async Task A_six_disk_pool_opens_intact_and_survives_the_loss_of_two_disks(string name)
+    {
+        using var fixture = new FormatFixture(name);
+        var settings = new Dictionary<string, string?>(fixture.GetSettings())
+        {
+            ["BLEEPSTORE__STORAGE__DISKS"] = string.Join(',', Enumerable.Range(1, 6).Select(number => fixture.Join($"d{number}"))),
+        };
+        settings.Remove("BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR");
+        await VerifyRecordsAsync(OpenSqlite(fixture), hasEvents: true);
+        await fixture.VerifyUpgradeAsync(settings);
+
+        Directory.Delete(fixture.Join("d2"), recursive: true);
+        Directory.Delete(fixture.Join("d5"), recursive: true);
+        await using var server = await ServerProcess.StartAsync(new ServerProcessOptions { Environment = settings }, Token);
+        await fixture.VerifyResponsesAsync(server);
+    }
+
+    [Theory]
     [InlineData("1/killed")]
     [InlineData("2/stopped")]
     public async Task A_single_directory_store_that_gains_disks_stays_intact_and_converts(string name)
@@ -125,13 +144,15 @@ public sealed class FormatTests
 
         await VerifyRecordsAsync(SharedEngines.Open(await PostgresRowStore.OpenAsync(connectionString, schema, Token)), hasEvents: true);
         await using var upstream = await StartUpstreamAsync(fixture, rootKey);
-        await fixture.VerifyUpgradeAsync(new(GetGatewaySettings(fixture, upstream))
+        var settings = new Dictionary<string, string?>(GetGatewaySettings(fixture, upstream))
         {
             ["BLEEPSTORE_ROOT_KEY"] = rootKey,
             ["BLEEPSTORE__METADATA__ENGINE"] = "postgres",
             ["BLEEPSTORE__METADATA__POSTGRES__CONNECTION_STRING"] = connectionString,
             ["BLEEPSTORE__METADATA__POSTGRES__SCHEMA"] = schema,
-        });
+        };
+        await ClaimCopyAsync(name, settings);
+        await fixture.VerifyUpgradeAsync(settings);
     }
 
     [Theory]
@@ -147,13 +168,15 @@ public sealed class FormatTests
         Dictionary<string, string?> SettingsOf(CloudTable table) => new(GetGatewaySettings(fixture, upstream).Concat(table.Settings)) { ["BLEEPSTORE_ROOT_KEY"] = rootKey };
 
         await VerifyRecordsAsync(SharedEngines.Open(await old.OpenRowsAsync()), hasEvents: true);
+        await ClaimCopyAsync(name, SettingsOf(old));
         await VerifyServerAsync(old);
         await FormatFixture.RunAsync(SettingsOf(old), "meta", "export", export, "--include-credentials");
         await FormatFixture.RunAsync(SettingsOf(imported), "meta", "import", export);
         await FormatFixture.RunAsync(SettingsOf(imported), "storage", "claim", "--offline");
         await VerifyServerAsync(imported);
 
-        (await old.ReadLayoutAsync(), await imported.ReadLayoutAsync()).ShouldBe((RowLayout.Ordered.Id, RowLayout.Spread.Id));
+        var layout = name.Contains("-1/", StringComparison.Ordinal) ? RowLayout.Ordered : RowLayout.Spread;
+        (await old.ReadLayoutAsync(), await imported.ReadLayoutAsync()).ShouldBe((layout.Id, RowLayout.Spread.Id));
 
         async Task VerifyServerAsync(CloudTable table)
         {
@@ -227,6 +250,10 @@ public sealed class FormatTests
             letters.ShouldContain(letter => letter.Event.Bucket == "plain" && letter.Event.Intent.Name == "s3:ObjectCreated:Put" && letter.Reason.Length > 0);
         }
     }
+
+    // Loading a dump creates a copy of the database, which must claim the storage. The first fixtures predate that check.
+    private static Task ClaimCopyAsync(string name, Dictionary<string, string?> settings)
+        => name.Contains("-1/", StringComparison.Ordinal) ? Task.CompletedTask : FormatFixture.RunAsync(settings, "storage", "claim", "--offline");
 
     private static SqliteMetadataStore OpenSqlite(FormatFixture fixture) => new(new SqliteMetadataOptions { Path = fixture.Join("metadata"), IsReadOnly = true });
 
