@@ -2,6 +2,7 @@
 # Builds BleepStore and runs its tests. See CONTRIBUTING.md for more options.
 #   ./test.sh                           Install the required clients and servers, then run all tests.
 #   ./test.sh --quick                   Run the unit and in-process tests. Installs nothing.
+#   ./test.sh --release                 Also run the slow packaging checks and the long fault runs.
 #   ./test.sh -class '*.ClientTests'    Pass arguments to the xunit runner (-? lists them).
 # Environment variables:
 #   CI=true                             Fail tests that would be skipped.
@@ -69,6 +70,7 @@ requirements=(
     "command -v promtool|prometheus"
     "ls /usr/lib/*/libisal.so.2|libisal2"
     "command -v gcc|gcc"
+    "test -f /usr/include/zlib.h|zlib1g-dev"
     "echo '#include <stdio.h>' | gcc -E - | grep -q printf|libc6-dev"
 )
 
@@ -157,7 +159,7 @@ if ! build=$(dotnet build BleepStore.sln -c "$configuration" -v quiet --nologo "
 fi
 
 # A full run starts hundreds of servers. ReadyToRun compilation halves their startup time.
-if [[ $# == 0 && -z ${BLEEPSTORE_TEST_SERVER:-} && $(uname -s) == Linux ]]; then
+if [[ ($# == 0 || $* == --release) && -z ${BLEEPSTORE_TEST_SERVER:-} && $(uname -s) == Linux ]]; then
     architecture=$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')
     server=$PWD/BleepStore.Api/bin/$configuration/compiled
     if dotnet publish BleepStore.Api -c "$configuration" -r "linux-$architecture" --self-contained false -p:PublishReadyToRun=true -p:RunAnalyzers=false -o "$server" -v quiet --nologo > /dev/null 2>&1; then
@@ -175,7 +177,7 @@ arguments=(-noLogo -xml "$results")
 [[ " $* " == *" -maxThreads "* ]] || arguments+=(-maxThreads 2x)
 # In CI, report a hang before the job itself times out.
 limit=()
-[[ ${CI:-} == true ]] && command -v timeout > /dev/null && limit=(timeout --signal=KILL 50m)
+[[ ${CI:-} == true && " $* " != *" --release "* ]] && command -v timeout > /dev/null && limit=(timeout --signal=KILL 50m)
 echo "Testing${*:+ ($*)}"
 "${limit[@]}" "BleepStore.Tests/bin/$configuration/net10.0/BleepStore.Tests" "${arguments[@]}" "$@"
 exit_code=$?

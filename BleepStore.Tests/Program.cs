@@ -1,7 +1,6 @@
 using System.Globalization;
 using BleepStore.Tests.Cluster.Faults;
 using BleepStore.Tests.S3.Mutation;
-using BleepStore.Tests.Support;
 using Xunit.MicrosoftTestingPlatform;
 using Xunit.Runner.InProc.SystemConsole;
 
@@ -25,7 +24,7 @@ internal static class Program
         [MutantWorker.Word, .. var testClasses] => new MutantWorker(testClasses).RunAsync(Console.In),
         [ClusterFaultRun.Word, .. var numbers] => ClusterFaultRun.Of([.. numbers.Select(number => int.Parse(number, CultureInfo.InvariantCulture))]).RunAsync(Console.Out),
         _ when args.Any(arg => arg is "--server" or "--internal-msbuild-node") => TestPlatformTestFramework.RunAsync(args, SelfRegisteredExtensions.AddSelfRegisteredExtensions),
-        _ when args.Contains(QuickSuite.Option) => ConsoleRunner.Run([.. args.Where(arg => arg != QuickSuite.Option), .. QuickSuite.GetFilters()]),
-        _ => ConsoleRunner.Run(args),
+        _ when args.Contains(QuickSuite.Option) => ConsoleRunner.Run(ReleaseAttribute.Apply([.. args.Where(arg => arg != QuickSuite.Option), .. QuickSuite.GetFilters()])),
+        _ => ConsoleRunner.Run(ReleaseAttribute.Apply(args)),
     };
 }

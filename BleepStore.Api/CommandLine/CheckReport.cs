@@ -1,4 +1,5 @@
 using System.Globalization;
+using BleepStore.Api.Configuration;
 using BleepStore.Maintenance.Integrity;
 
 namespace BleepStore.Api.CommandLine;

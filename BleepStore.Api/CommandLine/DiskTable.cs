@@ -1,4 +1,5 @@
 using System.Globalization;
+using BleepStore.Api.Configuration;
 using BleepStore.Api.Disks;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage.Pool.Status;

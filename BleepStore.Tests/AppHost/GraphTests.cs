@@ -1,5 +1,3 @@
-using BleepStore.Tests.Support;
-
 namespace BleepStore.Tests.AppHost;
 
 /// <summary>Runs the default profile under Aspire.</summary>

@@ -2,7 +2,6 @@ using Amazon.S3;
 using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
 using Aspire.Hosting.Testing;
-using BleepStore.Tests.Support;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.AppHost;

@@ -13,7 +13,6 @@ using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.Tests.Cluster.Log;
 using BleepStore.Tests.Metadata.Servers;
-using BleepStore.Tests.Support;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Metadata;

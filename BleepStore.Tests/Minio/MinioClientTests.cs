@@ -52,7 +52,7 @@ public sealed class MinioClientTests(MinioModeFixture fixture) : IClassFixture<M
     [InlineData("mc mb local/ready", 2)]
     public async Task The_images_health_checks_query_the_server(string command, int exitCode)
     {
-        var scripts = Path.Join(RepositoryPaths.Root, "BleepStore.Api", "Minio", "Image");
+        var scripts = Path.Join(RepositoryPaths.Root, "BleepStore.Minio", "Image");
         var result = await RunAsync($"""PATH="{Path.GetDirectoryName(RepositoryPaths.ServerExecutable)}:$PATH" sh "{scripts}"/{command}""");
         result.ExitCode.ShouldBe(exitCode, result.Describe());
     }

@@ -9,7 +9,6 @@ namespace BleepStore.Tests.Cluster.Faults;
 public sealed class ClusterFaultTests(ITestOutputHelper output)
 {
     private const int Seed = 20261224;
-    private const int Seconds = 30;
 
     private static readonly Dictionary<string, string> Surroundings = new(StringComparer.Ordinal)
     {
@@ -19,7 +18,13 @@ public sealed class ClusterFaultTests(ITestOutputHelper output)
     };
 
     [Fact]
-    public async Task Random_faults_lose_no_data_and_cause_no_stale_reads()
+    public Task Random_faults_lose_no_data_and_cause_no_stale_reads() => RunAsync(Seed, seconds: 30);
+
+    [Fact]
+    [Release]
+    public Task Five_minutes_of_random_faults_lose_no_data_and_cause_no_stale_reads() => RunAsync(Seed + 1, seconds: 300);
+
+    private async Task RunAsync(int seed, int seconds)
     {
         ThreeNodeCluster.RequireEtcd();
         if (ClockFaults.Library is null)
@@ -31,9 +36,9 @@ public sealed class ClusterFaultTests(ITestOutputHelper output)
         string[] arguments =
         [
             "--user", "--map-root-user", "--net", "--pid", "--fork", "--mount-proc", "--kill-child=KILL", "--",
-            program, ClusterFaultRun.Word, Seed.ToString(CultureInfo.InvariantCulture), Seconds.ToString(CultureInfo.InvariantCulture),
+            program, ClusterFaultRun.Word, seed.ToString(CultureInfo.InvariantCulture), seconds.ToString(CultureInfo.InvariantCulture),
         ];
-        var run = await ToolProcess.RunAsync(new ToolCommand("unshare", arguments) { Environment = Surroundings }, TestContext.Current.CancellationToken);
+        var run = await ToolProcess.RunAsync(new ToolCommand("unshare", arguments) { Environment = Surroundings, Timeout = TimeSpan.FromMinutes(20) }, TestContext.Current.CancellationToken);
         output.WriteLine(run.StandardOutput);
         run.StandardOutput.ShouldStartWith("nothing found", Case.Sensitive, run.StandardError);
     }

@@ -1,4 +1,3 @@
-using BleepStore.Tests.Support;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Cluster.Faults;

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using BleepStore.Cluster.Log;
-using BleepStore.Tests.Support;
 
 namespace BleepStore.Tests.Cluster.Log;
 

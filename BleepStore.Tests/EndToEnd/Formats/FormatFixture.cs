@@ -3,10 +3,10 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Startup;
 using BleepStore.Tests.Faults.Crash;
-using BleepStore.Tests.Support;
 using BleepStore.Tests.Support.Processes;
 using BleepStore.Tests.Support.Repository;
 
@@ -24,6 +24,14 @@ internal sealed class FormatFixture : IDisposable
     {
         var path = RepositoryFiles.Absolute(Folder + name);
         ZipFile.ExtractToDirectory(path + ".zip", _directory.Path);
+
+        // A server remembers its disks by absolute path, and would use the directory in which make.py ran.
+        foreach (var list in Directory.GetFiles(_directory.Path, "disks.json", SearchOption.AllDirectories))
+        {
+            var disks = Regex.Replace(File.ReadAllText(list), "/tmp/tmp\\w+", _directory.Path.Replace('\\', '/'), RegexOptions.None, TestTimeout.Limit);
+            File.WriteAllText(list, disks);
+        }
+
         _expected = JsonSerializer.Deserialize<List<ExpectedResponse>>(File.ReadAllText(path + ".json"), JsonSerializerOptions.Web)!;
         _expected.ShouldNotBeEmpty();
     }

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using BleepStore.Tests.Support;
 using BleepStore.Tests.Support.Processes;
 using BleepStore.Tests.Support.Servers;
 

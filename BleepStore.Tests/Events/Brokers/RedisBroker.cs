@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using BleepStore.Tests.Support;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Events.Brokers;

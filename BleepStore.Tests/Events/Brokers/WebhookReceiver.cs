@@ -1,5 +1,4 @@
 using System.Globalization;
-using BleepStore.Tests.Support;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Events.Brokers;
