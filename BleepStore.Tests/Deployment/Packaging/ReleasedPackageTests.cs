@@ -1,6 +1,10 @@
 using System.Collections;
 using System.Net;
 using System.Xml.Linq;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.Tests.Faults.Crash;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Repository;
 
 namespace BleepStore.Tests.Deployment.Packaging;
 
