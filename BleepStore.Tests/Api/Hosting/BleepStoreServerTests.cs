@@ -218,9 +218,9 @@ public sealed class BleepStoreServerTests
     }
 
     [Fact]
-    public async Task An_unwritable_ready_file_causes_a_one_line_error()
+    public void An_unwritable_ready_file_causes_a_one_line_error()
     {
-        var refusal = await Should.ThrowAsync<StartException>(() => ReadyFile.WriteAsync("/nowhere/ready.json", new Uri("http://127.0.0.1:1"), admin: null, Token));
+        var refusal = Should.Throw<StartException>(() => ReadyFile.Write("/nowhere/ready.json", new Uri("http://127.0.0.1:1"), admin: null));
         refusal.ExitCode.ShouldBe(ExitCodes.Usage);
         refusal.Message.ShouldStartWith("--ready-file = /nowhere/ready.json: cannot be written");
     }
