@@ -26,6 +26,7 @@ public sealed class ClusterCertificates : IDisposable
     public SslClientAuthenticationOptions ClientOptions => new()
     {
         ClientCertificates = [Own],
+        CertificateChainPolicy = OfflineChainPolicy.Create(),
         RemoteCertificateValidationCallback = (_, certificate, _, _) => IsMember(certificate),
     };
 
@@ -75,10 +76,9 @@ public sealed class ClusterCertificates : IDisposable
             return false;
         }
 
-        using var chain = new X509Chain();
+        using var chain = new X509Chain { ChainPolicy = OfflineChainPolicy.Create() };
         chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
         chain.ChainPolicy.CustomTrustStore.Add(_authority);
-        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
         using var copy = X509CertificateLoader.LoadCertificate(certificate.GetRawCertData());
         return chain.Build(copy);
     }

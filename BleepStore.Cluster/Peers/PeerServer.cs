@@ -48,6 +48,7 @@ internal sealed class PeerServer : IAsyncDisposable
                     ServerCertificate = certificates.Own,
                     ClientCertificateMode = ClientCertificateMode.RequireCertificate,
                     ClientCertificateValidation = (certificate, _, _) => certificates.IsMember(certificate),
+                    OnAuthenticate = static (_, tls) => tls.CertificateChainPolicy = OfflineChainPolicy.Create(),
                 });
                 listener.Use(handshakes.End);
             });

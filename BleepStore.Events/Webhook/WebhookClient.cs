@@ -29,6 +29,15 @@ internal sealed class WebhookClient(SinkSettings settings, SinkTls tls) : IAsync
         return ValueTask.CompletedTask;
     }
 
+    // A certificate download would bypass the proxy and the check for private addresses.
+    private static SslClientAuthenticationOptions CreateTlsOptions(SinkTls tls)
+    {
+        var options = tls.Apply(new SslClientAuthenticationOptions());
+        options.CertificateChainPolicy ??= OfflineChainPolicy.Create();
+        options.CertificateChainPolicy.DisableCertificateDownloads = true;
+        return options;
+    }
+
     private static SocketsHttpHandler CreateHandler(string? proxy, bool allowsPrivate, SinkTls tls) => new()
     {
         AllowAutoRedirect = false,
@@ -36,7 +45,7 @@ internal sealed class WebhookClient(SinkSettings settings, SinkTls tls) : IAsync
         UseProxy = proxy is not null,
         Proxy = proxy is null ? null : CreateProxy(new Uri(proxy)),
         ConnectTimeout = SinkConventions.RequestTimeout,
-        SslOptions = tls.Apply(new SslClientAuthenticationOptions()),
+        SslOptions = CreateTlsOptions(tls),
 
         // The path of a webhook URL is often a secret. HttpClient would record the URL in its tracing span, so disable that span.
         ActivityHeadersPropagator = null,

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Security;
 using System.Text.Json;
+using BleepStore.Common;
 using BleepStore.Events.Http;
 using BleepStore.Metadata.Records;
 
@@ -99,6 +100,7 @@ internal sealed class OidcDiscoveryClient(OidcSettings settings)
                 || (allowPrivateAddresses ? !PublicAddresses.IsLinkLocal(address) : PublicAddresses.Contains(address)), token),
             SslOptions = new SslClientAuthenticationOptions
             {
+                CertificateChainPolicy = OfflineChainPolicy.Create(),
                 RemoteCertificateValidationCallback = (_, certificate, chain, errors)
                     => ProviderCertificate.IsValid(certificate, chain, errors, provider.Thumbprints),
             },

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
+using BleepStore.Common;
 
 namespace BleepStore.S3.Authentication.Identities.Oidc;
 
@@ -20,9 +21,7 @@ internal static class ProviderCertificate
     // registered thumbprint but did not sign the server's certificate.
     private static bool ChainsToThumbprint(X509Certificate2 server, X509Chain? presented, ImmutableArray<string> thumbprints)
     {
-        using var chain = new X509Chain();
-        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
-        chain.ChainPolicy.DisableCertificateDownloads = true;
+        using var chain = new X509Chain { ChainPolicy = OfflineChainPolicy.Create() };
         chain.ChainPolicy.VerificationFlags = X509VerificationFlags.AllowUnknownCertificateAuthority;
         if (presented is not null)
         {
