@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using BleepStore.S3.Wire.Protocol;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Console;
 
@@ -8,6 +9,7 @@ namespace BleepStore.Api.Startup;
 /// <summary>
 /// Writes log lines in batches. One thread wakeup and one write call per line would cost as much as serving the request being logged.
 /// Callers block when the buffer is full, so no line is dropped. Warnings and errors are flushed immediately.
+/// Control characters are escaped here, so that no message, exception or scope can forge a line or control a terminal.
 /// </summary>
 [ProviderAlias("Console")]
 internal sealed class BatchingConsoleLoggerProvider : ILoggerProvider, ISupportExternalScope
@@ -64,6 +66,7 @@ internal sealed class BatchingConsoleLoggerProvider : ILoggerProvider, ISupportE
         var line = _line ??= new StringWriter();
         var text = line.GetStringBuilder();
         _formatter.Write(entry, _scopes, line);
+        var escaped = Escape(text.ToString(), entry.Category);
         lock (_lock)
         {
             while (_pending.WrittenCount >= MaxPendingBytes && !_isDisposed)
@@ -72,7 +75,7 @@ internal sealed class BatchingConsoleLoggerProvider : ILoggerProvider, ISupportE
             }
 
             var isFirst = _pending.WrittenCount == 0;
-            Encoding.UTF8.GetBytes(text.ToString(), _pending);
+            Encoding.UTF8.GetBytes(escaped, _pending);
             _isUrgent |= entry.LogLevel > LogLevel.Information || _pending.WrittenCount >= MaxPendingBytes;
             if (isFirst || _isUrgent)
             {
@@ -85,6 +88,14 @@ internal sealed class BatchingConsoleLoggerProvider : ILoggerProvider, ISupportE
         {
             _line = null;
         }
+    }
+
+    // The formatters write the timestamp and the level, which has color codes in a terminal, before the category. Untrusted text follows it.
+    private static string Escape(string line, string category)
+    {
+        var start = Math.Max(0, line.IndexOf(category, StringComparison.Ordinal));
+        var end = line.Length - (line.EndsWith(Environment.NewLine, StringComparison.Ordinal) ? Environment.NewLine.Length : line.EndsWith('\n') ? 1 : 0);
+        return LogText.HasControls(line.AsSpan(start..end)) ? line[..start] + LogText.EscapeControls(line[start..end]) + line[end..] : line;
     }
 
     private void WriteBatches()

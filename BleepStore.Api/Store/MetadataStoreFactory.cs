@@ -13,6 +13,7 @@ using BleepStore.Metadata.Memory;
 using BleepStore.Metadata.Postgres;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Sqlite;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage.CloudCredentials;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Transfer.Backups.Targets;
@@ -68,7 +69,7 @@ internal static class MetadataStoreFactory
                 cancellationToken),
         };
 
-    private static void WriteToStandardError(LogLevel level, string message) => Console.Error.WriteLine($"bleepstore: {message}");
+    private static void WriteToStandardError(LogLevel level, string message) => Console.Error.WriteLine($"bleepstore: {LogText.EscapeControls(message)}");
 
     private static async ValueTask<IRowStore> OpenRowsOnceAsync(
         MetadataOptions options, HostEnvironmentValues environment, ClusterNode? node, bool isReadOnly, CancellationToken cancellationToken)

@@ -7,12 +7,23 @@ namespace BleepStore.S3.Wire.Protocol;
 /// <summary>Escapes untrusted text so that it cannot forge log entries or send control sequences to a terminal.</summary>
 internal static class LogText
 {
-    // Control characters, quotes, backslashes, line separators, and bidirectional or zero-width marks.
-    private static readonly SearchValues<char> UnsafeCharacters = SearchValues.Create(
+    // Control characters, line separators, and bidirectional or zero-width marks.
+    private static readonly char[] Controls =
     [
         .. Enumerable.Range(0, 0xA0).Select(code => (char)code).Where(char.IsControl),
-        .. "\"\\\u2028\u2029\u200E\u200F\uFEFF\u202A\u202B\u202C\u202D\u202E\u2066\u2067\u2068\u2069",
-    ]);
+        .. "\u061C\u2028\u2029\u200E\u200F\uFEFF\u202A\u202B\u202C\u202D\u202E\u2066\u2067\u2068\u2069",
+    ];
+
+    private static readonly SearchValues<char> ControlCharacters = SearchValues.Create(Controls);
+    private static readonly SearchValues<char> UnsafeCharacters = SearchValues.Create([.. Controls, '"', '\\']);
+
+    public static bool HasControls(ReadOnlySpan<char> text) => text.ContainsAny(ControlCharacters);
+
+    /// <summary>
+    /// Escapes the control characters in a complete line as <c>\uXXXX</c>. Quotes and backslashes are kept, so JSON stays valid and values
+    /// that <see cref="Escape"/> returned are unchanged.
+    /// </summary>
+    public static string EscapeControls(string line) => HasControls(line) ? EscapeSlowly(line, int.MaxValue, ControlCharacters) : line;
 
     /// <summary>Escapes unsafe characters as <c>\uXXXX</c> and truncates long text.</summary>
     public static string Escape(string? text, int maxLength = 1024)
@@ -22,10 +33,10 @@ internal static class LogText
             return "-";
         }
 
-        return text.Length <= maxLength && !text.AsSpan().ContainsAny(UnsafeCharacters) ? text : EscapeSlowly(text, maxLength);
+        return text.Length <= maxLength && !text.AsSpan().ContainsAny(UnsafeCharacters) ? text : EscapeSlowly(text, maxLength, UnsafeCharacters);
     }
 
-    private static string EscapeSlowly(string text, int maxLength)
+    private static string EscapeSlowly(string text, int maxLength, SearchValues<char> escaped)
     {
         var result = new StringBuilder(Math.Min(text.Length, maxLength) + 16);
         foreach (var rune in text.EnumerateRunes())
@@ -35,7 +46,7 @@ internal static class LogText
                 return result.Append('…').ToString();
             }
 
-            if (rune.IsBmp && UnsafeCharacters.Contains((char)rune.Value))
+            if (rune.IsBmp && escaped.Contains((char)rune.Value))
             {
                 result.Append(CultureInfo.InvariantCulture, $"\\u{rune.Value:X4}");
             }
