@@ -1,3 +1,4 @@
+using BleepStore.Metadata.Records;
 using BleepStore.S3.Operations.Import;
 
 namespace BleepStore.Transfer.Import;
@@ -12,7 +13,13 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
     private static readonly string[] LateSettings = [ImportedSetting.Lifecycle, ImportedSetting.Logging, ImportedSetting.Quota];
 
     private readonly ImportMark _origin = ImportMark.ForSource(run.Source.Address, mapping.Source);
-    private readonly VersionCopier _copier = new(source, target, run.Retries, ImportMark.ForSource(run.Source.Address, mapping.Source), bucket);
+    private readonly VersionCopier _copier = new(
+        source,
+        target,
+        run.Retries,
+        ImportMark.ForSource(run.Source.Address, mapping.Source),
+        bucket,
+        version => ReportUnverified(run.Progress, mapping.Source, version));
     private readonly ImportLedger _ledger = new(bucket.Checkpoint);
     private readonly ImportProgress _progress = run.Progress;
     private bool _isIncomplete;
@@ -296,6 +303,20 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         _progress.Add(result);
         _progress.Add(ImportCount.Bytes, result == ImportCount.Copied ? version.Source.Size : 0);
         losses.ForEach(loss => _progress.NotPreserved(Subject(version.Source), loss));
+    }
+
+    // The ETag of an encrypted object is never a digest. Only count those objects, so that an encrypted bucket does not flood the output.
+    private static void ReportUnverified(ImportProgress progress, string bucketName, ObjectRecord version)
+    {
+        progress.Add(ImportCount.Unverified);
+        if (version.Encryption is null)
+        {
+            progress.Report(
+                count: null,
+                "not verified",
+                ImportProgress.Subject(bucketName, version.Key, version.VersionId),
+                "It was copied, but it has no checksum and its ETag could not be reproduced. Run the import with --verify to compare the data.");
+        }
     }
 
     private string Subject(RemoteVersion version) => ImportProgress.Subject(mapping.Source, version.Key, version.VersionId);

@@ -18,6 +18,9 @@ internal enum ImportCount
     KeptLocal,
     Compared,
 
+    /// <summary>Copied versions whose data could not be compared with an ETag or checksum.</summary>
+    Unverified,
+
     /// <summary>Problems of any kind. If this count is not zero, the command fails.</summary>
     Failed,
 }

@@ -6,7 +6,8 @@ namespace BleepStore.Transfer.Import;
 /// <summary>Streams a response body from the source into a request to the target, without buffering it.</summary>
 /// <param name="size">The exact number of bytes that the source must send.</param>
 /// <param name="stall">The token source that is canceled if the transfer makes no progress.</param>
-internal sealed class RelayContent(HttpContent source, long size, CancellationTokenSource stall) : HttpContent
+/// <param name="check">Receives a copy of the data, if it is not null.</param>
+internal sealed class RelayContent(HttpContent source, long size, CancellationTokenSource stall, MultipartETagCheck? check) : HttpContent
 {
     private const int BufferBytes = 256 << 10;
 
@@ -46,7 +47,15 @@ internal sealed class RelayContent(HttpContent source, long size, CancellationTo
     }
 
     protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context)
-        => ReadAsync(source, size, chunk => stream.WriteAsync(chunk, stall.Token), stall);
+    {
+        return ReadAsync(source, size, WriteAsync, stall);
+
+        ValueTask WriteAsync(ReadOnlyMemory<byte> chunk)
+        {
+            check?.Append(chunk.Span);
+            return stream.WriteAsync(chunk, stall.Token);
+        }
+    }
 
     protected override bool TryComputeLength(out long length)
     {

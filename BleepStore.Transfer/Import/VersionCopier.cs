@@ -11,7 +11,9 @@ namespace BleepStore.Transfer.Import;
 /// <summary>Copies single versions from the source to the target, and brings existing copies up to date.</summary>
 /// <param name="origin">Identifies the source.</param>
 /// <param name="bucket">Information about the target bucket and its server, such as the available KMS keys.</param>
-internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, ImportRetries retries, ImportMark origin, SettingsResponse bucket)
+/// <param name="onUnverified">Called for each copy whose data could not be verified, with the version as the source describes it.</param>
+internal sealed class VersionCopier(
+    RemoteBucket source, TargetBucket target, ImportRetries retries, ImportMark origin, SettingsResponse bucket, Action<ObjectRecord> onUnverified)
 {
     private const int ParallelParts = 4;
 
@@ -24,9 +26,7 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
     /// <summary>Copies a version, and returns a message for each property that was not preserved.</summary>
     public async Task<List<string>> CopyAsync(VersionPlan plan, CancellationToken cancellationToken)
     {
-        var parts = plan.Source.ETag.Split('-') is [_, var suffix] && int.TryParse(suffix, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
-            ? count
-            : 0;
+        var parts = MultipartETagCheck.PartCountOf(plan.Source.ETag);
         var hasParts = parts > 0 ? await HasPartsAsync(plan.Source, parts, cancellationToken) : null;
         var losses = hasParts == true || plan.Source.Size > S3Limits.MaxPutBytes
             ? await CopyPartsAsync(plan, hasParts == true ? parts : null, cancellationToken)
@@ -129,9 +129,15 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
         {
             var (request, losses) = await DescribeAsync(plan, headers, cancellationToken);
             request = request.Version.Checksum?.Type == (int)ChecksumType.Composite ? WithoutChecksum(request, losses) : request;
+            using var check = request.Version is { Checksum: null, Encryption: null } ? new MultipartETagCheck(plan.Source.ETag, plan.Source.Size) : null;
             var stored = response is null
                 ? await target.SendAsync(ImportProtocol.Add, request, content: null, cancellationToken)
-                : await RelayAsync(ImportProtocol.Add, request, response, plan.Source.Size, cancellationToken);
+                : await RelayAsync(ImportProtocol.Add, request, response, plan.Source.Size, check, cancellationToken);
+            if (stored.IsUnverified && check?.Matches() != true)
+            {
+                onUnverified(request.Version);
+            }
+
             return [.. losses, .. stored.Losses];
         }
     }
@@ -155,7 +161,13 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
             var count = parts ?? (int)((plan.Source.Size + RangeBytes - 1) / RangeBytes);
             var options = new ParallelOptions { MaxDegreeOfParallelism = ParallelParts, CancellationToken = cancellationToken };
             await Parallel.ForAsync(1, count + 1, options, async (number, token) => await retries.RunAsync(() => CopyPartAsync(number, token), token));
-            return [.. losses, .. (await SendAsync(ImportProtocol.Add, request with { HasSourceParts = parts is not null }, cancellationToken)).Losses];
+            var stored = await SendAsync(ImportProtocol.Add, request with { HasSourceParts = parts is not null }, cancellationToken);
+            if (stored.IsUnverified)
+            {
+                onUnverified(request.Version);
+            }
+
+            return [.. losses, .. stored.Losses];
         }
         catch (Exception e) when (ImportRetries.IsFailure(e, cancellationToken))
         {
@@ -173,7 +185,7 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
             using (response)
             {
                 var size = headers.Number("Content-Length") ?? throw new InvalidDataException("The source did not state the length of a part.");
-                return await RelayAsync(ImportProtocol.AddPart, request with { PartNumber = number }, response, size, token);
+                return await RelayAsync(ImportProtocol.AddPart, request with { PartNumber = number }, response, size, check: null, token);
             }
         }
     }
@@ -212,11 +224,11 @@ internal sealed class VersionCopier(RemoteBucket source, TargetBucket target, Im
     }
 
     private async Task<VersionResponse> RelayAsync(
-        string action, VersionRequest request, HttpResponseMessage response, long size, CancellationToken cancellationToken)
+        string action, VersionRequest request, HttpResponseMessage response, long size, MultipartETagCheck? check, CancellationToken cancellationToken)
     {
         using var stall = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         stall.CancelAfter(S3Endpoint.StallTimeout);
-        using var content = new RelayContent(response.Content, size, stall);
+        using var content = new RelayContent(response.Content, size, stall, check);
         return await target.SendAsync(action, request, content, stall.Token);
     }
 

@@ -40,6 +40,7 @@ internal sealed class ImportDataHandler(
         var losses = new List<string>();
         sent = sent with { Version = await PrepareAsync(bucket, sent.Version, losses, cancellationToken) };
         var uploadId = sent.UploadId;
+        var isVerified = true;
         Commands.WriteStatus status;
         switch (request.Query[ImportProtocol.Parameter])
         {
@@ -55,7 +56,7 @@ internal sealed class ImportDataHandler(
                 break;
             default:
                 await RequireNoLocalChangeAsync(bucket, sent, cancellationToken);
-                status = uploadId is null
+                (status, isVerified) = uploadId is null
                     ? await AddAsync(request, bucket, sent, cancellationToken)
                     : await CompleteAsync(bucket, sent, uploadId, cancellationToken);
                 status = status == Commands.WriteStatus.Done || await IsStoredAsync(bucket, sent.Version, cancellationToken)
@@ -64,7 +65,7 @@ internal sealed class ImportDataHandler(
                 break;
         }
 
-        return ImportProtocol.Respond(status, bucket, losses, uploadId);
+        return ImportProtocol.Respond(status, bucket, losses, uploadId, isUnverified: !isVerified);
     }
 
     // Throws if the request would replace a version whose tags, ACL or Object Lock settings were changed on this server. Replacing the
@@ -129,12 +130,13 @@ internal sealed class ImportDataHandler(
         return prepared with { ImportMark = mark.WithAttributes(prepared, bucket.OwnerId).ToString() };
     }
 
-    private async ValueTask<Commands.WriteStatus> AddAsync(S3Request request, BucketRecord bucket, VersionRequest sent, CancellationToken cancellationToken)
+    private async ValueTask<(Commands.WriteStatus Status, bool IsVerified)> AddAsync(
+        S3Request request, BucketRecord bucket, VersionRequest sent, CancellationToken cancellationToken)
     {
         var version = sent.Version;
         if (version.IsDeleteMarker)
         {
-            return (await metadata.ExecuteAsync(CreateCommand(bucket, sent, version with { Size = 0, Encryption = null }), cancellationToken)).Status;
+            return ((await metadata.ExecuteAsync(CreateCommand(bucket, sent, version with { Size = 0, Encryption = null }), cancellationToken)).Status, true);
         }
 
         var encryption = await CreateKeyAsync(bucket, sent, cancellationToken);
@@ -154,7 +156,7 @@ internal sealed class ImportDataHandler(
 
         var stored = version with { Segments = content.Segments, Encryption = encryption?.Record, HasForeignETag = version.ETag != md5 };
         var command = CreateCommand(bucket, sent, stored) with { InlineBody = content.InlineBody };
-        return (await blobs.CommitAsync(metadata, command, content, cancellationToken)).Status;
+        return ((await blobs.CommitAsync(metadata, command, content, cancellationToken)).Status, IsVerifiable(version, md5));
     }
 
     private async ValueTask<Commands.WriteStatus> StartUploadAsync(
@@ -218,12 +220,13 @@ internal sealed class ImportDataHandler(
         return (await blobs.CommitAsync(metadata, command, content, cancellationToken)).Status;
     }
 
-    private async ValueTask<Commands.WriteStatus> CompleteAsync(BucketRecord bucket, VersionRequest sent, string uploadId, CancellationToken cancellationToken)
+    private async ValueTask<(Commands.WriteStatus Status, bool IsVerified)> CompleteAsync(
+        BucketRecord bucket, VersionRequest sent, string uploadId, CancellationToken cancellationToken)
     {
         var version = sent.Version;
         if (await metadata.FindUploadAsync(bucket.BucketId, version.Key, uploadId, cancellationToken) is not { } upload)
         {
-            return Commands.WriteStatus.UploadMissing;
+            return (Commands.WriteStatus.UploadMissing, IsVerifiable(version, eTag: ""));
         }
 
         ImmutableArray<PartRecord> parts = [];
@@ -243,7 +246,8 @@ internal sealed class ImportDataHandler(
         }
 
         var stored = version with { UploadId = uploadId, PartCount = parts.Length, Encryption = upload.Encryption, HasForeignETag = version.ETag != eTag };
-        return (await metadata.ExecuteAsync(CreateCommand(bucket, sent, stored) with { Parts = parts }, cancellationToken)).Status;
+        var outcome = await metadata.ExecuteAsync(CreateCommand(bucket, sent, stored) with { Parts = parts }, cancellationToken);
+        return (outcome.Status, IsVerifiable(version, comparable));
     }
 
     private async ValueTask<Commands.WriteStatus> AbortAsync(BucketRecord bucket, string key, string uploadId, CancellationToken cancellationToken)
@@ -272,14 +276,18 @@ internal sealed class ImportDataHandler(
         return await keys.CreateAsync(requested, cancellationToken);
     }
 
+    private static bool IsVerifiable(ObjectRecord source, string eTag) => source.Size == 0 || source.Checksum is not null || HasComparableETag(source, eTag);
+
+    // The source's ETag is a digest of the data only if the source object is unencrypted. That ETag must also have the same form as the
+    // computed one: 32 hex digits, plus the same part count suffix for a multipart object.
+    private static bool HasComparableETag(ObjectRecord source, string eTag)
+        => source.Encryption is null && eTag.Length > 0 && source.ETag.Length == eTag.Length
+            && source.ETag[..32].All(char.IsAsciiHexDigit) && source.ETag.AsSpan(32).SequenceEqual(eTag.AsSpan(32));
+
     private static S3Exception? FindMismatch(ObjectRecord source, long size, string eTag, ChecksumRecord? checksum)
     {
-        // The source's ETag is a digest of the data only if the source object is unencrypted. That ETag must also have the same form as the
-        // computed one: 32 hex digits, plus the same part count suffix for a multipart object.
-        var isDigest = source.Encryption is null && eTag.Length > 0 && source.ETag.Length == eTag.Length
-            && source.ETag[..32].All(char.IsAsciiHexDigit) && source.ETag.AsSpan(32).SequenceEqual(eTag.AsSpan(32));
         var what = size != source.Size ? "size"
-            : isDigest && !source.ETag.Equals(eTag, StringComparison.OrdinalIgnoreCase) ? "ETag"
+            : HasComparableETag(source, eTag) && !source.ETag.Equals(eTag, StringComparison.OrdinalIgnoreCase) ? "ETag"
             : source.Checksum is not null && !source.Checksum.Equals(checksum) ? "checksum"
             : null;
         return what is null ? null : new S3Exception(S3Errors.BadDigest.WithMessage($"The received data does not match the {what} that the source reported."));

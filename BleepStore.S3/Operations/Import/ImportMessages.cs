@@ -21,7 +21,8 @@ internal sealed record VersionRequest(
 
 /// <summary>The result of a successful <see cref="VersionRequest"/>.</summary>
 /// <param name="Losses">One message for each property of the version that could not be imported.</param>
-internal sealed record VersionResponse(string[] Losses, string? UploadId);
+/// <param name="IsUnverified">True if the version was stored, but neither its ETag nor a checksum could be compared with its data.</param>
+internal sealed record VersionResponse(string[] Losses, string? UploadId, bool IsUnverified = false);
 
 /// <summary>Selects a page of the target bucket's versions.</summary>
 internal sealed record ListRequest(string Prefix, string? KeyMarker, string? VersionIdMarker, int Limit);

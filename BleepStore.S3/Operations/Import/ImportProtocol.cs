@@ -83,15 +83,16 @@ internal static class ImportProtocol
     /// Converts the status of a metadata write to a response. A success response includes <paramref name="losses"/>, which describes the
     /// properties that could not be imported. Any other status becomes an S3 error.
     /// </summary>
-    public static S3Response Respond(WriteStatus status, BucketRecord bucket, List<string> losses, string? uploadId = null) => status switch
-    {
-        WriteStatus.Done => Respond(new VersionResponse([.. losses], uploadId), ImportJson.Default.VersionResponse),
-        WriteStatus.VersioningRequired => S3Errors.InvalidRequest.WithMessage("The target bucket does not have versioning."),
-        WriteStatus.BucketNotLocked => S3Errors.InvalidRequest.WithMessage("The version is locked, but the target bucket does not have Object Lock."),
-        WriteStatus.ObjectLocked => S3Errors.InvalidRequest.WithMessage("Object Lock protects the version in the target bucket."),
-        WriteStatus.ObjectChanged => S3Errors.OperationAborted.WithMessage("The key was written to during the import. Run the import again."),
-        _ => OutcomeErrors.Map(status, bucket.Name)!,
-    };
+    public static S3Response Respond(WriteStatus status, BucketRecord bucket, List<string> losses, string? uploadId = null, bool isUnverified = false)
+        => status switch
+        {
+            WriteStatus.Done => Respond(new VersionResponse([.. losses], uploadId, isUnverified), ImportJson.Default.VersionResponse),
+            WriteStatus.VersioningRequired => S3Errors.InvalidRequest.WithMessage("The target bucket does not have versioning."),
+            WriteStatus.BucketNotLocked => S3Errors.InvalidRequest.WithMessage("The version is locked, but the target bucket does not have Object Lock."),
+            WriteStatus.ObjectLocked => S3Errors.InvalidRequest.WithMessage("Object Lock protects the version in the target bucket."),
+            WriteStatus.ObjectChanged => S3Errors.OperationAborted.WithMessage("The key was written to during the import. Run the import again."),
+            _ => OutcomeErrors.Map(status, bucket.Name)!,
+        };
 
     public static S3Exception Invalid(string message) => new(S3Errors.InvalidRequest.WithMessage(message));
 

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
+using BleepStore.Tests.Storage;
 using BleepStore.Transfer.Import;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -18,7 +19,7 @@ public sealed class ForeignSourceTests(ImportFixture fixture) : IClassFixture<Im
     public async Task A_minimal_server_with_an_unsorted_listing_is_imported_except_for_corrupt_data()
     {
         var md5 = Convert.ToHexStringLower(MD5.HashData("x"u8));
-        (string Key, string ETag)[] objects = [("dir/a", md5), ("dir-b", md5), ("corrupt", new string('0', 32)), ("opaque", "7b-opaque"), ("parts", md5 + "-3")];
+        (string Key, string ETag)[] objects = [("dir/a", md5), ("dir-b", md5), ("corrupt", new string('0', 32)), ("opaque", "7b-opaque"), ("parts", md5 + "-3"), ("one-part", Convert.ToHexStringLower(MD5.HashData(MD5.HashData("x"u8))) + "-1")];
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
         await using var server = builder.Build();
@@ -38,8 +39,12 @@ public sealed class ForeignSourceTests(ImportFixture fixture) : IClassFixture<Im
         await server.StartAsync(Token);
         var environment = ImportFixture.CreateEnvironment("any", "any", fixture.Target);
 
-        (await RunAsync()).ShouldContain("not copied: minimal/corrupt");
-        (await RunAsync()).ShouldContain("0 versions copied (0 B), 4 already present, 1 failed" + Environment.NewLine);
+        var first = await RunAsync();
+        first.ShouldContain("not copied: minimal/corrupt");
+        first.ShouldContain("not verified: minimal/parts");
+        first.ShouldContain("not verified: minimal/opaque");
+        first.ShouldContain("1 failed, 2 not verified");
+        (await RunAsync()).ShouldContain("0 versions copied (0 B), 5 already present, 1 failed" + Environment.NewLine);
 
         var metadata = fixture.Target.Services.GetRequiredService<IMetadataStore>();
         var copies = (await metadata.ListObjectsAsync((await metadata.FindBucketAsync("minimal", Token))!.BucketId, new("", "", null, 100), Token)).Objects;
@@ -47,6 +52,24 @@ public sealed class ForeignSourceTests(ImportFixture fixture) : IClassFixture<Im
         ContentDigests.Of(copies.Single(copy => copy.Key == "opaque"))!.ETag.ShouldBeEmpty("a scrub must not compare a foreign ETag with the MD5");
 
         Task<string> RunAsync() => ImportFixture.RunAsync(1, environment, new Uri(server.Urls.First()), fixture.Target.Endpoint, "s3://minimal", "--delete");
+    }
+
+    [Theory]
+    [InlineData(5, 11, false)]
+    [InlineData(5, 10, false)]
+    [InlineData(7, 13, false)]
+    [InlineData(5, 11, true)]
+    public void A_multipart_ETag_is_reproduced_from_common_part_sizes_only_for_intact_data(int partMiB, int sizeMiB, bool isCorrupt)
+    {
+        var data = TestBytes.Make(sizeMiB << 20);
+        var digests = data.Chunk(partMiB << 20).Select(part => MD5.HashData(part)).ToList();
+        using var check = new MultipartETagCheck($"{Convert.ToHexStringLower(MD5.HashData([.. digests.SelectMany(digest => digest)]))}-{digests.Count}", data.Length);
+        data[^1] ^= (byte)(isCorrupt ? 1 : 0);
+
+        check.Append(data.AsSpan(0, 1000));
+        check.Append(data.AsSpan(1000));
+
+        check.Matches().ShouldBe(!isCorrupt);
     }
 
     [Theory]
