@@ -72,14 +72,20 @@ internal sealed class IamImportPlan
                     }
                 });
             done.AddRange(steps.Where((_, index) => statuses[index] == IdentityStatus.Done));
-            var failed = steps.Where((_, index) => statuses[index] != IdentityStatus.Done).ToArray();
+            var failed = steps.Zip(statuses, (step, status) => (step.Subject, Status: status)).Where(step => step.Status != IdentityStatus.Done).ToArray();
             if (phase.Key >= IamImportPhase.DeleteKeys)
             {
-                Problems.AddRange(failed.Select(step => $"{step.Subject}: Not deleted, because it is still in use."));
+                // An item that another request has already deleted matches the archive.
+                Unchanged += failed.Count(step => step.Status == IdentityStatus.Missing);
+                Problems.AddRange(failed.Where(step => step.Status != IdentityStatus.Missing).Select(step => step.Status == IdentityStatus.InUse
+                    ? $"{step.Subject}: Not deleted, because it is still in use."
+                    : $"{step.Subject}: Not deleted, because of a concurrent change. Run the import again."));
             }
             else if (failed.Length > 0)
             {
-                Problems.AddRange(failed.Select(step => $"{step.Subject}: The import stopped because of a concurrent change. Run it again."));
+                Problems.AddRange(failed.Select(step => step.Status == IdentityStatus.LimitExceeded
+                    ? $"{step.Subject}: The import stopped, because this change would exceed an IAM quota."
+                    : $"{step.Subject}: The import stopped because of a concurrent change. Run it again."));
                 break;
             }
         }

@@ -233,9 +233,10 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
     private async ValueTask<IdentityStatus> DeleteAsync(IdentityRecord planned, CancellationToken cancellationToken)
     {
         // Keep a group that still has members or a user that still has keys. Detaching its policies could remove a Deny that is still in effect.
-        if (await identities.FindAsync(account, planned.Kind, planned.Name, cancellationToken) is not { References: 0, AccessKeys.IsEmpty: true } identity)
+        var identity = await identities.FindAsync(account, planned.Kind, planned.Name, cancellationToken);
+        if (identity is not { References: 0, AccessKeys.IsEmpty: true })
         {
-            return IdentityStatus.InUse;
+            return identity is null ? IdentityStatus.Missing : IdentityStatus.InUse;
         }
 
         await UpdateAsync(identity, identity with { AttachedPolicies = [], Groups = [] }, cancellationToken);
