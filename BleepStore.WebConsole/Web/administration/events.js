@@ -25,13 +25,24 @@ export async function events({ admin, signal }) {
       text: [pending ? `${count(pending, 'event')}, oldest from ${date(oldest)}` : 'None', isFull && 'Writes that produce events are rejected while the queue is full.'].filter(Boolean),
     };
   });
+  let pages = 1;
+  const showMore = async () => {
+    pages++;
+    await refused.draw();
+  };
   const refused = line('Dead letters', signal, async changed => {
-    const { dead_letters: letters, next } = await admin('GET', LETTERS, { signal });
+    const letters = [];
+    let next;
+    for (let loaded = 0; loaded === 0 || (next && loaded < pages); loaded++) {
+      const page = await admin('GET', LETTERS, { query: { after: next }, signal });
+      letters.push(...page.dead_letters);
+      next = page.next;
+    }
     const again = letter => admin('POST', `${LETTERS}/resend`, { query: letter ? { letter } : { all: true }, body: '' });
     const drop = letter => admin('DELETE', LETTERS, { query: letter ? { letter } : { all: true } });
     return {
       text: letters.length ? `${number(letters.length)}${next ? ' and more' : ''}` : 'None',
-      actions: [letters.length > 0 && ['Resend', async () => (await again()).taken > 0]],
+      actions: [letters.length > 0 && ['Resend', async () => (await again()).taken > 0], next && ['Show more', showMore]],
       others: [
         letters.length > 0 && [
           'Drop all',

@@ -123,13 +123,16 @@ function protection({ s3, bucket, may }, item, headers, reload) {
 
 function versions(place, item, signal) {
   const { s3, bucket, may, changed } = place, box = h('ul', { class: 'versions' });
+  let wanted = 200;
   const load = async () => {
     const found = [];
+    let hasMore;
     for (let token; ;) {
       const page = await s3.listVersions(bucket, item.key, { token, signal });
       found.push(...page.rows.filter(v => v.key === item.key));
       token = page.next;
-      if (!token || found.length > 200 || page.rows.at(-1)?.key !== item.key) break;
+      hasMore = Boolean(token) && page.rows.at(-1)?.key === item.key;
+      if (!hasMore || found.length > wanted) break;
     }
     fill(box, found.map((v, i) => h('li', {},
       h('div', {}, h('strong', {}, date(v.modified)), ' ', v.isLatest ? h('span', { class: 'badge good' }, 'Current') : v.isMarker && h('span', { class: 'badge bad' }, 'Deleted'),
@@ -148,6 +151,7 @@ function versions(place, item, signal) {
           changed();
           await load();
         }))))));
+    if (hasMore) box.append(h('li', {}, button('Show older versions', attempt(() => { wanted = found.length; return load(); }))));
   };
   load().catch(e => { if (!isAbort(e)) fill(box, h('li', { class: 'soft' }, explain(e))); });
   return section('Versions', true, box);
