@@ -5,7 +5,7 @@ using BleepStore.S3.Authentication.Identities;
 namespace BleepStore.Api.Admin;
 
 /// <summary>Access key routes under <c>/admin/credentials</c>. A secret key is returned only in the response that creates it.</summary>
-internal sealed class CredentialRoutes(CredentialStore credentials) : IAdminRoutes
+internal sealed class CredentialRoutes(CredentialStore credentials, AdminAccounts accounts) : IAdminRoutes
 {
     private const int DefaultPageSize = 100;
     private const int MaxPageSize = 1000;
@@ -42,11 +42,11 @@ internal sealed class CredentialRoutes(CredentialStore credentials) : IAdminRout
     }
 
     private async ValueTask<AdminResponse> GetAsync(AdminRequest request, CancellationToken cancellationToken)
-        => await credentials.FindAsync(request.Argument, cancellationToken) is { } credential ? AdminResponse.Ok(View(credential)) : Missing;
+        => await FindAsync(request, cancellationToken) is { } credential ? AdminResponse.Ok(View(credential)) : Missing;
 
     private async ValueTask<AdminResponse> DeleteAsync(AdminRequest request, CancellationToken cancellationToken)
     {
-        if (await credentials.FindAsync(request.Argument, cancellationToken) is not { } credential)
+        if (await FindAsync(request, cancellationToken) is not { } credential)
         {
             return Missing;
         }
@@ -57,7 +57,7 @@ internal sealed class CredentialRoutes(CredentialStore credentials) : IAdminRout
     private async ValueTask<AdminResponse> SetStatusAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var status = await request.ReadJsonAsync<NewStatus>(cancellationToken);
-        if (await credentials.FindAsync(request.Argument, cancellationToken) is not { } credential)
+        if (await FindAsync(request, cancellationToken) is not { } credential)
         {
             return Missing;
         }
@@ -65,6 +65,16 @@ internal sealed class CredentialRoutes(CredentialStore credentials) : IAdminRout
         return await credentials.SetActiveAsync(credential, status.Active, KeyAuthority.Operator, cancellationToken) is { } conflict
             ? AdminResponse.Conflict(conflict)
             : AdminResponse.Ok(View(credential with { Active = status.Active }));
+    }
+
+    /// <summary>Finds the key in the path. If the request has an <c>account</c> parameter, the key must belong to that account.</summary>
+    private async ValueTask<CredentialRecord?> FindAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var credential = await credentials.FindAsync(request.Argument, cancellationToken);
+        return credential is null || request.Query("account") is not { } account
+            || credential.AccountId == await accounts.GetIdAsync(request, cancellationToken)
+            ? credential
+            : throw new AdminException(AdminResponse.NotFound($"The access key does not belong to the account {account}."));
     }
 
     private static AdminResponse Missing => AdminResponse.NotFound("The access key does not exist.");

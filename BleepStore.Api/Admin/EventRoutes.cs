@@ -44,6 +44,7 @@ internal sealed class EventRoutes(EventDelivery delivery, LiveEvents live, Event
     /// <summary>Publishes a new creation event for each object modified since the given time.</summary>
     private async ValueTask<AdminResponse> ReplayAsync(AdminRequest request, CancellationToken cancellationToken)
     {
+        RejectAccount(request);
         if ((request.Query("since") is { } text ? Timestamp.Parse(text, TimestampSyntax.DateOrTime) : DateTimeOffset.MinValue) is not { } since)
         {
             return AdminResponse.BadRequest("since must be a time such as 2026-01-31T12:00:00Z.");
@@ -85,6 +86,7 @@ internal sealed class EventRoutes(EventDelivery delivery, LiveEvents live, Event
 
     private async ValueTask<AdminResponse> ListAsync(AdminRequest request, CancellationToken cancellationToken)
     {
+        RejectAccount(request);
         var limit = AdminPipeline.ParseLimit(request.Query("limit"), PageSize, MaxPageSize);
         var letters = await metadata.ListDeadLettersAsync(ParsePosition(request.Query("after")), limit, cancellationToken);
         return AdminResponse.Ok(new DeadLetterPage(
@@ -99,6 +101,7 @@ internal sealed class EventRoutes(EventDelivery delivery, LiveEvents live, Event
     /// </summary>
     private async ValueTask<AdminResponse> RemoveDeadLettersAsync(AdminRequest request, bool resend, CancellationToken cancellationToken)
     {
+        RejectAccount(request);
         var named = ParsePosition(request.Query("letter"));
         if (named is null && request.Query("all") != "true")
         {
@@ -119,6 +122,14 @@ internal sealed class EventRoutes(EventDelivery delivery, LiveEvents live, Event
         // to the dead-letter list, and be resent a second time by the loop.
         delivery.Rewind();
         return AdminResponse.Ok(new EventCountView(taken));
+    }
+
+    private static void RejectAccount(AdminRequest request)
+    {
+        if (request.Query("account") is not null)
+        {
+            throw new AdminException(AdminResponse.BadRequest("account is not supported here, because all accounts share the event queue."));
+        }
     }
 
     private static string FormatPosition(DeadLetter letter) => string.Create(CultureInfo.InvariantCulture, $"{letter.Event.Sequence}.{letter.Event.Ordinal}");

@@ -1,7 +1,9 @@
+using System.Buffers;
 using System.Net.Http.Headers;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.S3.Authentication.Signatures;
@@ -13,6 +15,7 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
 {
     private readonly HttpClient _http = new(handler ?? ServerConnection.CreateHandler(options.Server));
     private readonly Uri _server = ResolveUrl(options, url);
+    private bool _isDataChecked = !DataDirectoryCheck.IsNeeded(options);
 
     /// <summary>The base URL of the admin API.</summary>
     public Uri Server => _server;
@@ -30,6 +33,35 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
         return await response.Content.ReadAsStringAsync(cancellationToken);
     }
 
+    /// <summary>Requests every page of a list, and returns JSON in the form of one page that holds all items.</summary>
+    /// <param name="itemsName">The property of a page that holds the items.</param>
+    /// <param name="nextName">The property of a page that holds the <c>after</c> parameter of the next page.</param>
+    /// <exception cref="StartException">The server returned an error or was unreachable.</exception>
+    public async Task<string> ListAsync(string pathAndQuery, string itemsName, string nextName, CancellationToken cancellationToken)
+    {
+        var text = new ArrayBufferWriter<byte>();
+        await using var json = new Utf8JsonWriter(text, new JsonWriterOptions { Indented = true });
+        json.WriteStartObject();
+        json.WriteStartArray(itemsName);
+        var first = pathAndQuery + (pathAndQuery.Contains('?', StringComparison.Ordinal) ? "&" : "?") + "limit=1000";
+        for (var target = first; target is not null;)
+        {
+            using var page = JsonDocument.Parse(await SendAsync(HttpMethods.Get, target, body: null, cancellationToken));
+            foreach (var item in page.RootElement.GetProperty(itemsName).EnumerateArray())
+            {
+                item.WriteTo(json);
+            }
+
+            target = page.RootElement.GetProperty(nextName).GetString() is { } after ? $"{first}&after={Uri.EscapeDataString(after)}" : null;
+        }
+
+        json.WriteEndArray();
+        json.WriteNull(nextName);
+        json.WriteEndObject();
+        await json.FlushAsync(cancellationToken);
+        return Encoding.UTF8.GetString(text.WrittenSpan);
+    }
+
     /// <summary>Streams response lines until the server closes the response or the caller cancels.</summary>
     /// <param name="pathAndQuery">The path and query string, already percent-encoded.</param>
     /// <exception cref="StartException">The server returned an error or was unreachable.</exception>
@@ -44,9 +76,36 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
         }
     }
 
+    /// <summary>Checks that the server uses the directory that <c>--data</c> names, if any. Every request does this first.</summary>
+    /// <exception cref="ConfigurationException">The server uses another data directory.</exception>
+    public async Task CheckDataDirectoryAsync(CancellationToken cancellationToken)
+    {
+        if (_isDataChecked)
+        {
+            return;
+        }
+
+        try
+        {
+            using var response = await RequestAsync(HttpMethods.Get, "/admin/storage", body: null, cancellationToken);
+            DataDirectoryCheck.Compare(options, _server, await response.Content.ReadAsStringAsync(cancellationToken));
+            _isDataChecked = true;
+        }
+        catch (StartException)
+        {
+            // The command's own request reports an unavailable server or wrong credentials.
+        }
+    }
+
     public void Dispose() => _http.Dispose();
 
     private async Task<HttpResponseMessage> OpenAsync(string method, string pathAndQuery, string? body, CancellationToken cancellationToken)
+    {
+        await CheckDataDirectoryAsync(cancellationToken);
+        return await RequestAsync(method, pathAndQuery, body, cancellationToken);
+    }
+
+    private async Task<HttpResponseMessage> RequestAsync(string method, string pathAndQuery, string? body, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Parse(method), new Uri(_server, pathAndQuery));
         var bytes = Encoding.UTF8.GetBytes(body ?? "");
@@ -113,10 +172,10 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
     {
         try
         {
-            using var json = System.Text.Json.JsonDocument.Parse(text);
+            using var json = JsonDocument.Parse(text);
             return json.RootElement.TryGetProperty("message", out var message) ? message.GetString() ?? text : text;
         }
-        catch (System.Text.Json.JsonException)
+        catch (JsonException)
         {
             return text;
         }

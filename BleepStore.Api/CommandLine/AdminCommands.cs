@@ -10,6 +10,11 @@ namespace BleepStore.Api.CommandLine;
 internal sealed class AdminCommands(CommandBuilder cli)
 {
     private readonly Option<string?> _account = new("--account") { Description = "Account ID or number (default: the root account)", HelpName = "ID" };
+    private readonly Option<string?> _keyAccount = new("--account")
+    {
+        Description = "Fail unless the key belongs to the account with this ID or number (default: any account)",
+        HelpName = "ID",
+    };
 
     public IEnumerable<Command> All => [User(), Group(), Key(), Events()];
 
@@ -21,7 +26,7 @@ internal sealed class AdminCommands(CommandBuilder cli)
         var group = Required("GROUP", "Group name");
         return new Command("user", "Manage IAM users on a running server.")
         {
-            Request("list", "List the users in an account.", HttpMethods.Get, _ => "/admin/users?limit=1000"),
+            List("list", "List the users in an account.", "/admin/users", "users", "next_after", _account),
             Request("create", "Create a user. A new user has no permissions by default; grant permissions with a policy.", HttpMethods.Post,
                 _ => "/admin/users", parsed => NewIdentityJson(parsed.GetValue(name)!, parsed.GetValue(path) ?? "/"), name, path),
             Request("show", "Show a user.", HttpMethods.Get, parsed => $"/admin/users/{Escape(parsed, name)}", null, name),
@@ -54,7 +59,7 @@ internal sealed class AdminCommands(CommandBuilder cli)
         var force = new Option<bool>("--force") { Description = "Also remove the group's policies" };
         return new Command("group", "Manage IAM groups on a running server.")
         {
-            Request("list", "List the groups in an account.", HttpMethods.Get, _ => "/admin/groups?limit=1000"),
+            List("list", "List the groups in an account.", "/admin/groups", "groups", "next_after", _account),
             Request("create", "Create a group.", HttpMethods.Post, _ => "/admin/groups", parsed => NewIdentityJson(parsed.GetValue(name)!, path: null), name),
             Request("show", "Show a group.", HttpMethods.Get, parsed => $"/admin/groups/{Escape(parsed, name)}", null, name),
             Request("delete", "Delete a group that has no members.", HttpMethods.Delete,
@@ -93,8 +98,8 @@ internal sealed class AdminCommands(CommandBuilder cli)
         };
         return new Command("key", "Manage the root key, which encrypts all secrets at rest.")
         {
-            Request("show", "Show the ID of the root key in use. Does not reveal the key.", HttpMethods.Get, _ => "/admin/root-key"),
-            Request("rotate", "Generate a new root key and re-encrypt all secrets while the server runs.", HttpMethods.Post,
+            ServerRequest("show", "Show the ID of the root key in use. Does not reveal the key.", HttpMethods.Get, _ => "/admin/root-key"),
+            ServerRequest("rotate", "Generate a new root key and re-encrypt all secrets while the server runs.", HttpMethods.Post,
                 parsed => parsed.GetValue(force) ? "/admin/root-key/rotate?force=true" : "/admin/root-key/rotate", body: null, force),
         };
     }
@@ -111,14 +116,14 @@ internal sealed class AdminCommands(CommandBuilder cli)
         var prefix = new Option<string?>("--prefix") { Description = "Only keys with this prefix", HelpName = "PREFIX" };
         return new Command("events", "Inspect and manage event delivery on a running server.")
         {
-            Request("show", "Show the queue depth and the status of each target.", HttpMethods.Get, _ => "/admin/events"),
+            ServerRequest("show", "Show the queue depth and the status of each target.", HttpMethods.Get, _ => "/admin/events"),
             cli.CreateAdmin("tail", "Print events as they occur, until Ctrl-C.", [], (_, client, cancellationToken) => TailAsync(client, cancellationToken)),
-            Request("replay", "Publish a creation event for each existing object in a bucket.", HttpMethods.Post,
+            ServerRequest("replay", "Publish a creation event for each existing object in a bucket.", HttpMethods.Post,
                 parsed => $"/admin/events/replay?bucket={Escape(parsed, bucket)}&prefix={Uri.EscapeDataString(parsed.GetValue(prefix) ?? "")}"
                     + (parsed.GetValue(since) is { } time ? "&since=" + Uri.EscapeDataString(time) : ""),
                 null, bucket, since, prefix),
-            Request("dead-letters", "List dead letters: events that could not be delivered.", HttpMethods.Get, _ => "/admin/events/dead-letters?limit=1000"),
-            Request("redrive", "Retry delivery of dead letters.", HttpMethods.Post,
+            List("dead-letters", "List dead letters: events that could not be delivered.", "/admin/events/dead-letters", "dead_letters", "next"),
+            ServerRequest("redrive", "Retry delivery of dead letters.", HttpMethods.Post,
                 parsed => "/admin/events/dead-letters/resend?" + Selection(parsed), null, letter),
             DropDeadLetters(letter, Selection),
         };
@@ -135,7 +140,7 @@ internal sealed class AdminCommands(CommandBuilder cli)
         return cli.CreateAdmin(
             "drop",
             "Permanently delete one dead letter, or all dead letters if LETTER is omitted.",
-            [letter, yes, _account],
+            [letter, yes],
             async (parsed, client, cancellationToken) =>
             {
                 var dropsAll = parsed.GetValue(letter) is null;
@@ -145,8 +150,7 @@ internal sealed class AdminCommands(CommandBuilder cli)
                     return ExitCodes.Failure;
                 }
 
-                var result = await client.SendAsync(
-                    HttpMethods.Delete, WithAccount(parsed, "/admin/events/dead-letters?" + selection(parsed)), null, cancellationToken);
+                var result = await client.SendAsync(HttpMethods.Delete, "/admin/events/dead-letters?" + selection(parsed), null, cancellationToken);
                 if (dropsAll)
                 {
                     await cli.Errors.WriteLineAsync("bleepstore: deleted all dead letters, because no LETTER was given.");
@@ -174,16 +178,28 @@ internal sealed class AdminCommands(CommandBuilder cli)
     private Command AccessKeyRequest(string verb, string description, string method, string suffix, string? body)
     {
         var accessKey = Required("ACCESS_KEY", "Access key ID");
-        return Request(
-            verb, description, method, parsed => $"/admin/credentials/{Escape(parsed, accessKey)}{suffix}", body is null ? null : _ => body, accessKey);
+        return ServerRequest(verb, description, method, Target, body is null ? null : _ => body, accessKey, _keyAccount);
+
+        string Target(ParseResult parsed) => WithAccount(parsed.GetValue(_keyAccount), $"/admin/credentials/{Escape(parsed, accessKey)}{suffix}");
     }
 
+    /// <summary>Creates a command that prints all pages of a list.</summary>
+    private Command List(string verb, string description, string path, string itemsName, string nextName, params Symbol[] symbols)
+        => cli.CreateAdmin(verb, description, symbols, async (parsed, client, cancellationToken)
+            => await cli.PrintAsync(await client.ListAsync(WithAccount(parsed.GetValue(_account), path), itemsName, nextName, cancellationToken)));
+
+    /// <summary>Creates a command that applies to one account. Adds <c>--account</c>.</summary>
     private Command Request(
         string verb, string description, string method, Func<ParseResult, string> path, Func<ParseResult, string>? body = null, params Symbol[] symbols)
-        => cli.CreateAdmin(verb, description, [.. symbols, _account], async (parsed, client, cancellationToken)
-            => await cli.PrintAsync(await client.SendAsync(method, WithAccount(parsed, path(parsed)), body?.Invoke(parsed), cancellationToken)));
+        => ServerRequest(verb, description, method, parsed => WithAccount(parsed.GetValue(_account), path(parsed)), body, [.. symbols, _account]);
 
-    private string WithAccount(ParseResult parsed, string target) => parsed.GetValue(_account) is { } account
+    /// <summary>Creates a command that applies to the whole server.</summary>
+    private Command ServerRequest(
+        string verb, string description, string method, Func<ParseResult, string> path, Func<ParseResult, string>? body = null, params Symbol[] symbols)
+        => cli.CreateAdmin(verb, description, symbols, async (parsed, client, cancellationToken)
+            => await cli.PrintAsync(await client.SendAsync(method, path(parsed), body?.Invoke(parsed), cancellationToken)));
+
+    private static string WithAccount(string? account, string target) => account is not null
         ? target + (target.Contains('?', StringComparison.Ordinal) ? "&" : "?") + "account=" + Uri.EscapeDataString(account)
         : target;
 

@@ -192,6 +192,12 @@ internal sealed class BackupCommands(CommandBuilder cli)
             throw new ConfigurationException($"--keep = {keep}: must be at least 1.");
         }
 
+        Option[] s3Options = [_endpoint, _region, _managedIdentity];
+        if (!BackupTargets.IsS3(target) && Array.Find(s3Options, option => parsed.GetResult(option) is { Implicit: false }) is { } misplaced)
+        {
+            throw new ConfigurationException($"{misplaced.Name} requires an S3 target, but {target} is a folder. Specify s3://BUCKET/PREFIX.");
+        }
+
         var (endpoint, region) = (Find(parsed, _endpoint), Find(parsed, _region));
         var flags = Find(parsed, _data) is { } data ? new Dictionary<string, SourcedValue> { ["data"] = new(data, _data.Name) } : [];
         return new BackupArguments(

@@ -13,6 +13,8 @@ namespace BleepStore.Api.CommandLine;
 /// <summary>Basic <c>bucket</c> commands for use without an S3 client. Requests use the root credentials.</summary>
 internal sealed class BucketCommands(CommandBuilder cli)
 {
+    private const int PageSize = 1000;
+
     private readonly Option<string?> _url = ServerConnection.CreateUrlOption();
 
     public Command Create()
@@ -22,8 +24,13 @@ internal sealed class BucketCommands(CommandBuilder cli)
         {
             Request("list", "List the root account's buckets.", [], async (connection, _, token) =>
             {
-                var buckets = (await connection.Client.ListBucketsAsync(token)).Buckets ?? [];
-                return new BucketPage([.. buckets.Select(bucket => new BucketView(bucket.BucketName, bucket.CreationDate))]);
+                var buckets = new List<BucketView>();
+                await foreach (var bucket in connection.Client.Paginators.ListBuckets(new() { MaxBuckets = PageSize }).Buckets.WithCancellation(token))
+                {
+                    buckets.Add(new BucketView(bucket.BucketName, bucket.CreationDate));
+                }
+
+                return new BucketPage(buckets);
             }),
             Request("create", "Create a bucket.", [name], async (connection, parsed, token) =>
             {
@@ -61,6 +68,7 @@ internal sealed class BucketCommands(CommandBuilder cli)
         => cli.CreateConfigured(verb, description, [.. arguments, _url], async (parsed, options, cancellationToken) =>
         {
             var server = ServerConnection.ResolveS3Url(options.Server, parsed.GetValue(_url));
+            await DataDirectoryCheck.RunAsync(options, parsed.GetValue(_url), cancellationToken);
             using var handler = ServerConnection.CreateHandler(options.Server);
             using var client = Connect(options, server, handler);
             try

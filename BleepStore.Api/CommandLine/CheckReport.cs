@@ -1,6 +1,7 @@
 using System.Globalization;
 using BleepStore.Api.Configuration;
 using BleepStore.Maintenance.Integrity;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Api.CommandLine;
 
@@ -18,7 +19,9 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
 
     private readonly Lock _lock = new();
     private readonly bool _isJson = isJson;
-    private readonly bool _hasBar = !isJson && ReferenceEquals(errors, Console.Error) && !Console.IsErrorRedirected;
+
+    // The bar needs control sequences, so it is written directly to the console.
+    private readonly bool _hasBar = !isJson && errors is TerminalWriter { IsStandardError: true } && !Console.IsErrorRedirected;
 
     public void Show(Finding finding) => WriteLine(_isJson ? CheckJson.Line(finding) : finding.ToString());
 
@@ -61,10 +64,10 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
         {
             if (_hasBar)
             {
-                errors.Write(ClearLine);
+                Console.Error.Write(ClearLine);
             }
 
-            output.WriteLine(line);
+            output.WriteLine(LogText.EscapeControls(line));
             output.Flush();
         }
     }
@@ -74,7 +77,7 @@ internal sealed class CheckReport(TextWriter output, TextWriter errors, bool isJ
         lock (_lock)
         {
             // Truncate, because a wrapped line cannot be cleared.
-            errors.Write(ClearLine + line[..Math.Min(line.Length, Math.Max(0, Console.WindowWidth - 1))]);
+            Console.Error.Write(ClearLine + line[..Math.Min(line.Length, Math.Max(0, Console.WindowWidth - 1))]);
             errors.Flush();
         }
     }

@@ -26,21 +26,46 @@ internal static class CommandLineApp
             environment = new Dictionary<string, string>(environment, StringComparer.Ordinal) { [DataDirectory.CheckoutVariable] = checkout };
         }
 
-        var root = BuildRoot(new CommandBuilder(environment, output, errors, readAnswer));
+        await using var safeOutput = new TerminalWriter(output);
+        await using var safeErrors = new TerminalWriter(errors);
+        var root = BuildRoot(new CommandBuilder(environment, safeOutput, safeErrors, readAnswer));
         var parsed = root.Parse(ServerCommand.TrimProgramName(arguments));
-        if (parsed.Errors.Count > 0)
+        if ((parsed.Errors.Count > 0 ? FormatParseError(parsed) : FindIgnoredInput(parsed)) is { } error)
         {
-            await errors.WriteLineAsync(FormatParseError(parsed));
+            await safeErrors.WriteLineAsync(error);
             return ExitCodes.Usage;
         }
 
         return await parsed.InvokeAsync(new InvocationConfiguration
         {
-            Output = output,
-            Error = errors,
+            Output = safeOutput,
+            Error = safeErrors,
             EnableDefaultExceptionHandler = false,
             ProcessTerminationTimeout = null,
         });
+    }
+
+    // The parser accepts a parent command's options and arguments before a subcommand, as in "import --dry-run iam FILE". The subcommand
+    // sees them only if both commands share the same option object.
+    private static string? FindIgnoredInput(ParseResult parsed)
+    {
+        var command = parsed.CommandResult.Command;
+        for (var parent = parsed.CommandResult.Parent as CommandResult; parent is not null; parent = parent.Parent as CommandResult)
+        {
+            var ignored = parent.Children.Select(child => child switch
+            {
+                OptionResult { Implicit: false, Option: var option } when !command.Options.Contains(option) => option.Name,
+                ArgumentResult { Tokens: [var first, ..] } => $"'{first.Value}'",
+                _ => null,
+            });
+            if (parsed.Action == command.Action && ignored.OfType<string>().FirstOrDefault() is { } name)
+            {
+                var path = string.Join(' ', Path(parsed.CommandResult));
+                return $"bleepstore: {name} cannot be used before '{command.Name}'. Put options and arguments after the command (see {path} --help)";
+            }
+        }
+
+        return null;
     }
 
     // Report only the first error. A mistyped option causes two errors: one for its name and one for its value.

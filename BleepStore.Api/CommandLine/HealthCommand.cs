@@ -17,12 +17,13 @@ internal sealed class HealthCommand(CommandBuilder cli)
         "health",
         "Check whether a running server can serve S3 requests. Exits 0 if it can.",
         [_url],
-        (parsed, options, cancellationToken) => CheckAsync(options.Server, parsed.GetValue(_url), cancellationToken));
+        (parsed, options, cancellationToken) => CheckAsync(options, parsed.GetValue(_url), cancellationToken));
 
-    private async Task<int> CheckAsync(ServerOptions options, string? url, CancellationToken cancellationToken)
+    private async Task<int> CheckAsync(BleepStoreOptions options, string? url, CancellationToken cancellationToken)
     {
-        var server = ServerConnection.ResolveS3Url(options, url);
-        using var handler = ServerConnection.CreateHandler(options);
+        var server = ServerConnection.ResolveS3Url(options.Server, url);
+        await DataDirectoryCheck.RunAsync(options, url, cancellationToken);
+        using var handler = ServerConnection.CreateHandler(options.Server);
         using var http = new HttpClient(handler) { Timeout = RequestTimeout };
         try
         {

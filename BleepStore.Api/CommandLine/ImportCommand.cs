@@ -65,6 +65,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
     {
         var (bucket, settings, verifies) = (ReadBucket(parsed), ReadOptions(parsed), parsed.GetValue(_verify));
         var server = ServerConnection.ResolveS3Url(options.Server, parsed.GetValue(_url));
+        await DataDirectoryCheck.RunAsync(options, parsed.GetValue(_url), cancellationToken);
         using var signals = new StopSignals(cancellationToken);
         using var sourceHandler = new SocketsHttpHandler { AllowAutoRedirect = false, UseCookies = false, ConnectTimeout = ConnectTimeout };
         using var targetHandler = ServerConnection.CreateHandler(options.Server);
@@ -146,7 +147,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
         (ImportCount Count, string Text)[] optional =
         [
             (ImportCount.Updated, would + "updated"), (ImportCount.Removed, would + "removed"), (ImportCount.DeletedAtSource, "deleted at the source"),
-            (ImportCount.KeptLocal, "changed locally"),
+            (ImportCount.KeptLocal, "changed locally"), (ImportCount.Unverified, "not verified"),
         ];
         return verifies
             ? string.Create(

@@ -8,6 +8,7 @@ using BleepStore.Api.Store.Restore;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Memory;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Status;
@@ -101,7 +102,7 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         var import = await MetadataImport.PlanAsync(export, workspace, report, settings, metadata, storage, environment.Time.GetUtcNow(), cancellationToken);
         foreach (var line in report.Lines)
         {
-            await cli.Errors.WriteLineAsync($"bleepstore: {line}");
+            await cli.Errors.WriteLineAsync($"bleepstore: {LogText.EscapeControls(line)}");
         }
 
         if (report.HasErrors)

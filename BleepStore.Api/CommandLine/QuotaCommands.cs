@@ -13,7 +13,8 @@ internal sealed class QuotaCommands(CommandBuilder cli)
 
     public Command Create() => new("quota", "Show bucket usage and manage quotas.")
     {
-        Request("list", "List the usage and quota of all buckets in all accounts.", [], (_, client, token) => ListAsync(client, token)),
+        Request("list", "List the usage and quota of all buckets in all accounts.", [], (_, client, token)
+            => client.ListAsync("/admin/quotas", "buckets", "next_after", token)),
         Request("show", "Show a bucket's usage and quota.", [_bucket], (parsed, client, token)
             => client.SendAsync(HttpMethods.Get, PathOf(parsed), body: null, token)),
         Set(),
@@ -46,22 +47,6 @@ internal sealed class QuotaCommands(CommandBuilder cli)
             var limits = new QuotaRoutes.QuotaLimits(hasBytes ? maxBytes : current.MaxBytes, hasObjects ? maxObjects : current.MaxObjects);
             return await client.SendAsync(HttpMethods.Put, PathOf(parsed), JsonSerializer.Serialize(limits, AdminJson.Default.QuotaLimits), token);
         });
-    }
-
-    private static async Task<string> ListAsync(AdminClient client, CancellationToken cancellationToken)
-    {
-        var buckets = new List<QuotaRoutes.QuotaView>();
-        for (var after = ""; after is not null;)
-        {
-            var text = await client.SendAsync(
-                HttpMethods.Get, after.Length == 0 ? "/admin/quotas" : $"/admin/quotas?after={after}", body: null, cancellationToken);
-            var page = JsonSerializer.Deserialize(text, AdminJson.Default.QuotaPage)!;
-            buckets.AddRange(page.Buckets);
-            after = page.NextAfter;
-        }
-
-        return JsonSerializer.Serialize(
-            new QuotaRoutes.QuotaPage([.. buckets], NextAfter: null), AdminResponse.Json.GetTypeInfo(typeof(QuotaRoutes.QuotaPage)));
     }
 
     private string PathOf(ParseResult parsed) => $"/admin/buckets/{Uri.EscapeDataString(parsed.GetRequiredValue(_bucket))}/quota";

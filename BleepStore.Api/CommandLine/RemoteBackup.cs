@@ -63,7 +63,7 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
 
     private static string[] Describe(BucketRestoreResult result, bool overwrite) =>
     [
-        .. result.Notes,
+        .. result.Notes.Select(LogText.EscapeControls),
         .. result.ConflictKeys.Distinct().Order(StringComparer.Ordinal)
             .Select(key => $"conflict: {LogText.Escape(key, MaxKeyLength)}: not restored, because the existing object has different data"),
         $"{(result.DryRun ? "Would restore" : "Restored")} {result.Restored} versions ({ByteSizes.Describe(result.RestoredBytes)}); "

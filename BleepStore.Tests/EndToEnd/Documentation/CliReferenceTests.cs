@@ -18,6 +18,7 @@ public sealed class CliReferenceTests
 
         `bleepstore` without a command runs `serve`. Add `--help` to any command to list its options, or run `bleepstore --version` to print the version.
         Options override environment variables and the configuration file; see [Configuration](configuration.md).
+        Put options after the command. With `--data`, a command that calls a running server fails if that server keeps its metadata elsewhere.
 
         """;
 

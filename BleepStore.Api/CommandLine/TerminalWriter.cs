@@ -1,0 +1,35 @@
+using System.Text;
+using BleepStore.S3.Wire.Protocol;
+
+namespace BleepStore.Api.CommandLine;
+
+/// <summary>
+/// Escapes the control characters in a command's output, except line feeds, so that an object key or a server's response cannot send control
+/// sequences to the terminal. Thread-safe if the destination is.
+/// </summary>
+internal sealed class TerminalWriter(TextWriter destination) : TextWriter
+{
+    public override Encoding Encoding => destination.Encoding;
+
+    /// <summary>True if the destination is the process's standard error.</summary>
+    public bool IsStandardError => ReferenceEquals(destination, Console.Error);
+
+    public override void Write(char value) => Write(value.ToString());
+
+    public override void Write(char[] buffer, int index, int count) => Write(new string(buffer, index, count));
+
+    public override void Write(string? value) => destination.Write(Escape(value));
+
+    public override void WriteLine() => destination.WriteLine();
+
+    public override void WriteLine(string? value) => destination.WriteLine(Escape(value));
+
+    public override Task WriteAsync(string? value) => destination.WriteAsync(Escape(value));
+
+    public override Task WriteLineAsync(string? value) => destination.WriteLineAsync(Escape(value));
+
+    public override void Flush() => destination.Flush();
+
+    private static string Escape(string? text)
+        => string.Join(Environment.NewLine, (text ?? "").Split([Environment.NewLine, "\n"], StringSplitOptions.None).Select(LogText.EscapeControls));
+}
