@@ -1,127 +1,163 @@
+using System.Globalization;
 using System.IO.Compression;
 using System.Text;
-using System.Text.Json;
-using BleepStore.Metadata;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
-using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Pipeline;
+using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
-using Microsoft.AspNetCore.Http.Features;
 
 namespace BleepStore.WebConsole;
 
 /// <summary>
 /// Streams multiple objects as a ZIP archive. The server builds the archive because a web page that was loaded over plain HTTP cannot
-/// stream a file to disk. The request uses a presigned URL, and each object is read with the signer's permissions.
+/// stream a file to disk. The request uses a presigned URL, and each object is read with a GetObject request of the signer.
 /// </summary>
-internal sealed class ConsoleArchive(Authorizer authorizer, ObjectReadHandler read, IMetadataStore metadata, ReaderRegistry readers)
+internal sealed class ConsoleArchive(
+    S3Pipeline pipeline, VerifiedRequest.Verifier verifier, RequestAdmission admission, MemoryBudget budget, BufferSizes buffers, TimeProvider time)
 {
+    public const int MaxFormBytes = 64 << 20;
+
     private const string SkippedListName = "Not in this archive.txt";
-    private const int MaxFormBytes = 64 << 20;
+    private const int CompressorBytes = 512 << 10;
+    private const double MemoryShare = 1.0 / 3;
+    private const int MaxThrottledAttempts = 10;
 
-    private static readonly FormOptions Form = new() { ValueCountLimit = 8, ValueLengthLimit = MaxFormBytes, KeyLengthLimit = 64 };
+    // The same delay as the Retry-After header of a SlowDown response.
+    private static readonly TimeSpan ThrottleDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>Writes the archive to the response.</summary>
-    /// <param name="context">
-    /// A form POST with three fields. <c>keys</c> is a JSON array of object keys. <c>prefix</c> is removed from each key to form its entry
-    /// name. <c>name</c> is the archive's file name.
-    /// </param>
+    private static readonly S3Error TooLarge = S3Errors.EntityTooLarge.WithMessage(
+        "The list of files is too large for this server's memory. Select fewer folders.");
+
+    /// <summary>Writes the archive to the response. Aborts the connection if the credential is revoked or a read fails partway.</summary>
+    /// <param name="context">A POST of an <see cref="ArchiveForm"/>.</param>
     /// <param name="request">The authenticated request.</param>
     /// <param name="bucket">The bucket that contains the objects.</param>
-    /// <exception cref="S3Exception">The form is too large or malformed.</exception>
+    /// <exception cref="S3Exception">The form is too large or malformed, or there is no memory for the archive.</exception>
     public async Task WriteAsync(HttpContext context, VerifiedRequest request, string bucket)
     {
-        if (context.Request.ContentLength is not <= MaxFormBytes)
-        {
-            throw new S3Exception(S3Errors.EntityTooLarge);
-        }
-
-        if (!context.Request.HasFormContentType)
-        {
-            throw new S3Exception(S3Errors.InvalidRequest.WithMessage("The request body must be a form."));
-        }
-
-        var form = await context.Request.ReadFormAsync(Form, context.RequestAborted);
-        var keys = ParseKeys(form["keys"].ToString());
+        var form = await ReadFormAsync(context, request);
+        using var memory = await ReserveAsync(request, form, context.RequestAborted);
+        await RecheckAsync(context.RequestAborted);
         context.Response.ContentType = "application/zip";
-        context.Response.Headers.ContentDisposition = "attachment; filename*=UTF-8''" + Uri.EscapeDataString(form["name"].ToString());
+        context.Response.Headers.ContentDisposition = "attachment; filename*=UTF-8''" + Uri.EscapeDataString(form.Name);
+        await AccessGuard.WatchAsync(RecheckAsync, token => WriteAsync(context, request, bucket, form, token), time, context.RequestAborted);
+
+        async ValueTask RecheckAsync(CancellationToken token) => await verifier.RefreshAsync(request, token);
+    }
+
+    private async Task<ArchiveForm> ReadFormAsync(HttpContext context, VerifiedRequest request)
+    {
+        var maxBytes = (int)Math.Min(MaxFormBytes, budget.LimitBytes / 16);
+        if (context.Request.ContentLength > maxBytes)
+        {
+            throw new S3Exception(TooLarge);
+        }
+
+        if (context.Request.ContentType?.StartsWith("application/x-www-form-urlencoded", StringComparison.OrdinalIgnoreCase) != true)
+        {
+            throw new S3Exception(S3Errors.InvalidRequest.WithMessage("The request body must be a URL-encoded form."));
+        }
+
+        var (incoming, document) = admission.OpenDocument(context, request.Incoming, maxBytes);
+        await using var memory = document;
+        document.Caller = request.Caller;
+        using var body = RequestBody.Open(incoming, request.Payload, BodyRequirements.Document(maxBytes));
+        return ArchiveForm.Parse(await body.ReadAllAsync(context.RequestAborted));
+    }
+
+    // One reservation covers the entries and the buffers of every read, because a request must not wait for memory while it holds some.
+    private async Task<MemoryBudget.Reservation> ReserveAsync(VerifiedRequest request, ArchiveForm form, CancellationToken cancellationToken)
+    {
+        var listBytes = form.EstimateBytes();
+        if (listBytes > budget.LimitBytes / 4)
+        {
+            throw new S3Exception(TooLarge);
+        }
+
+        // Archives have their own share, because the caller may have no permissions and must not hold up the account's other requests.
+        var tenant = new Tenant(Tenant.Of(request.Caller, bucket: null).AccountId + "/archives");
+        var keyBytes = form.Keys.Sum(key => (sizeof(char) * key.Length) + 32L);
+        var demand = new MemoryDemand(listBytes + CompressorBytes + buffers.ForDownload(long.MaxValue).Bytes, keyBytes + BufferSizes.ExemptBytes, MemoryShare);
+        return await budget.ReserveAsync(tenant, demand, cancellationToken) ?? throw new S3Exception(RequestAdmission.NoMemory);
+    }
+
+    private async Task WriteAsync(HttpContext context, VerifiedRequest request, string bucket, ArchiveForm form, CancellationToken cancellationToken)
+    {
+        // Disposing the archive writes its central directory. After a failure, abort first, so that a partial archive never looks complete.
+        using var abort = cancellationToken.Register(context.Abort);
         await using var output = new SyncWriteBufferStream(context.Response.Body);
-        await WriteAsync(output, request, bucket, form["prefix"].ToString(), keys, context.RequestAborted);
-        await output.FlushAsync(context.RequestAborted);
+        await using (var archive = await ZipArchive.CreateAsync(output, ZipArchiveMode.Create, leaveOpen: true, entryNameEncoding: null, cancellationToken))
+        {
+            try
+            {
+                await AddAllAsync(archive, context, request, bucket, form, cancellationToken);
+            }
+            catch
+            {
+                context.Abort();
+                throw;
+            }
+        }
+
+        await output.FlushAsync(cancellationToken);
     }
 
-    private static string[] ParseKeys(string json)
+    private async Task AddAllAsync(
+        ZipArchive archive, HttpContext context, VerifiedRequest request, string bucket, ArchiveForm form, CancellationToken cancellationToken)
     {
-        try
-        {
-            using var document = JsonDocument.Parse(json);
-            return [.. document.RootElement.EnumerateArray().Select(key => key.GetString()).OfType<string>().Distinct(StringComparer.Ordinal)];
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException)
-        {
-            throw new S3Exception(S3Errors.InvalidRequest.WithMessage("keys must be a JSON array of strings."), e);
-        }
-    }
-
-    private async Task WriteAsync(Stream output, VerifiedRequest request, string bucket, string prefix, string[] keys, CancellationToken cancellationToken)
-    {
-        var missing = new StringBuilder();
+        var skipped = new List<(string Key, string Reason)>();
         var names = new ArchiveNames();
-        await using var archive = await ZipArchive.CreateAsync(output, ZipArchiveMode.Create, leaveOpen: true, entryNameEncoding: null, cancellationToken);
 
         // Add the objects whose keys are valid ZIP entry names first, so that they keep their names. The other objects are renamed, and a
         // new name could match a valid key: for example, "a:b" becomes "a_b".
-        var files = keys.Select(key => (Key: key, Path: key.StartsWith(prefix, StringComparison.Ordinal) ? key[prefix.Length..] : key));
-        foreach (var (key, path) in files.OrderBy(file => !ArchiveNames.IsSafe(file.Path)))
+        foreach (var key in form.Keys.OrderBy(key => !ArchiveNames.IsSafe(PathOf(key))))
         {
-            if (await AddAsync(archive, VerifiedRequest.Verifier.ForObject(request, bucket, key), names, path, cancellationToken) is { } rejection)
+            var read = VerifiedRequest.Verifier.ForObject(request, bucket, key);
+            for (var attempt = 1; ; attempt++)
             {
-                missing.Append(key.ReplaceLineEndings(" ")).Append(": ").AppendLine(rejection.Message);
-            }
+                var error = await pipeline.ReadObjectAsync(
+                    context, read, response => AddAsync(archive, names.Add(PathOf(key)), response, cancellationToken), cancellationToken);
+                if (error?.Code == S3Errors.SlowDown.Code && attempt < MaxThrottledAttempts)
+                {
+                    await Task.Delay(ThrottleDelay, time, cancellationToken);
+                    continue;
+                }
 
-            await output.FlushAsync(cancellationToken);
+                if (error is not null)
+                {
+                    skipped.Add((key, error.Message));
+                }
+
+                break;
+            }
         }
 
-        if (missing.Length > 0)
+        if (skipped.Count > 0)
         {
             await using var list = await archive.CreateEntry(names.Add(SkippedListName)).OpenAsync(cancellationToken);
-            await list.WriteAsync(Encoding.UTF8.GetBytes(missing.ToString()), cancellationToken);
+            foreach (var (key, reason) in skipped)
+            {
+                await list.WriteAsync(Encoding.UTF8.GetBytes(LogText.EscapeControls($"{key}: {reason}") + "\n"), cancellationToken);
+            }
         }
+
+        string PathOf(string key) => key.StartsWith(form.Prefix, StringComparison.Ordinal) ? key[form.Prefix.Length..] : key;
     }
 
-    /// <summary>Adds an object to the archive, or returns the error that prevents reading it.</summary>
-    private async ValueTask<S3Error?> AddAsync(
-        ZipArchive archive, VerifiedRequest request, ArchiveNames names, string path, CancellationToken cancellationToken)
+    private static async Task AddAsync(ZipArchive archive, string name, S3Response response, CancellationToken cancellationToken)
     {
-        using var reader = readers.Enter(metadata.PublishedSequence);
-        var (records, rejection) = await authorizer.AuthorizeAsync(request, GetObject.Definition, cancellationToken);
-        _ = RequesterPays.Charges(request, records, out var isUnpaid);
-        if (rejection is not null || isUnpaid)
-        {
-            return rejection ?? S3Errors.AccessDenied;
-        }
-
-        var response = await read.HandleAsync(new S3Request(request, GetObject.Definition, records), withContent: true, cancellationToken);
-        if (response.Error is not null)
-        {
-            return response.Error;
-        }
-
-        // Up to this point, the reader prevents garbage collection of any data deleted since readers.Enter. The download may be slow, so
-        // narrow the registration to this object's data.
-        await using var content = response.Content ?? Stream.Null;
-        reader.KeepOnly(response.Reads);
-        var entry = archive.CreateEntry(names.Add(path), CompressionLevel.Fastest);
+        var entry = archive.CreateEntry(name, CompressionLevel.Fastest);
 
         // ZIP timestamps can represent only the years 1980 to 2107.
-        if (records.Object is { LastModified.Year: >= 1980 and <= 2107 } found)
+        if (DateTimeOffset.TryParse(response.FindHeader("Last-Modified"), CultureInfo.InvariantCulture, out var at) && at.Year is >= 1980 and <= 2107)
         {
-            entry.LastWriteTime = found.LastModified;
+            entry.LastWriteTime = at;
         }
 
         await using var target = await entry.OpenAsync(cancellationToken);
-        await content.CopyToAsync(target, cancellationToken);
-        return null;
+        await (response.Content ?? Stream.Null).CopyToAsync(target, cancellationToken);
     }
 }

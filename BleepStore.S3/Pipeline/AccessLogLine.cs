@@ -39,14 +39,14 @@ internal static class AccessLogLine
             incoming.Key is { } key ? Uri.EscapeDataString(key).Replace("%2F", "/", StringComparison.Ordinal) : "-",
             Quote($"{incoming.Method} {RedactSecrets(context.Features.Get<IHttpRequestFeature>()?.RawTarget ?? incoming.RawPath)} {context.Request.Protocol}"),
             response.Status.ToString(CultureInfo.InvariantCulture),
-            response.Error?.Code ?? Header(response, "x-amz-error-code") ?? "-",
+            response.Error?.Code ?? response.FindHeader("x-amz-error-code") ?? "-",
             Number(exchange.BytesSent),
             ObjectSize(incoming, response),
             duration.TotalMilliseconds.ToString("F0", CultureInfo.InvariantCulture),
             "-",
             Quote(context.Request.Headers.Referer.ToString()),
             Quote(context.Request.Headers.UserAgent.ToString()),
-            Header(response, "x-amz-version-id") ?? "-",
+            response.FindHeader("x-amz-version-id") ?? "-",
             RequestIds.HostId(exchange.RequestId),
             SignatureVersion(exchange.Verified),
             tls?.NegotiatedCipherSuite?.ToString() ?? "-",
@@ -81,7 +81,7 @@ internal static class AccessLogLine
             return "-";
         }
 
-        if (Header(response, "Content-Range") is { } range)
+        if (response.FindHeader("Content-Range") is { } range)
         {
             return range[(range.IndexOf('/', StringComparison.Ordinal) + 1)..];
         }
@@ -95,19 +95,6 @@ internal static class AccessLogLine
     }
 
     private static string Number(long value) => value == 0 ? "-" : value.ToString(CultureInfo.InvariantCulture);
-
-    private static string? Header(S3Response response, string name)
-    {
-        foreach (var (header, value) in response.Headers)
-        {
-            if (header == name)
-            {
-                return value;
-            }
-        }
-
-        return null;
-    }
 
     private static string RedactSecrets(string target)
     {

@@ -21,6 +21,9 @@ internal sealed class Exchange(HttpContext context, string requestId)
 
     public S3OperationDefinition? Definition { get; set; }
 
+    /// <summary>True for a read that is part of another HTTP request. <see cref="Context"/> then describes the outer request.</summary>
+    public bool IsNested { get; init; }
+
     public Caller? Caller { get; set; }
 
     /// <summary>True while credentials are being verified. It stays true if verification fails.</summary>

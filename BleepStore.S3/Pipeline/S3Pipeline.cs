@@ -105,6 +105,74 @@ internal sealed partial class S3Pipeline(
         Observe(exchange, response, time.GetElapsedTime(started));
     }
 
+    /// <summary>
+    /// Runs a GetObject request as part of another request, such as a ZIP download. The read is authenticated again, authorized,
+    /// rate-limited and logged like any other. The caller must have reserved the memory for a download.
+    /// </summary>
+    /// <param name="request">A request from <see cref="VerifiedRequest.Verifier.ForObject"/>.</param>
+    /// <param name="consume">Reads the whole content of a successful response.</param>
+    /// <returns>The error if the read was rejected, and otherwise null.</returns>
+    /// <exception cref="S3Exception">The credential is no longer valid.</exception>
+    public async Task<S3Error?> ReadObjectAsync(HttpContext context, VerifiedRequest request, Func<S3Response, Task> consume, CancellationToken token)
+    {
+        var started = time.GetTimestamp();
+        var exchange = new Exchange(context, _requestIds.Next())
+        {
+            Incoming = request.Incoming,
+            Definition = GetObject.Definition,
+            Caller = request.Caller,
+            Verified = request,
+            IsNested = true,
+        };
+        exchange.Activity = RequestTracing.Start(GetObject.Definition.Name, exchange.RequestId, request.Bucket);
+        S3Response response = S3Errors.RequestTimeout;
+        try
+        {
+            response = await ProcessNestedAsync(exchange, request, token);
+            exchange.Reader?.KeepOnly(response.Reads);
+            await using var content = response.Content;
+            if (response.Error is { } error)
+            {
+                exchange.Bucket ??= await metadata.FindBucketAsync(request.Bucket ?? "", token);
+                return exchange.IsAuthenticating ? throw new S3Exception(error) : error;
+            }
+
+            await consume(response);
+            exchange.BytesSent = response.ContentLength ?? 0;
+            return null;
+        }
+        catch (Exception e) when (!exchange.IsAuthenticating)
+        {
+            response = e is OperationCanceledException ? S3Errors.RequestTimeout : S3Errors.InternalError;
+            corruption.Report(e, exchange.RequestId, request.Bucket, request.Incoming.Key);
+            throw;
+        }
+        finally
+        {
+            exchange.Release();
+            S3Audit.Write(audit, exchange, response);
+            Observe(exchange, response, time.GetElapsedTime(started));
+        }
+    }
+
+    private async ValueTask<S3Response> ProcessNestedAsync(Exchange exchange, VerifiedRequest request, CancellationToken cancellationToken)
+    {
+        try
+        {
+            exchange.IsAuthenticating = true;
+            request = await verifier.RefreshAsync(request, cancellationToken);
+            exchange.IsAuthenticating = false;
+            var (definition, handler, error) = router.Route(request.Incoming);
+            return definition?.Name != GetObject.Definition.Name || handler is null ? error ?? S3Errors.InvalidRequest
+                : definition.Validate?.Invoke(request) is { } invalid ? invalid
+                : await AuthorizeAndHandleAsync(exchange, request, definition, handler, cancellationToken);
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            return await FailAsync(exchange, e, cancellationToken);
+        }
+    }
+
     private async ValueTask<S3Response> ProcessAsync(Exchange exchange, CancellationToken cancellationToken)
     {
         try
@@ -292,7 +360,7 @@ internal sealed partial class S3Pipeline(
         var summary = new RequestSummary
         {
             RequestId = exchange.RequestId,
-            Method = exchange.Context.Request.Method,
+            Method = exchange.IsNested ? HttpMethods.Get : exchange.Context.Request.Method,
             Operation = exchange.Definition?.Name,
             PathTemplate = exchange.Definition?.PathTemplate
                 ?? (exchange.Incoming?.Key is not null ? "/{bucket}/{key}" : exchange.Incoming?.Bucket is not null ? "/{bucket}" : "/"),
@@ -300,7 +368,7 @@ internal sealed partial class S3Pipeline(
             Key = exchange.Incoming?.Key,
             Status = response.Status,
             ErrorCode = response.Error?.Code,
-            BytesReceived = exchange.Context.Request.ContentLength ?? 0,
+            BytesReceived = exchange.IsNested ? 0 : exchange.Context.Request.ContentLength ?? 0,
             BytesSent = exchange.BytesSent,
             Duration = duration,
             AccessKey = exchange.Caller is Caller.Account account ? account.AccessKey : null,

@@ -93,6 +93,20 @@ internal sealed class S3Response
         return this;
     }
 
+    /// <summary>Returns the value of a header, or null if it is absent. The name is case-sensitive.</summary>
+    public string? FindHeader(string name)
+    {
+        foreach (var (header, value) in Headers)
+        {
+            if (header == name)
+            {
+                return value;
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>Copies the headers from another response.</summary>
     public S3Response WithHeadersFrom(S3Response other)
     {
