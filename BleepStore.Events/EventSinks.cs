@@ -43,6 +43,9 @@ public sealed record SinkKind(string Name, ImmutableArray<SinkSetting> Settings,
     /// Returns null if the settings are usable.
     /// </summary>
     internal Func<SinkSettings, SinkSettingError?>? Validate { get; init; }
+
+    /// <summary>Lists the valid settings that have no effect or that weaken delivery. Only settings that the operator has set are reported.</summary>
+    internal Func<SinkSettings, IEnumerable<SinkSettingWarning>> FindWarnings { get; init; } = _ => [];
 }
 
 /// <summary>Describes a sink setting.</summary>
@@ -73,11 +76,18 @@ internal enum SinkSettingFormat
 
     /// <summary>Names and values. The sink receives each value as <c>SETTING.NAME</c>.</summary>
     Map,
+
+    /// <summary>A list or a comma-separated string. The sink receives a comma-separated string.</summary>
+    List,
 }
 
 /// <summary>An unusable setting.</summary>
 /// <param name="Reason">The explanation, printed after the setting's name. It contains no secrets.</param>
 internal sealed record SinkSettingError(string Setting, string Reason);
+
+/// <summary>A valid setting that deserves a warning at startup.</summary>
+/// <param name="Text">The rest of the sentence that begins with the setting's name. It contains no secrets.</param>
+internal sealed record SinkSettingWarning(string Setting, string Text);
 
 /// <summary>The validated settings of a sink, with defaults applied.</summary>
 public sealed class SinkSettings(IReadOnlyDictionary<string, string> values)

@@ -15,6 +15,14 @@ public interface IEventSink : IAsyncDisposable
     Task PublishAsync(EventMessage message, CancellationToken cancellationToken);
 }
 
+/// <summary>A sink that can test its broker connection without publishing.</summary>
+internal interface IConnectedSink : IEventSink
+{
+    /// <summary>Connects if necessary, and returns whether the broker is reachable.</summary>
+    /// <exception cref="EventSinkUnavailableException">The connection attempt failed.</exception>
+    Task<bool> IsConnectedAsync(CancellationToken cancellationToken);
+}
+
 /// <summary>Thrown when a broker rejects a specific message.</summary>
 public sealed class EventRefusedException(string message, Exception? innerException = null) : Exception(message, innerException);
 

@@ -18,7 +18,7 @@ internal static class SinkValues
     /// <summary>The settings that <see cref="SinkTls"/> reads.</summary>
     public static SinkSetting[] Tls() => [ExistingFile("ca_file"), ExistingFile("cert_file"), ExistingFile("key_file")];
 
-    public static SinkSetting Flag(string name) => new(name, "false", "true or false", text => bool.TryParse(text, out _));
+    public static SinkSetting Flag(string name, string fallback = "false") => new(name, fallback, "true or false", text => bool.TryParse(text, out _));
 
     public static SinkSetting Number(string name, string? fallback, long min, long max) => new(
         name,

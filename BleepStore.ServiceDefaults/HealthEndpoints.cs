@@ -7,19 +7,22 @@ namespace BleepStore.ServiceDefaults;
 
 /// <summary>
 /// Serves <c>/health</c>, <c>/healthz</c> and <c>/readyz</c>. These endpoints are unauthenticated, so a response reveals at most each
-/// check's name, status, latency and description. Exceptions appear only in the log.
+/// check's name, status, latency and description, and the host's summary. Exceptions appear only in the log.
 /// </summary>
 /// <param name="checks">Runs the registered checks.</param>
 /// <param name="isReady">Returns true between the end of startup and the beginning of shutdown.</param>
 /// <param name="isEnabled">If false, <c>/health</c> runs no checks and the other two endpoints respond with 404.</param>
 public sealed class HealthEndpoints(HealthMonitor checks, Func<bool> isReady, bool isEnabled)
 {
+    /// <summary>Writes additional top-level properties of the <c>/health</c> response.</summary>
+    internal Func<Utf8JsonWriter, CancellationToken, Task>? WriteSummaryAsync { get; init; }
+
     /// <summary>Responds with the result of each check as JSON. The status is 503 if a check is unhealthy.</summary>
     public async Task WriteHealthAsync(HttpContext context)
     {
         var report = isEnabled ? await checks.CheckAsync(context.RequestAborted) : null;
         var bytes = new ArrayBufferWriter<byte>(256);
-        Render(bytes, report);
+        await RenderAsync(bytes, report, context.RequestAborted);
         context.Response.StatusCode = report is null or { Status: not HealthStatus.Unhealthy }
             ? StatusCodes.Status200OK
             : StatusCodes.Status503ServiceUnavailable;
@@ -52,9 +55,9 @@ public sealed class HealthEndpoints(HealthMonitor checks, Func<bool> isReady, bo
         context.Response.Headers.CacheControl = "no-store";
     }
 
-    private static void Render(ArrayBufferWriter<byte> bytes, HealthReport? report)
+    private async Task RenderAsync(ArrayBufferWriter<byte> bytes, HealthReport? report, CancellationToken cancellationToken)
     {
-        using var json = new Utf8JsonWriter(bytes);
+        await using var json = new Utf8JsonWriter(bytes);
         json.WriteStartObject();
         json.WriteString("status", report is null or { Status: HealthStatus.Healthy } ? "ok" : "degraded");
         if (report is not null)
@@ -74,6 +77,7 @@ public sealed class HealthEndpoints(HealthMonitor checks, Func<bool> isReady, bo
             }
 
             json.WriteEndObject();
+            await (WriteSummaryAsync?.Invoke(json, cancellationToken) ?? Task.CompletedTask);
         }
 
         json.WriteEndObject();

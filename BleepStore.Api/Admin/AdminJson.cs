@@ -49,6 +49,8 @@ namespace BleepStore.Api.Admin;
 [JsonSerializable(typeof(RestoreRoutes.RestoreView))]
 [JsonSerializable(typeof(RootKeyRoutes.RootKeyView))]
 [JsonSerializable(typeof(ServerRoutes.ServerStatus))]
-[JsonSerializable(typeof(ServerRoutes.SettingsView))]
+[JsonSerializable(typeof(SettingsView))]
+[JsonSerializable(typeof(StorageSummaryRoutes.BackendStatus))]
+[JsonSerializable(typeof(StorageSummaryRoutes.StoreTotals))]
 [JsonSerializable(typeof(TaskRoutes.TaskView))]
 internal sealed partial class AdminJson : JsonSerializerContext;

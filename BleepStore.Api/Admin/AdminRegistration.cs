@@ -18,6 +18,7 @@ internal static class AdminRegistration
         services.AddSingleton<IAdminRoutes, CredentialRoutes>();
         services.AddSingleton<IAdminRoutes, IntegrityRoutes>();
         services.AddSingleton<IAdminRoutes, StorageRoutes>();
+        services.AddSingleton<IAdminRoutes, StorageSummaryRoutes>();
         services.AddSingleton<IAdminRoutes, BackupRoutes>();
         services.AddSingleton<IAdminRoutes, EventRoutes>();
         services.AddSingleton<AdminAccounts>();

@@ -9,8 +9,6 @@ namespace BleepStore.Api.Admin;
 /// <summary>The <c>/admin/status</c> and <c>/admin/config</c> routes.</summary>
 internal sealed class ServerRoutes(OpenedStore store, BleepStoreOptions options, DrainState drain, HealthMonitor health, TimeProvider time) : IAdminRoutes
 {
-    private const string Redacted = "REDACTED";
-
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
     private readonly long _started = time.GetTimestamp();
 
@@ -42,12 +40,7 @@ internal sealed class ServerRoutes(OpenedStore store, BleepStoreOptions options,
     }
 
     private ValueTask<AdminResponse> GetConfigurationAsync(AdminRequest request, CancellationToken cancellationToken)
-    {
-        var settings = options.Effective.ToDictionary(
-            setting => setting.Key,
-            setting => new SettingView(setting.IsSecret && setting.Value.Length > 0 ? Redacted : setting.Value, setting.Origin ?? "default"));
-        return ValueTask.FromResult(AdminResponse.Ok(new SettingsView(settings)));
-    }
+        => ValueTask.FromResult(AdminResponse.Ok(SettingsView.Of(options)));
 
     internal sealed record MetadataStatus(string Engine, bool IsDurable, long? FreeBytes);
 
@@ -69,8 +62,4 @@ internal sealed class ServerRoutes(OpenedStore store, BleepStoreOptions options,
         long Buckets,
         long Objects,
         long Bytes);
-
-    internal sealed record SettingView(string Value, string Source);
-
-    internal sealed record SettingsView(Dictionary<string, SettingView> Settings);
 }

@@ -10,6 +10,7 @@ namespace BleepStore.Api.CommandLine;
 [JsonSerializable(typeof(BackupCommand.SnapshotView))]
 [JsonSerializable(typeof(BucketCommands.BucketPage))]
 [JsonSerializable(typeof(BucketCommands.BucketView))]
+[JsonSerializable(typeof(ConfigCommand.CheckResult))]
 [JsonSerializable(typeof(RestoreMetadataCommand.RestoredMetadata))]
 internal sealed partial class CommandJson : JsonSerializerContext
 {

@@ -1,3 +1,4 @@
+using BleepStore.Api.Configuration;
 using BleepStore.Api.Hosting;
 using BleepStore.Api.Startup;
 using Microsoft.Extensions.Hosting.Systemd;
@@ -7,6 +8,10 @@ namespace BleepStore.Api.CommandLine;
 /// <summary>Runs the server until the process receives a stop signal.</summary>
 internal static class ServeCommand
 {
+    /// <summary>Returns the warnings that concern only a server. Every command that loads the configuration prints the other warnings.</summary>
+    public static IEnumerable<string> FindWarnings(BleepStoreOptions options, IReadOnlyDictionary<string, string> environment)
+        => [.. options.KeyWarnings, .. MinioStartup.FindWarnings(options, environment)];
+
     public static async Task<int> RunAsync(
         ServeArguments arguments, TextWriter output, TextWriter errors, CancellationToken cancellationToken)
     {
@@ -14,7 +19,7 @@ internal static class ServeCommand
         try
         {
             var options = CommonOptions.Load(arguments.File, arguments.Environment, arguments.Flags, errors);
-            foreach (var warning in MinioStartup.FindWarnings(options, arguments.Environment))
+            foreach (var warning in FindWarnings(options, arguments.Environment))
             {
                 await errors.WriteLineAsync("bleepstore: warning: " + warning);
             }

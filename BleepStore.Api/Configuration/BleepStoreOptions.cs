@@ -54,6 +54,9 @@ internal sealed record BleepStoreOptions
     /// </summary>
     public ImmutableArray<string> MinioWarnings { get; init; } = [];
 
+    /// <summary>Warnings about accepted keys, such as keys that have no effect. They are printed at server startup and by <c>config check</c>.</summary>
+    public ImmutableArray<string> KeyWarnings { get; init; } = [];
+
     public string RootKeyPath => Encryption.RootKeyFile
         ?? Path.Join(Path.GetDirectoryName(Path.GetFullPath(Metadata.SqlitePath)), "root.key");
 

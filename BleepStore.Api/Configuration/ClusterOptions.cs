@@ -9,6 +9,9 @@ namespace BleepStore.Api.Configuration;
 /// <summary>Reads the <c>cluster</c> section.</summary>
 internal static class ClusterOptions
 {
+    /// <summary>The value of <c>metadata.engine</c> that enables clustering.</summary>
+    public const string EngineName = "raft";
+
     private const int DefaultPort = 9100;
 
     private static readonly SettingType<string> Address = SettingTypes.TextWhere(
@@ -17,7 +20,13 @@ internal static class ClusterOptions
     /// <summary>Returns this node's cluster settings, or null if clustering is disabled.</summary>
     public static ClusterSettings? Read(SettingReader settings, DataDirectory folder)
     {
-        if (!settings.Read("cluster.enabled", false, SettingTypes.Flag))
+        var isRaft = settings.Has("metadata.engine", EngineName);
+        var isEnabled = settings.Read("cluster.enabled", isRaft, SettingTypes.Flag);
+        if (isRaft && !isEnabled)
+        {
+            settings.Reject("cluster.enabled", $"conflicts with metadata.engine = {EngineName}, which enables the cluster; remove one of the two settings.");
+        }
+        else if (!isEnabled)
         {
             // Ignore the other cluster settings so that a standalone server can use the same configuration file as a cluster node.
             settings.IgnoreSection("cluster");
@@ -31,19 +40,8 @@ internal static class ClusterOptions
 
         var id = settings.Read("cluster.node_id", Environment.MachineName, SettingTypes.TextWhere(IsName, "letters, digits and hyphens"));
         ImmutableArray<ClusterPeer> peers = [.. settings.Entries("cluster.peers").Select(entry => ReadPeer(settings, entry))];
-        var advertised = settings.Read("cluster.advertise_addr", null, SettingTypes.OptionalText);
-        var self = peers.FirstOrDefault(peer => peer.Id == id);
-        if (self is null && TryParse(advertised ?? "", out var host, out var port))
-        {
-            self = new ClusterPeer(id, host, port);
-        }
-
-        if (self is null)
-        {
-            settings.Reject("cluster.peers", $"must include an entry for this node (cluster.node_id = {id}) unless cluster.advertise_addr is set.");
-            self = new ClusterPeer(id, "localhost", DefaultPort);
-        }
-
+        var bind = settings.Read("cluster.bind_addr", "0.0.0.0", SettingTypes.TextWhere(text => IPAddress.TryParse(HostOf(text), out _), "a local IP address"));
+        var self = ReadSelf(settings, id, peers, bind);
         if (peers.GroupBy(peer => peer.Id, StringComparer.Ordinal).Any(group => group.Count() > 1))
         {
             settings.Reject("cluster.peers", "must not contain duplicate node IDs.");
@@ -56,8 +54,7 @@ internal static class ClusterOptions
             Others = peers.RemoveAll(peer => peer.Id == id),
             Discovery = ReadDiscovery(settings),
             Etcd = EtcdSettings.Read(settings, "cluster.etcd", "bleepstore-cluster/"),
-            BindHost = HostOf(settings.Read(
-                "cluster.bind_addr", "0.0.0.0", SettingTypes.TextWhere(text => IPAddress.TryParse(HostOf(text), out _), "a local IP address"))),
+            BindHost = HostOf(bind),
             Directory = folder.ReadClusterPath(),
             Secret = settings.Read(
                 "cluster.secret",
@@ -72,6 +69,37 @@ internal static class ClusterOptions
             ElectionTimeoutMs = settings.Read("cluster.election_timeout_ms", 1000, SettingTypes.Number(100, 50_000)),
             HeartbeatIntervalMs = settings.Read("cluster.heartbeat_interval_ms", 100, SettingTypes.Number(10, 5_000)),
         };
+    }
+
+    private static ClusterPeer ReadSelf(SettingReader settings, string id, ImmutableArray<ClusterPeer> peers, string bind)
+    {
+        var advertised = settings.Read("cluster.advertise_addr", null, SettingTypes.OptionalText);
+        var self = peers.FirstOrDefault(peer => peer.Id == id);
+        if (self is not null && advertised is not null && advertised != $"{self.Host}:{self.Port}")
+        {
+            settings.WarnUnused("cluster.advertise_addr", "cluster.peers has an entry for this node");
+        }
+
+        self ??= TryParse(advertised ?? "", out var host, out var port) ? new ClusterPeer(id, host, port) : null;
+        if (self is not null)
+        {
+            settings.WarnUnused("cluster.bind_port", "the node listens on the port of its address");
+            return self;
+        }
+
+        // Require an explicit node ID. A host name that is missing from the list is more likely a mistake than an omission.
+        var bindPort = settings.Read("cluster.bind_port", TryParse(bind, out _, out port) ? port : DefaultPort, SettingTypes.Number(1, ushort.MaxValue - 3));
+        if (advertised is null && settings.OriginOf("cluster.node_id") is not null && OwnAddress.Find(id, HostOf(bind), bindPort, peers) is { } inferred)
+        {
+            settings.Warn(
+                "cluster.node_id",
+                $"is not in cluster.peers, so this node's address is assumed to be {inferred.Host}:{inferred.Port}. "
+                + "If the other nodes list a different address, set cluster.advertise_addr.");
+            return inferred;
+        }
+
+        settings.Reject("cluster.peers", $"must include an entry for this node (cluster.node_id = {id}) unless cluster.advertise_addr is set.");
+        return new ClusterPeer(id, "localhost", DefaultPort);
     }
 
     private static DnsDiscovery? ReadDiscovery(SettingReader settings)
@@ -104,7 +132,7 @@ internal static class ClusterOptions
             : new ClusterPeer(id, "localhost", DefaultPort);
     }
 
-    // Any port in bind_addr is ignored; the node listens on its advertised port.
+    // The node listens on its advertised port, so a port in bind_addr matters only if the address is inferred.
     private static string HostOf(string address) => TryParse(address, out var host, out _) ? host : address;
 
     private static bool IsName(string text) => text.Length is > 0 and <= 64 && text.All(c => char.IsAsciiLetterOrDigit(c) || c == '-');

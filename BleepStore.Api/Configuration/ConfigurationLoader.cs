@@ -80,14 +80,16 @@ internal static class ConfigurationLoader
             Logging = LoggingOptions.Read(settings),
             Console = ConsoleOptions.Read(settings),
         };
+        options = options with { Metadata = options.Metadata.PersistedWith(storage) };
         options = options with { Deletion = DeletionOptions.Read(settings, options) };
         settings.RejectUnknown();
         SkippedSettings.Reject(settings, environment);
         ConfigurationValidator.Check(options, settings);
+        UnusedSettings.Check(options, settings);
         ImmutableArray<string> warnings =
             [.. UnknownVariables.Warnings(environment, settings.Known), .. folder.Warning is { } notice ? [notice] : Array.Empty<string>()];
         return settings.Errors.Count == 0
-            ? options with { Effective = settings.Effective, Warnings = warnings }
+            ? options with { Effective = settings.Effective, Warnings = warnings, KeyWarnings = settings.Warnings }
             : throw new ConfigurationException([.. settings.Errors, .. warnings]);
     }
 }

@@ -50,6 +50,13 @@ internal sealed class DataDirectory
     /// <summary>Returns the directory of the <c>local</c> metadata engine.</summary>
     public string ReadJournalPath(bool isUsed) => Read(JournalKey, JournalName, isUsed);
 
+    /// <summary>Returns the file in which the <c>memory</c> storage backend persists its data. It may be outside the data directory.</summary>
+    public string ReadSnapshotPath()
+    {
+        var defaultPath = Path.Join(_path, "memory.snap");
+        return ExpandHome(_settings.Read("storage.memory.snapshot_path", defaultPath, SettingTypes.OptionalText) ?? defaultPath);
+    }
+
     /// <summary>Returns the directory for this node's cluster state.</summary>
     public string ReadClusterPath() => Path.GetFullPath(Read("cluster.data_dir", "cluster", isUsed: true));
 

@@ -59,6 +59,14 @@ internal sealed record MetadataOptions
         _ => "memory",
     };
 
+    /// <summary>
+    /// Replaces the <c>memory</c> engine with SQLite if the <c>memory</c> backend is persistent, because object data is unusable without its
+    /// metadata. The database gets its own directory next to the snapshot.
+    /// </summary>
+    public MetadataOptions PersistedWith(StorageOptions storage) => Engine == MetadataEngine.Memory && storage.IsMemorySnapshot
+        ? this with { Engine = MetadataEngine.Sqlite, SqlitePath = Path.Join(storage.SqlitePath + "-metadata", "metadata.db") }
+        : this;
+
     public static MetadataOptions Read(SettingReader settings, DataDirectory folder, IReadOnlyDictionary<string, string> environment, ClusterSettings? cluster)
     {
         var engine = settings.Read(
@@ -72,7 +80,8 @@ internal sealed record MetadataOptions
                 ("dynamodb", MetadataEngine.DynamoDb),
                 ("firestore", MetadataEngine.Firestore),
                 ("cosmos", MetadataEngine.Cosmos),
-                ("etcd", MetadataEngine.Etcd)));
+                ("etcd", MetadataEngine.Etcd),
+                (ClusterOptions.EngineName, MetadataEngine.Etcd)));
         if (cluster is not null && engine != MetadataEngine.Etcd)
         {
             settings.Reject("metadata.engine", "must be omitted in a cluster, which manages its own metadata.");

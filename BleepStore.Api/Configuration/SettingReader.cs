@@ -19,6 +19,7 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     private readonly List<string> _errors = [];
     private readonly List<EffectiveSetting> _effective = [];
     private string? _assumedTrue;
+    private readonly SortedDictionary<string, string> _warnings = new(StringComparer.Ordinal);
 
     /// <summary>The effective value of every key read so far.</summary>
     public ImmutableArray<EffectiveSetting> Effective => [.. _effective];
@@ -27,6 +28,9 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     public IReadOnlyCollection<string> Known => _known;
 
     public IReadOnlyList<string> Errors => _errors;
+
+    /// <summary>The first warning about each key, in key order.</summary>
+    public ImmutableArray<string> Warnings => [.. _warnings.Values];
 
     /// <summary>Returns a key's value, or <paramref name="fallback"/> if it is missing or invalid.</summary>
     /// <param name="isSecret">
@@ -180,27 +184,29 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
     /// <summary>The colon-separated paths of all values that are set.</summary>
     public IEnumerable<string> Paths => configuration.AsEnumerable().Where(pair => pair.Value is not null).Select(pair => pair.Key);
 
+    /// <summary>Returns whether a key has the given value, ignoring case. Does not count as reading the key.</summary>
+    public bool Has(string key, string value) => value.Equals(configuration[PathOf(key)], StringComparison.OrdinalIgnoreCase);
+
     /// <summary>Returns whether any key is set below the given one.</summary>
     public bool IsSection(string key) => configuration.GetSection(PathOf(key)).GetChildren().Any();
 
-    /// <summary>
-    /// Records an error if the setting of an unsupported feature has a value other than <paramref name="allowedValues"/>, which are the
-    /// values that disable the feature.
-    /// </summary>
-    public void RejectUnsupported(string key, params string[] allowedValues)
+    /// <summary>Records a startup warning for each key that is set at or below the given one. A list counts as one key.</summary>
+    /// <param name="text">The rest of the sentence that begins with the key.</param>
+    public void Warn(string key, string text)
     {
-        _known.Add(key);
-        foreach (var leaf in Leaves().Where(leaf => leaf == key || leaf.StartsWith(key + ".", StringComparison.Ordinal)))
+        foreach (var leaf in Leaves().Where(leaf => leaf == key || leaf == key + SecretFile.Suffix || leaf.StartsWith(key + ".", StringComparison.Ordinal)))
         {
-            _known.Add(Pattern(leaf));
-            if (!allowedValues.Contains(configuration[PathOf(leaf)], StringComparer.OrdinalIgnoreCase))
+            if (OriginOf(leaf) is var origin and not MinioSettings.DefaultOrigin)
             {
-                AddError($"{Describe(leaf, isSecret: false)}: not available in this release; leave it out{Or(allowedValues)}.");
+                var name = key + string.Join('.', leaf[key.Length..].Split('.').TakeWhile(part => !int.TryParse(part, out _)));
+                _warnings.TryAdd(name, $"{name} ({origin}) {text}".ReplaceLineEndings(" "));
             }
         }
-
-        static string Or(string[] values) => values.Length == 0 ? "" : $" or set it to {string.Join(" or ", values.Where(value => value.Length > 0))}";
     }
+
+    /// <summary>Returns the keys and sections directly below a section, except its <c>enabled</c> switch.</summary>
+    public IEnumerable<string> OptionsOf(string section) => configuration.GetSection(PathOf(section)).GetChildren()
+        .Select(child => $"{section}.{child.Key.ToLowerInvariant()}").Where(key => key != section + ".enabled");
 
     /// <summary>Accepts and ignores a key.</summary>
     public void IgnoreKey(string key) => _known.Add(key);

@@ -29,7 +29,9 @@ internal sealed record SinkOptions(SinkKind? Kind, SinkSettings Settings)
             var variable = "ConnectionStrings__" + kind!.Name;
             var fallback = setting == kind.Settings[0] && environment.GetValueOrDefault(variable) is { Length: > 0 } address ? address : setting.Default;
             var type = SettingTypes.TextWhere(text => setting.IsValid(Convert(setting.Format, text)), setting.Allowed);
-            var value = settings.Read(key, fallback ?? "", type, setting.IsSecret);
+            var value = setting.Format == SinkSettingFormat.List && settings.IsSection(key)
+                ? string.Join(',', settings.ReadPaths(key))
+                : settings.Read(key, fallback ?? "", type, setting.IsSecret);
             if (value.Length > 0 && type.Parse(value, out _))
             {
                 values.Add(setting.Name, Convert(setting.Format, value));
@@ -48,6 +50,11 @@ internal sealed record SinkOptions(SinkKind? Kind, SinkSettings Settings)
         if (settings.Errors.Count == earlierErrors && kind?.Validate?.Invoke(options.Settings) is { } error)
         {
             settings.Reject($"{section}.{error.Setting}", error.Reason);
+        }
+
+        foreach (var warning in kind?.FindWarnings(options.Settings) ?? [])
+        {
+            settings.Warn($"{section}.{warning.Setting}", warning.Text);
         }
 
         return options;

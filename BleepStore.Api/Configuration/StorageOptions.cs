@@ -26,6 +26,15 @@ internal sealed record StorageOptions
 
     public required StorageBackend Backend { get; init; }
 
+    /// <summary>
+    /// True for the <c>memory</c> backend with <c>persistence: snapshot</c>. It persists every write, so it runs as the <c>sqlite</c> backend
+    /// on the snapshot file.
+    /// </summary>
+    public bool IsMemorySnapshot { get; init; }
+
+    /// <summary>The value of <c>storage.backend</c>.</summary>
+    public string BackendName => (IsMemorySnapshot ? StorageBackend.Memory : Backend).ToString().ToLowerInvariant();
+
     /// <summary>The root directory of the <c>local</c> backend.</summary>
     public required string LocalRoot { get; init; }
 
@@ -92,8 +101,8 @@ internal sealed record StorageOptions
 
     public static StorageOptions Read(SettingReader settings, DataDirectory folder)
     {
-        settings.RejectUnsupported("storage.memory.persistence", "none");
-        settings.IgnoreKey("storage.memory.snapshot_path");
+        var isPersistent = settings.Read("storage.memory.persistence", false, SettingTypes.OneOf(("none", false), ("snapshot", true)));
+        var snapshotPath = folder.ReadSnapshotPath();
         settings.IgnoreKey("storage.memory.snapshot_interval_seconds");
         var memoryMaxSize = settings.Read("storage.memory.max_size_bytes", null, SettingTypes.OptionalSize);
         var backend = settings.Read(
@@ -106,16 +115,19 @@ internal sealed record StorageOptions
                 ("aws", StorageBackend.Aws),
                 ("azure", StorageBackend.Azure),
                 ("gcp", StorageBackend.Gcp)));
+        var isSnapshot = isPersistent && backend == StorageBackend.Memory;
+        var blobsPath = folder.ReadBlobsPath(isUsed: backend == StorageBackend.Sqlite);
         return new StorageOptions
         {
-            Backend = backend,
+            Backend = isSnapshot ? StorageBackend.Sqlite : backend,
+            IsMemorySnapshot = isSnapshot,
             LocalRoot = folder.ReadObjectsPath(isUsed: backend == StorageBackend.Local),
             Disks = DiskOptions.ReadDisks(settings, backend),
             Pool = DiskOptions.ReadPool(settings, backend),
             MetadataSnapshotInterval = settings.Read("storage.metadata_snapshot_interval", TimeSpan.FromMinutes(5), SettingTypes.Duration),
             LocalPackThreshold = settings.Read(
                 "storage.local.pack_threshold", PackOptions.DefaultThreshold, SettingTypes.Size(0, PackOptions.MaximumThreshold)),
-            SqlitePath = folder.ReadBlobsPath(isUsed: backend == StorageBackend.Sqlite),
+            SqlitePath = isSnapshot ? snapshotPath : blobsPath,
             Aws = AwsStorageOptions.Read(settings, isUsed: backend == StorageBackend.Aws),
             Azure = AzureStorageOptions.Read(settings, isUsed: backend == StorageBackend.Azure),
             Gcp = GcpStorageOptions.Read(settings, isUsed: backend == StorageBackend.Gcp),

@@ -24,6 +24,15 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
     private readonly List<(IPEndPoint Requested, string Key, ListenerKind Kind)> _listeners = [];
     private readonly ImmutableArray<IPNetwork> _proxies = ForwardedHeadersResolver.ParseNetworks(options.Server.TrustedProxies);
 
+    /// <summary>Checks the listen addresses and the TLS files without listening.</summary>
+    /// <exception cref="ConfigurationException">A host name cannot be resolved, or the TLS files are unusable.</exception>
+    public static void Check(ServerOptions server)
+    {
+        _ = Resolve("server.host", server.Host);
+        _ = server.AdminPort is null ? null : Resolve("server.admin_host", server.AdminHost);
+        _ = server.IsTls ? TlsCertificates.Open(server) : null;
+    }
+
     public void Configure(KestrelServerOptions kestrel)
     {
         S3Kestrel.Configure(kestrel);

@@ -57,7 +57,11 @@ internal static class ObservabilityServiceCollectionExtensions
         }
 
         AddHealthChecks(services);
-        services.AddSingleton(provider => new HealthEndpoints(provider.GetRequiredService<HealthMonitor>(), isReady(provider), settings.HealthCheck));
+        services.AddSingleton<QueueSummary>();
+        services.AddSingleton(provider => new HealthEndpoints(provider.GetRequiredService<HealthMonitor>(), isReady(provider), settings.HealthCheck)
+        {
+            WriteSummaryAsync = provider.GetRequiredService<QueueSummary>().WriteAsync,
+        });
         services.AddSingleton(_ => OpenApiDocument.ForAllOperations());
         services.AddSingleton<ApiDocumentEndpoints>();
         services.AddSingleton(provider => new SystemEndpoints(

@@ -79,7 +79,7 @@ internal abstract class StorageFactory : IAsyncDisposable
     {
         var storage = options.Backend switch
         {
-            StorageBackend.Sqlite => await OpenSqliteAsync(options.SqlitePath, mayWrite, environment, cancellationToken),
+            StorageBackend.Sqlite => await OpenSqliteAsync(options, mayWrite, environment, cancellationToken),
             StorageBackend.Aws => await OpenAwsAsync(options.Aws, environment, cancellationToken),
             StorageBackend.Azure => await OpenAzureAsync(options.Azure, environment, cancellationToken),
             StorageBackend.Gcp => await OpenGcpAsync(options.Gcp, environment, cancellationToken),
@@ -89,8 +89,9 @@ internal abstract class StorageFactory : IAsyncDisposable
     }
 
     private static ValueTask<GatewayObjectStorage> OpenSqliteAsync(
-        string path, bool mayWrite, HostEnvironmentValues environment, CancellationToken cancellationToken)
-        => SqliteObjectStorage.OpenAsync(path, mayWrite, environment.Time, cancellationToken);
+        StorageOptions options, bool mayWrite, HostEnvironmentValues environment, CancellationToken cancellationToken)
+        => SqliteObjectStorage.OpenAsync(
+            options.SqlitePath, mayWrite, options.IsMemorySnapshot ? options.MemoryMaxSize : null, environment.Time, cancellationToken);
 
     private static async ValueTask<GatewayObjectStorage> OpenAwsAsync(
         AwsStorageOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)

@@ -44,9 +44,10 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
         var usedBackends = backends.Select(backend => backend == Placement.BackendName ? LocalObjectStorage.BackendName : backend);
         if (usedBackends.FirstOrDefault(backend => backend != configured) is { } other)
         {
+            var described = storage.IsMemorySnapshot ? "memory with persistence: snapshot" : configured;
             throw new StartException(
                 ExitCodes.StoreUnavailable,
-                $"The metadata references objects in the storage backend {other}, but storage.backend is {configured}. "
+                $"The metadata references objects in the storage backend {other}, but storage.backend is {described}. "
                 + "Change storage.backend back, or use another metadata path to create a new store.");
         }
 

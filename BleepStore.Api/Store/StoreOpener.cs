@@ -38,6 +38,7 @@ internal static class StoreOpener
     public static async Task<OpenedStore> OpenAsync(
         BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
+        StoreRequirements.Check(options);
         MinioDataDirectory.Reject(options);
         try
         {
@@ -125,7 +126,6 @@ internal static class StoreOpener
     [SuppressMessage("Reliability", "CA2000", Justification = "The returned store owns these resources; the catch block disposes them on failure.")]
     private static async Task<OpenedStore> OpenReadOnlyAsync(BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
-        RequireStandalone(options, "server.read_only");
         RequireExisting(options);
         var store = await OpenPartsForCheckAsync(options, mayRepair: false, environment, cancellationToken);
         try

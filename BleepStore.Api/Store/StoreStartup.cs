@@ -105,11 +105,6 @@ internal sealed partial class StoreStartup
             return;
         }
 
-        if (_options.Storage.Backend is StorageBackend.Memory or StorageBackend.Sqlite)
-        {
-            throw new StartException(ExitCodes.Usage, "In a cluster, storage.backend must be local, aws, azure or gcp.");
-        }
-
         // The cluster node gets its own loggers, because it starts before the server's loggers exist and stops after they are disposed.
         var hasBlobs = await new DiskLocations(_options).HasStoreAsync(cancellationToken);
         var loggers = _environment.CreateLoggers(_options);

@@ -10,11 +10,15 @@ internal sealed class TargetCounts
 {
     private long _delivered;
     private long _rejected;
+    private long _deadLettered;
     private long _latencyTicks;
 
     public long Delivered => Interlocked.Read(ref _delivered);
 
     public long Rejected => Interlocked.Read(ref _rejected);
+
+    /// <summary>The events whose delivery has ended, either with an acknowledgment or in the dead-letter queue.</summary>
+    public long Consumed => Delivered + Interlocked.Read(ref _deadLettered);
 
     /// <summary>The sum of the latencies of all delivered events. Each latency is the time from creation to acknowledgment.</summary>
     public TimeSpan Latency => new(Interlocked.Read(ref _latencyTicks));
@@ -29,6 +33,8 @@ internal sealed class TargetCounts
     }
 
     public void AddRejection() => Interlocked.Increment(ref _rejected);
+
+    public void AddDeadLetter() => Interlocked.Increment(ref _deadLettered);
 }
 
 /// <summary>Counts and logs event delivery results. Thread-safe.</summary>
@@ -38,6 +44,11 @@ internal sealed partial class DeliveryCounts(ILogger<DeliveryCounts> logger) : I
 
     /// <summary>Statistics for every target with at least one delivery attempt.</summary>
     public IEnumerable<KeyValuePair<string, TargetCounts>> Targets => _targets;
+
+    /// <summary>Called with the target and the latency of each delivered event.</summary>
+    public Action<string, TimeSpan>? OnDelivered { get; set; }
+
+    public long CountConsumed(string target) => _targets.GetValueOrDefault(target)?.Consumed ?? 0;
 
     public EventTargetStatus GetStatus(string target) => _targets.TryGetValue(target, out var counts)
         ? new(target, counts.Delivered, counts.Rejected, counts.PauseReason)
@@ -55,13 +66,20 @@ internal sealed partial class DeliveryCounts(ILogger<DeliveryCounts> logger) : I
         }
     }
 
-    public void Delivered(string target, TimeSpan sinceItHappened) => Of(target).Add(sinceItHappened);
+    public void Delivered(string target, TimeSpan sinceItHappened)
+    {
+        // The event may come from a server whose clock is ahead.
+        var latency = sinceItHappened < TimeSpan.Zero ? TimeSpan.Zero : sinceItHappened;
+        OnDelivered?.Invoke(target, latency);
+        Of(target).Add(latency);
+    }
 
     public void Refused(string target, string eventId, string reason, bool isLast)
     {
         Of(target).AddRejection();
         if (isLast)
         {
+            Of(target).AddDeadLetter();
             Log.DeadLettered(logger, eventId, target, reason);
         }
         else

@@ -29,6 +29,12 @@ internal sealed record DeliverySettings(ImmutableArray<(string Name, Func<IEvent
     /// </summary>
     public ImmutableDictionary<string, ImmutableArray<string>> TargetAccounts { get; init; } = ImmutableDictionary<string, ImmutableArray<string>>.Empty;
 
+    /// <summary>The retry settings of each target, by name. A target without an entry uses <see cref="Dispatch"/>.</summary>
+    public ImmutableDictionary<string, DispatchSettings> TargetRetries { get; init; } = ImmutableDictionary<string, DispatchSettings>.Empty;
+
+    /// <summary>The sink kind of <see cref="GlobalTarget"/>. Without a global target, the kinds of all targets, separated by commas.</summary>
+    public string Backend { get; init; } = "";
+
     public static readonly DeliverySettings None = new([], GlobalTarget: null, new DispatchSettings());
 }
 
@@ -53,6 +59,7 @@ internal sealed class EventDelivery : BackgroundService
     private readonly BacklogSampler _backlog;
     private readonly IEnumerable<HostedSink> _hostedSinks;
     private volatile EventDispatcher? _dispatcher;
+    private volatile IConnectedSink[] _sinks = [];
     private ImmutableArray<ServerRecord> _peers = [];
     private long _redrives;
 
@@ -98,6 +105,23 @@ internal sealed class EventDelivery : BackgroundService
             ? $"{full}: The backlog has reached queue.max_pending, so writes that produce events for this target are rejected."
             : null;
 
+    /// <summary>
+    /// Returns whether no target is paused and every broker is reachable. A server that does not deliver events has no connections, so it
+    /// relies on the state that the delivering server reports.
+    /// </summary>
+    public async Task<bool> IsConnectedAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return GetTargets().All(target => target.PauseReason is null)
+                && (await Task.WhenAll(_sinks.Select(sink => sink.IsConnectedAsync(cancellationToken))).WaitAsync(cancellationToken)).All(isUp => isUp);
+        }
+        catch (Exception e) when (e is EventSinkUnavailableException or OperationCanceledException or ObjectDisposedException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Signals that an event may have been added to the outbox.</summary>
     public void OnCommitted(EventIntent intent)
     {
@@ -140,12 +164,15 @@ internal sealed class EventDelivery : BackgroundService
 
     private async Task DeliverAsync(CancellationToken cancellationToken)
     {
-        var targets = _settings.Targets.Select(target
-            => new EventTarget(target.Name, _hostedSinks.FirstOrDefault(hosted => hosted.Target == target.Name)?.Create() ?? target.Create()));
-        await using var dispatcher = new EventDispatcher([.. targets], _context) { TryHandOff = _live.TryClaim };
-        _dispatcher = dispatcher;
+        ImmutableArray<EventTarget> targets = [.. _settings.Targets.Select(target
+            => new EventTarget(target.Name, _hostedSinks.FirstOrDefault(hosted => hosted.Target == target.Name)?.Create() ?? target.Create())
+            {
+                Retries = _settings.TargetRetries.GetValueOrDefault(target.Name),
+            })];
+        await using var dispatcher = new EventDispatcher(targets, _context) { TryHandOff = _live.TryClaim };
+        (_dispatcher, _sinks) = (dispatcher, [.. targets.Select(target => target.Sink).OfType<IConnectedSink>()]);
         await dispatcher.RunAsync(cancellationToken);
-        _dispatcher = null;
+        (_dispatcher, _sinks) = (null, []);
         _counts.ClearPauses();
     }
 

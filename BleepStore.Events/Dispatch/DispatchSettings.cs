@@ -36,6 +36,9 @@ public sealed record EventTarget(string Name, IEventSink Sink)
 {
     /// <summary>Returns whether new events are being produced for this target. If not, only its existing backlog is delivered.</summary>
     public Func<bool> IsTold { get; init; } = () => true;
+
+    /// <summary>The target's own retry settings, or null to use the dispatcher's.</summary>
+    internal DispatchSettings? Retries { get; init; }
 }
 
 /// <summary>Receives delivery notifications for logs and metrics. Implementations must be thread-safe and fast.</summary>

@@ -19,6 +19,7 @@ internal sealed class TargetDispatcher : IAsyncDisposable
     // Wait briefly to batch events. Processing each one separately would cost more than the write that produced it.
     private static readonly TimeSpan BatchDelay = TimeSpan.FromMilliseconds(25);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxFirstRetryDelay = TimeSpan.FromHours(1);
 
     private readonly EventTarget _target;
     private readonly IMetadataStore _metadata;
@@ -43,6 +44,7 @@ internal sealed class TargetDispatcher : IAsyncDisposable
         _target = target;
         _matchesTarget = matchesTarget;
         (_metadata, _formatter, _settings, _observer, _time) = dispatch;
+        _settings = target.Retries ?? _settings;
         _requestedPause = new RequestedPause(_time);
         _tracker = new DeliveryTracker(target.Name, dispatch);
     }
@@ -277,11 +279,13 @@ internal sealed class TargetDispatcher : IAsyncDisposable
         }
     }
 
-    // Exponential backoff with jitter, capped at 30 seconds.
+    // Exponential backoff with jitter, capped at 30 seconds unless the first delay is longer.
     private static TimeSpan DelayAfter(int attempt, TimeSpan first)
     {
+        var cap = Math.Clamp(first.TotalMilliseconds, MaxRetryDelay.TotalMilliseconds, MaxFirstRetryDelay.TotalMilliseconds);
+
         // A zero delay would never grow, and retries against an unavailable target would spin.
-        var longest = Math.Min(Math.Max(1, first.TotalMilliseconds) * Math.Pow(2, Math.Min(attempt - 1, 20)), MaxRetryDelay.TotalMilliseconds);
+        var longest = Math.Min(Math.Max(1, first.TotalMilliseconds) * Math.Pow(2, Math.Min(attempt - 1, 20)), cap);
         return TimeSpan.FromMilliseconds(longest * (0.75 + (0.25 * (System.Security.Cryptography.RandomNumberGenerator.GetInt32(1000) / 1000.0))));
     }
 }

@@ -10,9 +10,12 @@ internal static class KafkaKind
     public static readonly SinkKind Kind = new(
         "kafka",
         [
-            SinkValues.Text("brokers", "127.0.0.1:9092"),
+            SinkValues.Text("brokers", "127.0.0.1:9092") with { Format = SinkSettingFormat.List },
             SinkValues.Topic("topic", "bleepstore-events"),
             SinkValues.Topic("topic_prefix", null),
+            new("acks", "all", "all, 1 or 0", text => text is "all" or "-1" or "1" or "0"),
+            SinkValues.Number("partitions", null, 1, 100_000),
+            SinkValues.Number("replication_factor", null, 1, short.MaxValue),
             SinkValues.Flag("tls"),
             SinkValues.Text("username"),
             SinkValues.Text("password") with { IsSecret = true },
@@ -24,7 +27,30 @@ internal static class KafkaKind
     {
         Validate = settings => RuntimeFeature.IsDynamicCodeSupported ? KafkaProperties.Validate(settings) : null,
         Missing = RuntimeFeature.IsDynamicCodeSupported ? null : NativeUnsupportedMessage,
+        FindWarnings = FindWarnings,
     };
+
+    /// <summary>Returns whether an event counts as delivered only when all in-sync replicas have it.</summary>
+    public static bool WaitsForAllReplicas(SinkSettings settings) => settings["acks"] is null or "all" or "-1";
+
+    private static IEnumerable<SinkSettingWarning> FindWarnings(SinkSettings settings)
+    {
+        if (!WaitsForAllReplicas(settings))
+        {
+            yield return new("acks", $"is {settings["acks"]}, so a broker failure can lose events. Set it to all to wait for all in-sync replicas.");
+        }
+
+        if (settings["topic_prefix"] is not null)
+        {
+            yield return new("topic", "has no effect, because topic_prefix is set.");
+        }
+
+        if (settings["username"] is null)
+        {
+            yield return new("password", "has no effect, because username is not set.");
+            yield return new("sasl_mechanism", "has no effect, because username is not set.");
+        }
+    }
 
     // The Kafka client uses reflection and needs a separate native library. This feature check lets Native AOT trim the client from the
     // build.

@@ -1,4 +1,5 @@
 using Confluent.Kafka;
+using Confluent.Kafka.Admin;
 
 namespace BleepStore.Events.Kafka;
 
@@ -9,6 +10,8 @@ internal sealed class KafkaProducer : IAsyncDisposable
     private readonly TimeSpan _timeout;
     private readonly SinkTls _tls;
     private readonly string? _tlsFingerprint;
+    private readonly OncePerKey _createdTopics = new();
+    private readonly Lazy<IAdminClient> _admin;
 
     public KafkaProducer(ProducerConfig config, SinkTls tls)
     {
@@ -18,6 +21,7 @@ internal sealed class KafkaProducer : IAsyncDisposable
             .SetLogHandler((_, _) => { })
             .SetErrorHandler((_, error) => LastError = error.Code == ErrorCode.Local_AllBrokersDown ? LastError ?? error : error)
             .Build();
+        _admin = new(() => new DependentAdminClientBuilder(_producer.Handle).Build());
     }
 
     /// <summary>The most recent error reported by the client.</summary>
@@ -28,10 +32,46 @@ internal sealed class KafkaProducer : IAsyncDisposable
     public Task<DeliveryResult<string, byte[]>> ProduceAsync(string topic, Message<string, byte[]> message, CancellationToken cancellationToken)
         => _producer.ProduceAsync(topic, message, cancellationToken).WaitAsync(_timeout, cancellationToken);
 
+    /// <summary>Creates a topic unless it exists. Contacts the broker only once for each topic.</summary>
+    public Task EnsureTopicAsync(TopicSpecification topic, CancellationToken cancellationToken)
+        => _createdTopics.RunAsync(topic.Name, () => CreateTopicAsync(topic)).WaitAsync(cancellationToken);
+
+    /// <summary>Makes <see cref="EnsureTopicAsync"/> contact the broker again, in case the topic was deleted.</summary>
+    public void ForgetTopic(string name) => _createdTopics.Reset(name);
+
+    /// <summary>Completes when a broker has responded.</summary>
+    public Task PingAsync(CancellationToken cancellationToken)
+        => _admin.Value.DescribeClusterAsync(new DescribeClusterOptions { RequestTimeout = SinkConventions.RequestTimeout }).WaitAsync(cancellationToken);
+
     // Flush first, because pending deliveries would never complete after disposal.
     public async ValueTask DisposeAsync() => await Task.Run(() =>
     {
         _producer.Flush(SinkConventions.RequestTimeout);
+        if (_admin.IsValueCreated)
+        {
+            _admin.Value.Dispose();
+        }
+
         _producer.Dispose();
     });
+
+    private async Task CreateTopicAsync(TopicSpecification topic)
+    {
+        try
+        {
+            var options = new CreateTopicsOptions { RequestTimeout = SinkConventions.RequestTimeout, OperationTimeout = SinkConventions.RequestTimeout };
+            await _admin.Value.CreateTopicsAsync([topic], options).WaitAsync(_timeout);
+        }
+        catch (KafkaException e)
+        {
+            var error = (e as CreateTopicsException)?.Results[0].Error ?? e.Error;
+
+            // A user that may not create topics can still publish to an existing one. If the topic is missing, publishing reports that.
+            if (error.Code is not (ErrorCode.TopicAlreadyExists or ErrorCode.TopicAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed
+                or ErrorCode.Local_UnsupportedFeature))
+            {
+                throw new KafkaException(new Error(error.Code, $"failed to create the topic {topic.Name}: {error.Reason}"), e);
+            }
+        }
+    }
 }

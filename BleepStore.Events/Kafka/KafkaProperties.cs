@@ -21,8 +21,10 @@ internal static class KafkaProperties
         {
             BootstrapServers = settings.Get("brokers"),
             ClientId = "bleepstore",
-            Acks = Acks.All,
-            EnableIdempotence = true,
+            Acks = settings["acks"] switch { "0" => Acks.None, "1" => Acks.Leader, _ => Acks.All },
+
+            // Kafka supports idempotence only with acks=all.
+            EnableIdempotence = KafkaKind.WaitsForAllReplicas(settings),
             CompressionType = CompressionType.Lz4,
             MessageMaxBytes = MaxMessageBytes,
             MessageTimeoutMs = timeoutMs,
@@ -73,7 +75,8 @@ internal static class KafkaProperties
     private static string? FindConflict(string name, string value, SinkSettings settings) => name switch
     {
         "bootstrap.servers" => "use the brokers setting",
-        "acks" when value is not ("all" or "-1") => "an event counts as delivered only when all in-sync replicas have it",
+        "acks" when value is not ("all" or "-1") || !KafkaKind.WaitsForAllReplicas(settings)
+            => "use the acks setting to choose how many in-sync replicas must have an event",
         "message.timeout.ms" when !int.TryParse(value, out var timeoutMs) || timeoutMs <= 0 => "it must be a positive number, so that an outage is detected",
         "security.protocol" when !Enum.TryParse<SecurityProtocol>(value.Replace("_", "", StringComparison.Ordinal), ignoreCase: true, out _)
             => "it must be plaintext, ssl, sasl_plaintext or sasl_ssl",

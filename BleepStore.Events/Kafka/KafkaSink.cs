@@ -1,18 +1,23 @@
 using System.Text;
 using Confluent.Kafka;
+using Confluent.Kafka.Admin;
 
 namespace BleepStore.Events.Kafka;
 
 /// <summary>
-/// Publishes events to Kafka and waits for all in-sync replicas to acknowledge them. The Kafka message key is the event's subject: its
-/// bucket and object key.
+/// Publishes events to Kafka and waits for the acknowledgment that the <c>acks</c> setting selects. The Kafka message key is the event's
+/// subject: its bucket and object key.
 /// </summary>
-internal sealed class KafkaSink : IEventSink
+internal sealed class KafkaSink : IConnectedSink
 {
+    private const int BrokerDefault = -1;
+
     private readonly BrokerConnection<KafkaProducer> _connection;
     private readonly string _broker;
     private readonly string _topic;
     private readonly string? _topicPrefix;
+    private readonly int _partitions;
+    private readonly short _replicationFactor;
 
     static KafkaSink() => NativeLibraries.Register();
 
@@ -21,6 +26,8 @@ internal sealed class KafkaSink : IEventSink
         _broker = "Kafka at " + settings.Get("brokers");
         _topic = settings.Get("topic");
         _topicPrefix = settings["topic_prefix"];
+        _partitions = (int)(settings.GetNumber("partitions") ?? BrokerDefault);
+        _replicationFactor = (short)(settings.GetNumber("replication_factor") ?? BrokerDefault);
         var config = KafkaProperties.Build(settings);
         _connection = new BrokerConnection<KafkaProducer>(
             _ => Task.FromResult(new KafkaProducer(config, new SinkTls(settings))),
@@ -36,16 +43,23 @@ internal sealed class KafkaSink : IEventSink
         try
         {
             producer = await _connection.GetAsync(cancellationToken);
+            if (_partitions != BrokerDefault || _replicationFactor != BrokerDefault)
+            {
+                await producer.EnsureTopicAsync(
+                    new TopicSpecification { Name = topic, NumPartitions = _partitions, ReplicationFactor = _replicationFactor }, cancellationToken);
+            }
+
             await producer.ProduceAsync(topic, ToMessage(message), cancellationToken);
         }
         catch (ProduceException<string, byte[]> e) when (IsMessageSpecific(e.Error.Code))
         {
+            producer?.ForgetTopic(topic);
             throw SinkConventions.Rejected(_broker, e.Error.Reason, e);
         }
         catch (Exception e) when (e is KafkaException or TimeoutException or ObjectDisposedException)
         {
             var error = (e as KafkaException)?.Error;
-            var isTimeout = error is { Code: ErrorCode.Local_MsgTimedOut };
+            var isTimeout = error is { Code: ErrorCode.Local_MsgTimedOut or ErrorCode.Local_TimedOut };
             if (producer is not null && (!isTimeout || producer.HasOutdatedCertificates()))
             {
                 // After an error, the idempotent producer's sequence number may be permanently wrong:
@@ -55,6 +69,19 @@ internal sealed class KafkaSink : IEventSink
 
             var cause = error is null || isTimeout ? producer?.LastError?.Reason ?? SinkConventions.CauseOf(e) : error.Reason;
             throw SinkConventions.Unavailable(_broker, cause, e);
+        }
+    }
+
+    public async Task<bool> IsConnectedAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await (await _connection.GetAsync(cancellationToken)).PingAsync(cancellationToken);
+            return true;
+        }
+        catch (KafkaException)
+        {
+            return false;
         }
     }
 

@@ -5,7 +5,7 @@ using NATS.Client.JetStream;
 namespace BleepStore.Events.Nats;
 
 /// <summary>Publishes events to JetStream, which deduplicates them by id within the stream's duplicate window.</summary>
-internal sealed class NatsSink : IEventSink
+internal sealed class NatsSink : IConnectedSink
 {
     private const int MessageTooLarge = 10054;
 
@@ -77,6 +77,8 @@ internal sealed class NatsSink : IEventSink
             throw Unavailable(e, session);
         }
     }
+
+    public async Task<bool> IsConnectedAsync(CancellationToken cancellationToken) => (await _connection.GetAsync(cancellationToken)).IsOpen;
 
     public ValueTask DisposeAsync() => _connection.DisposeAsync();
 

@@ -7,10 +7,13 @@ namespace BleepStore.Events.RabbitMq;
 internal sealed class RabbitMqChannel : IAsyncDisposable
 {
     private readonly IConnection _connection;
+    private readonly RabbitMqTopology _topology;
+    private readonly OncePerKey _boundRoutes = new();
 
-    private RabbitMqChannel(IConnection connection, IChannel channel)
+    private RabbitMqChannel(IConnection connection, IChannel channel, RabbitMqTopology topology)
     {
         _connection = connection;
+        _topology = topology;
         Channel = channel;
         connection.ConnectionBlockedAsync += (_, blocked) =>
         {
@@ -34,16 +37,16 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
     /// Connects, creates the exchange and queue if they do not exist, and binds the queue to the exchange. An existing exchange or queue
     /// keeps its settings.
     /// </summary>
-    /// <param name="queue">A queue that gets all events, or null.</param>
-    public static async Task<RabbitMqChannel> OpenAsync(RabbitMqHosts hosts, string exchange, string? queue, CancellationToken cancellationToken)
+    public static async Task<RabbitMqChannel> OpenAsync(RabbitMqHosts hosts, RabbitMqTopology topology, CancellationToken cancellationToken)
     {
+        var (exchange, type, queue, isDurable) = topology;
         var connection = await hosts.ConnectAsync(cancellationToken);
         try
         {
             await DeclareAsync(
                 connection,
                 channel => channel.ExchangeDeclarePassiveAsync(exchange, cancellationToken),
-                channel => channel.ExchangeDeclareAsync(exchange, ExchangeType.Topic, durable: true, cancellationToken: cancellationToken),
+                channel => channel.ExchangeDeclareAsync(exchange, type, isDurable, cancellationToken: cancellationToken),
                 cancellationToken);
             if (queue is not null)
             {
@@ -51,16 +54,16 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
                 {
                     // Use the broker's default queue type instead of requesting a quorum queue. A quorum queue can lose confirmed messages
                     // if the broker is killed within seconds of creating the queue.
-                    await channel.QueueDeclareAsync(queue, durable: true, exclusive: false, autoDelete: false, cancellationToken: cancellationToken);
+                    await channel.QueueDeclareAsync(queue, isDurable, exclusive: false, autoDelete: false, cancellationToken: cancellationToken);
                     await channel.QueueBindAsync(queue, exchange, "#", cancellationToken: cancellationToken);
                 }
 
                 await DeclareAsync(
-                    connection, channel => BindExistingQueueAsync(channel, exchange, queue, cancellationToken), CreateQueueAsync, cancellationToken);
+                    connection, channel => BindExistingQueueAsync(channel, exchange, queue, "#", cancellationToken), CreateQueueAsync, cancellationToken);
             }
 
             var confirming = new CreateChannelOptions(publisherConfirmationsEnabled: true, publisherConfirmationTrackingEnabled: true);
-            return new RabbitMqChannel(connection, await connection.CreateChannelAsync(confirming, cancellationToken));
+            return new RabbitMqChannel(connection, await connection.CreateChannelAsync(confirming, cancellationToken), topology);
         }
         catch
         {
@@ -69,18 +72,28 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
         }
     }
 
+    /// <summary>Binds the queue to a routing key if the exchange is direct, because a direct exchange has no wildcard that matches every event.</summary>
+    public Task BindAsync(string route, CancellationToken cancellationToken) => _topology is { Type: ExchangeType.Direct, Queue: { } queue }
+        ? _boundRoutes.RunAsync(route, async () =>
+        {
+            // A failed binding closes its channel, so it must not use the channel that publishes.
+            await using var channel = await _connection.CreateChannelAsync();
+            await BindExistingQueueAsync(channel, _topology.Exchange, queue, route, CancellationToken.None);
+        }).WaitAsync(cancellationToken)
+        : Task.CompletedTask;
+
     public async ValueTask DisposeAsync()
     {
         await Channel.DisposeAsync();
         await _connection.DisposeAsync();
     }
 
-    private static async Task BindExistingQueueAsync(IChannel channel, string exchange, string queue, CancellationToken cancellationToken)
+    private static async Task BindExistingQueueAsync(IChannel channel, string exchange, string queue, string route, CancellationToken cancellationToken)
     {
         try
         {
             await channel.QueueDeclarePassiveAsync(queue, cancellationToken);
-            await channel.QueueBindAsync(queue, exchange, "#", cancellationToken: cancellationToken);
+            await channel.QueueBindAsync(queue, exchange, route, cancellationToken: cancellationToken);
         }
         catch (OperationInterruptedException e) when (e.ShutdownReason?.ReplyCode == Constants.AccessRefused)
         {

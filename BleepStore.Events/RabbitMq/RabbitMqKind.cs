@@ -3,9 +3,6 @@ namespace BleepStore.Events.RabbitMq;
 /// <summary>Defines the sink settings for RabbitMQ and other AMQP 0-9-1 brokers.</summary>
 internal static class RabbitMqKind
 {
-    /// <summary>The value of the <c>queue</c> setting that tells the sink not to create a queue.</summary>
-    public const string NoQueue = "none";
-
     public static readonly SinkKind Kind = new(
         "rabbitmq",
         [
@@ -18,13 +15,30 @@ internal static class RabbitMqKind
                 IsSecret = true,
             },
             SinkValues.Text("exchange", "bleepstore"),
+            new("exchange_type", "topic", "topic, direct or fanout", text => text is "topic" or "direct" or "fanout"),
             SinkValues.Text("queue", "bleepstore-events"),
+            SinkValues.Topic("queue_prefix", null),
+            SinkValues.Flag("durable", "true"),
             .. SinkValues.Tls(),
         ],
         settings => new RabbitMqSink(settings))
     {
         Validate = settings => new SinkTls(settings).Validate(new Uri(RabbitMqHosts.Split(settings.Get("url"))[0]).Scheme == "amqps", "an amqps:// URL"),
+        FindWarnings = FindWarnings,
     };
+
+    private static IEnumerable<SinkSettingWarning> FindWarnings(SinkSettings settings)
+    {
+        if (settings["queue_prefix"] is not null)
+        {
+            yield return new("queue", "has no effect, because queue_prefix is set.");
+        }
+
+        if (!settings.IsEnabled("durable"))
+        {
+            yield return new("durable", "is false, so unconsumed events are lost when the broker restarts.");
+        }
+    }
 
     // Require the same scheme in all URLs. Otherwise, a failover from an amqps:// host to an amqp:// host would silently turn off
     // encryption.

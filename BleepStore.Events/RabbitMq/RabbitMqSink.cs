@@ -6,7 +6,7 @@ using RabbitMQ.Client.Exceptions;
 namespace BleepStore.Events.RabbitMq;
 
 /// <summary>Publishes persistent messages to a RabbitMQ exchange and waits for publisher confirms.</summary>
-internal sealed partial class RabbitMqSink : IEventSink
+internal sealed partial class RabbitMqSink : IConnectedSink
 {
     private readonly BrokerConnection<RabbitMqChannel> _connection;
     private readonly string _exchange;
@@ -17,10 +17,10 @@ internal sealed partial class RabbitMqSink : IEventSink
         _exchange = settings.Get("exchange");
         var urls = RabbitMqHosts.Split(settings.Get("url"));
         _broker = "RabbitMQ at " + SinkConventions.WithoutSecrets(urls);
-        var queue = settings.Get("queue");
+        var topology = RabbitMqTopology.Of(settings);
         var hosts = new RabbitMqHosts(urls, new SinkTls(settings));
         _connection = new BrokerConnection<RabbitMqChannel>(
-            token => RabbitMqChannel.OpenAsync(hosts, _exchange, queue == RabbitMqKind.NoQueue ? null : queue, token),
+            token => RabbitMqChannel.OpenAsync(hosts, topology, token),
             connection => connection.Channel.IsOpen,
             e => Unavailable(e, connection: null));
     }
@@ -34,6 +34,7 @@ internal sealed partial class RabbitMqSink : IEventSink
         try
         {
             connection = await _connection.GetAsync(timeout.Token);
+            await connection.BindAsync(SinkConventions.RouteOf(message), timeout.Token);
             await connection.Channel.BasicPublishAsync(
                 _exchange, SinkConventions.RouteOf(message), mandatory: true, PropertiesOf(message), message.Body, timeout.Token);
         }
@@ -47,16 +48,19 @@ internal sealed partial class RabbitMqSink : IEventSink
         }
         catch (Exception e) when (IsBrokerFailure(e) && !cancellationToken.IsCancellationRequested)
         {
-            if (connection is not null && e is OperationCanceledException)
+            if (connection is not null
+                && e is OperationCanceledException or OperationInterruptedException { ShutdownReason.ReplyCode: Constants.NotFound })
             {
-                // The publish timed out. Reconnect, because a channel can hang indefinitely after publishing to a replicated queue that has
-                // no leader.
+                // A channel can hang indefinitely after publishing to a replicated queue that has no leader, so reconnect after a timeout.
+                // Reconnecting also declares a deleted queue again.
                 _connection.Discard(connection);
             }
 
             throw Unavailable(e, connection);
         }
     }
+
+    public async Task<bool> IsConnectedAsync(CancellationToken cancellationToken) => (await _connection.GetAsync(cancellationToken)).Channel.IsOpen;
 
     public ValueTask DisposeAsync() => _connection.DisposeAsync();
 

@@ -7,7 +7,7 @@ namespace BleepStore.Events.Redis;
 /// Appends events to a Redis stream. After a disconnect, the Redis client reconnects automatically, but commands that were in flight fail
 /// and are not resent.
 /// </summary>
-internal sealed class RedisSink : IEventSink
+internal sealed class RedisSink : IConnectedSink
 {
     private const int MaxAttemptsWithoutCause = 10;
 
@@ -43,6 +43,8 @@ internal sealed class RedisSink : IEventSink
             _ => true,
             Unavailable);
     }
+
+    public async Task<bool> IsConnectedAsync(CancellationToken cancellationToken) => (await _connection.GetAsync(cancellationToken)).Redis.IsConnected;
 
     public async Task PublishAsync(EventMessage message, CancellationToken cancellationToken)
     {

@@ -12,7 +12,7 @@ namespace BleepStore.Storage.Gateways;
 /// </summary>
 public sealed class GatewayObjectStorage : IObjectStorage
 {
-    private const string IdentityName = "store.json";
+    internal const string IdentityName = "store.json";
     private const int IdentityMaximumBytes = 4096;
 
     // The S3 limit for a single copy request. Other providers allow at least this much.

@@ -45,17 +45,20 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     private readonly SemaphoreSlim _writeLock = new(1);
     private readonly Dictionary<long, int> _reads = [];
     private readonly HashSet<long> _deleted;
+    private readonly long? _maxSizeBytes;
     private long _content;
+    private long _usedBytes;
 
     /// <summary>Opens the database, creating it if needed.</summary>
     /// <param name="path">The database file. The lock file and WAL are created in the same directory.</param>
     /// <param name="mayRemove">
     /// False to keep the unreferenced data that an earlier process left behind, such as incomplete uploads, for inspection.
     /// </param>
+    /// <param name="maxSizeBytes">The limit on the total size of all blobs, or null for no limit.</param>
     /// <exception cref="StoreLockedException">Another process has locked the database.</exception>
-    public SqliteBlobProvider(string path, bool mayRemove)
+    public SqliteBlobProvider(string path, bool mayRemove, long? maxSizeBytes = null)
     {
-        _path = Path.GetFullPath(path);
+        (_path, _maxSizeBytes) = (Path.GetFullPath(path), maxSizeBytes);
         var directory = Path.GetDirectoryName(_path)!;
         _fileSystem.CreateDirectory(directory);
         _lock = _fileSystem.Lock(_path + ".lock");
@@ -68,6 +71,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
             using var names = _fileSystem.OpenDirectory(directory);
             names.Sync();
             _content = _writer.Cached(MaxContentNumberSql).First(row => row.Int64(0));
+            _usedBytes = maxSizeBytes is null ? 0 : _writer.Cached("SELECT coalesce(sum(length), 0) FROM objects").First(row => row.Int64(0));
             _deleted = mayRemove ? [.. _writer.Cached("SELECT content FROM dead").All(int.MaxValue, row => row.Int64(0))] : [];
         }
         catch
@@ -95,6 +99,12 @@ internal sealed class SqliteBlobProvider : IBlobProvider
                 if (!target.MustBeNew)
                 {
                     Remove(target.Name);
+                }
+
+                // The control files are exempt, so that a full store still starts.
+                if (target.Name is not (GatewayObjectStorage.IdentityName or IOwnerFile.Name))
+                {
+                    RequireSpace(content.Length);
                 }
 
                 var number = ++_content;
@@ -137,6 +147,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
             () =>
             {
                 var (number, length) = Find(_writer, source.Name);
+                RequireSpace(length);
                 Publish(target.Name, number, length);
             },
             cancellationToken);
@@ -220,14 +231,28 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     private async Task WriteAsync(Action work, CancellationToken cancellationToken)
     {
         await _writeLock.WaitAsync(cancellationToken);
+        var usedBefore = _usedBytes;
         try
         {
             // The commit blocks on disk I/O.
             await Task.Run(() => _writer.RunInTransaction(work), CancellationToken.None);
         }
+        catch
+        {
+            _usedBytes = usedBefore;
+            throw;
+        }
         finally
         {
             _writeLock.Release();
+        }
+    }
+
+    private void RequireSpace(long length)
+    {
+        if (_usedBytes + length > _maxSizeBytes)
+        {
+            throw new ProviderRequestException(FaultKind.Full, $"storing {length} more bytes would exceed the limit of {_maxSizeBytes} bytes");
         }
     }
 
@@ -238,6 +263,8 @@ internal sealed class SqliteBlobProvider : IBlobProvider
         {
             throw new ProviderRequestException(FaultKind.Exists, $"{name} already exists");
         }
+
+        _usedBytes += length;
     }
 
     private void AddFrames(long number, long first, Part content)
@@ -250,7 +277,10 @@ internal sealed class SqliteBlobProvider : IBlobProvider
 
     private void Remove(string name)
     {
-        if (_writer.Cached("DELETE FROM objects WHERE name = ? RETURNING content").Bind(name).First<long?>(row => row.Int64(0)) is { } number
+        var removed = _writer.Cached("DELETE FROM objects WHERE name = ? RETURNING content, length").Bind(name)
+            .First<(long Number, long Length)?>(row => (row.Int64(0), row.Int64(1)));
+        _usedBytes -= removed?.Length ?? 0;
+        if (removed?.Number is { } number
             && _writer.Cached("SELECT count(*) FROM objects WHERE content = ?").Bind(number).First(row => row.Int64(0)) == 0)
         {
             MarkUnreferenced(number);
@@ -338,7 +368,13 @@ internal sealed class SqliteBlobProvider : IBlobProvider
         public async Task AddAsync(int part, Part content, bool isLast, CancellationToken cancellationToken)
         {
             _framesPerPart = part == 1 ? content.Frames.Count() : _framesPerPart;
-            await provider.WriteAsync(() => provider.AddFrames(number, (part - 1) * _framesPerPart, content), cancellationToken);
+            await provider.WriteAsync(
+                () =>
+                {
+                    provider.RequireSpace(_length);
+                    provider.AddFrames(number, (part - 1) * _framesPerPart, content);
+                },
+                cancellationToken);
             _length += part > _parts ? content.Length : 0;
             _parts = part;
         }
@@ -354,6 +390,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
                         throw new ProviderRequestException(FaultKind.NotFound, $"the upload of {name} is no longer active");
                     }
 
+                    provider.RequireSpace(_length);
                     provider.Publish(name, number, _length);
                 },
                 cancellationToken);

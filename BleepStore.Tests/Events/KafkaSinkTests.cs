@@ -61,6 +61,24 @@ public sealed class KafkaSinkTests(SharedBrokers brokers) : EventSinkContract(br
         (await broker.ReadAsync("zstd", Cancelled)).ShouldHaveSingleItem().Data.Length.ShouldBe(1000);
     }
 
+    // The mock cluster does not implement CreateTopics, so this also covers a broker that does not allow the sink to create topics.
+    [Theory]
+    [InlineData("all", Acks.All)]
+    [InlineData("1", Acks.Leader)]
+    [InlineData("0", Acks.None)]
+    public async Task Events_arrive_with_every_level_of_acknowledgment(string acks, Acks expected)
+    {
+        var broker = await GetBrokerAsync();
+        var settings = new Dictionary<string, string>(broker.SettingsFor("acks-" + acks)) { ["acks"] = acks, ["partitions"] = "2", ["replication_factor"] = "1" };
+        KafkaProperties.Build(new SinkSettings(settings)).Acks.ShouldBe(expected);
+        await using var sink = Sinks.Create(Kind, settings);
+
+        await PublishUntilConfirmedAsync(sink, Sinks.Message("evt_1", "photos/a", "{}"));
+
+        await TestTimeout.UntilAsync(async () => (await broker.ReadAsync("acks-" + acks, Cancelled)).Count > 0);
+        (await ((IConnectedSink)sink).IsConnectedAsync(Cancelled)).ShouldBeTrue();
+    }
+
     // The mock cluster has no SASL, so this test ends at the identity provider.
     [Fact]
     public async Task OAuth_properties_make_the_client_request_a_token()

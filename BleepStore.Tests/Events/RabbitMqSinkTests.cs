@@ -67,6 +67,33 @@ public sealed class RabbitMqSinkTests(SharedBrokers brokers) : EventSinkContract
         error.ShouldBeOfType<EventRefusedException>(error?.ToString()).Message.ShouldContain("no queue is bound");
     }
 
+    [Theory]
+    [InlineData("topic", true)]
+    [InlineData("direct", true)]
+    [InlineData("fanout", false)]
+    public async Task The_prefixed_queue_gets_every_event_from_each_type_of_exchange(string type, bool isDurable)
+    {
+        var broker = (RabbitMqBroker)await GetBrokerAsync();
+        await using var sink = Sinks.Create(Kind, new Dictionary<string, string>(broker.SettingsFor(type))
+        {
+            ["exchange_type"] = type,
+            ["queue_prefix"] = type,
+            ["durable"] = isDurable.ToString(),
+        });
+
+        await PublishUntilConfirmedAsync(sink, Sinks.Message("evt_1", "photos/a", "{}"));
+        await PublishUntilConfirmedAsync(sink, Sinks.Message("evt_2", "photos/a", "{}", "ObjectRemoved:Delete"));
+
+        (await broker.ReadAsync(type + "-events", Cancelled)).Select(received => received.Id).Distinct().ShouldBe(["evt_1", "evt_2"]);
+        (await ((IConnectedSink)sink).IsConnectedAsync(Cancelled)).ShouldBeTrue();
+
+        // The broker rejects a declaration that differs from the existing exchange or queue.
+        await using var connection = await new ConnectionFactory { Uri = new Uri(broker.Url) }.CreateConnectionAsync(Cancelled);
+        await using var channel = await connection.CreateChannelAsync(cancellationToken: Cancelled);
+        await channel.ExchangeDeclareAsync(type, type, isDurable, cancellationToken: Cancelled);
+        await channel.QueueDeclareAsync(type + "-events", isDurable, exclusive: false, autoDelete: false, cancellationToken: Cancelled);
+    }
+
     private async Task<RabbitMqBroker> DeclareQueueAsync(string name)
     {
         var broker = (RabbitMqBroker)await GetBrokerAsync();

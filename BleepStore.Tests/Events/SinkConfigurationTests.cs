@@ -27,6 +27,12 @@ public sealed class SinkConfigurationTests
     [InlineData("type: kafka, properties: {topic.request.required.acks: 0}", "in-sync replicas")]
     [InlineData("type: kafka, properties: {delivery.timeout.ms: 0}", "positive number")]
     [InlineData("type: kafka, tls: true, properties: {security.protocol: sasl_plaintext}", "contradicts")]
+    [InlineData("type: kafka, acks: 2", "all, 1 or 0")]
+    [InlineData("type: kafka, acks: 1, properties: {acks: all}", "use the acks setting")]
+    [InlineData("type: kafka, brokers: [{host: a}]", "brokers")]
+    [InlineData("type: kafka, partitions: 0", "a number from 1")]
+    [InlineData("type: rabbitmq, exchange_type: headers", "topic, direct or fanout")]
+    [InlineData("type: redis, retry_delay_ms: 1s", "a number from 0")]
     [InlineData("type: kafka, properties: hush", "is a section")]
     public void Unusable_settings_are_rejected_without_revealing_secrets(string target, string expected)
     {

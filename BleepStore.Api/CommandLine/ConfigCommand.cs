@@ -1,0 +1,79 @@
+using System.Collections.Immutable;
+using System.CommandLine;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using BleepStore.Api.Admin;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Hosting;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
+
+namespace BleepStore.Api.CommandLine;
+
+/// <summary>The <c>config check</c> command, which validates a server's configuration without opening the store.</summary>
+internal sealed class ConfigCommand(CommandBuilder cli)
+{
+    private readonly ServeOptions _serve = new();
+    private readonly Option<bool> _json = new("--json") { Description = "Print the result as JSON" };
+
+    public Command Create()
+    {
+        var check = cli.Create(
+            "check",
+            "Validate the configuration and print the effective settings, without secrets. Does not open the store. Exits 2 if the configuration is invalid.",
+            [.. _serve.All.Where(option => option.Name != "--ready-file"), _json],
+            (parsed, _) => PrintAsync(Check(_serve.Read(parsed, cli.Environment)), parsed.GetValue(_json)));
+        _serve.AddDirectoryArgument(check);
+        return new Command("config", "Inspect the configuration.") { check };
+    }
+
+    private static CheckResult Check(ServeArguments arguments)
+    {
+        try
+        {
+            var options = ConfigurationLoader.Load(arguments.File, arguments.Environment, arguments.Flags);
+            StoreRequirements.Check(options);
+            Listeners.Check(options.Server);
+            return new CheckResult(
+                Valid: true,
+                Errors: [],
+                [.. options.Warnings, .. ServeCommand.FindWarnings(options, arguments.Environment)],
+                SettingsView.Of(options).Settings);
+        }
+        catch (Exception e) when (e is ConfigurationException or StartException)
+        {
+            return new CheckResult(Valid: false, e is ConfigurationException invalid ? [.. invalid.Lines] : [e.Message], Warnings: [], Settings: []);
+        }
+    }
+
+    // A value such as a policy may contain line breaks.
+    private static string ToSingleLine(string text)
+        => text.Any(char.IsControl) ? $"\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"" : text;
+
+    private async Task<int> PrintAsync(CheckResult result, bool isJson)
+    {
+        if (isJson)
+        {
+            await cli.Output.WriteLineAsync(JsonSerializer.Serialize(result, CommandJson.Output.GetTypeInfo(typeof(CheckResult))));
+        }
+        else
+        {
+            foreach (var (key, setting) in result.Settings.OrderBy(setting => setting.Key, StringComparer.Ordinal))
+            {
+                await cli.Output.WriteLineAsync($"{ToSingleLine(key)} = {ToSingleLine(setting.Value)} ({setting.Source})");
+            }
+
+            foreach (var line in result.Errors.Concat(result.Warnings.Select(warning => "warning: " + warning)))
+            {
+                await cli.Errors.WriteLineAsync("bleepstore: " + line);
+            }
+
+            await cli.PrintAsync(result.Valid ? "The configuration is valid." : "");
+        }
+
+        return result.Valid ? ExitCodes.Success : ExitCodes.Usage;
+    }
+
+    internal sealed record CheckResult(
+        bool Valid, ImmutableArray<string> Errors, ImmutableArray<string> Warnings, Dictionary<string, SettingView> Settings);
+}

@@ -1,0 +1,42 @@
+using System.Runtime.CompilerServices;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
+using BleepStore.Metadata.Postgres;
+
+namespace BleepStore.Api.Store;
+
+/// <summary>Rejects settings with which a server cannot open its store. Reads no files and makes no connections.</summary>
+internal static class StoreRequirements
+{
+    /// <exception cref="StartException">The settings are unusable.</exception>
+    public static void Check(BleepStoreOptions options)
+    {
+        var problem = options switch
+        {
+            { Cluster: not null, Server.IsReadOnly: true } => "server.read_only is not supported on a cluster node.",
+            { Cluster: not null, Storage.Backend: StorageBackend.Memory or StorageBackend.Sqlite }
+                => "In a cluster, storage.backend must be local, aws, azure or gcp.",
+            { Metadata.Engine: MetadataEngine.Postgres } => FindProblem(options.Metadata.Postgres),
+            _ => null,
+        };
+        if (problem is not null)
+        {
+            throw new StartException(ExitCodes.Usage, problem);
+        }
+    }
+
+    // Not inlined, so that Npgsql is loaded only when it is used.
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static string? FindProblem(PostgresOptions postgres)
+    {
+        try
+        {
+            _ = PostgresConnection.Parse(postgres.ConnectionString!, postgres.UseManagedIdentity);
+            return null;
+        }
+        catch (ArgumentException e)
+        {
+            return $"metadata.postgres.connection_string is invalid: {e.Message}";
+        }
+    }
+}

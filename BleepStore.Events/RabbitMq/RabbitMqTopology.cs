@@ -1,0 +1,19 @@
+using RabbitMQ.Client;
+
+namespace BleepStore.Events.RabbitMq;
+
+/// <summary>The exchange and queue that the sink declares if they do not exist.</summary>
+/// <param name="Type">The exchange type.</param>
+/// <param name="Queue">A queue that gets all events, or null.</param>
+internal sealed record RabbitMqTopology(string Exchange, string Type, string? Queue, bool IsDurable)
+{
+    private const string NoQueue = "none";
+
+    public static RabbitMqTopology Of(SinkSettings settings) => new(
+        settings.Get("exchange"),
+        settings["exchange_type"] ?? ExchangeType.Topic,
+        settings["queue_prefix"] is { } prefix ? prefix + (char.IsAsciiLetterOrDigit(prefix[^1]) ? "-events" : "events")
+            : settings.Get("queue") is var queue and not NoQueue ? queue
+            : null,
+        settings["durable"] is null || settings.IsEnabled("durable"));
+}

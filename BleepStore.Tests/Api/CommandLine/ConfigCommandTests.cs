@@ -1,0 +1,70 @@
+using System.Text.Json.Nodes;
+using BleepStore.Api.CommandLine;
+
+namespace BleepStore.Tests.Api.CommandLine;
+
+/// <summary><c>config check</c> reports what the server would use, and changes nothing.</summary>
+public sealed class ConfigCommandTests
+{
+    private const string Valid = """
+        auth: {secret_key: hush-hush-hush}
+        server: {buckets: [{name: photos, versioning: true}]}
+        storage: {aws: {endpoint_url: 'https://ann:hush@s3.example/?sig=hush', prefix: "a\nb"}}
+        queue: {enabled: true, redis: {url: 'redis://:hush@127.0.0.1:1', consumer_group: workers}}
+        """;
+
+    [Fact]
+    public async Task The_effective_settings_and_warnings_are_printed_without_secrets()
+    {
+        var (exitCode, output, errors) = await CheckAsync(Valid, "--port", "1234");
+
+        exitCode.ShouldBe(0, errors);
+        output.ShouldContain("server.port = 1234 (--port)");
+        output.ShouldContain("server.region = us-east-1 (default)");
+        output.ShouldContain("auth.secret_key = REDACTED (bleepstore.yaml:1)");
+        output.ShouldContain("= https://REDACTED@s3.example/?REDACTED ");
+        output.ShouldContain("""storage.aws.prefix = "a\nb" """);
+        errors.ShouldContain("warning: queue.redis.consumer_group (bleepstore.yaml:4) has no effect");
+    }
+
+    [Fact]
+    public async Task The_result_can_be_JSON()
+    {
+        var result = JsonNode.Parse((await CheckAsync(Valid, "--json")).Output)!;
+
+        result["valid"]!.GetValue<bool>().ShouldBeTrue();
+        result["settings"]!["queue.redis.url"]!["value"]!.GetValue<string>().ShouldBe("REDACTED");
+        result["warnings"]!.AsArray().Count.ShouldBe(3);
+    }
+
+    [Theory]
+    [InlineData("server: {prot: 1}", "server.prot")]
+    [InlineData("server: [", "invalid YAML")]
+    [InlineData("server: {tls: {cert: missing.crt, key: missing.key}}", "server.tls.cert")]
+    [InlineData("metadata: {engine: postgres, postgres: {connection_string: 'postgres://ann:hush@a:port/b'}}", "connection_string is invalid")]
+    [InlineData("cluster: {enabled: true, advertise_addr: 'a:1', secret: hush456789abcdef0123456789abcdef}\nstorage: {backend: memory}", "In a cluster")]
+    public async Task An_invalid_configuration_exits_2(string yaml, string error)
+    {
+        var text = await CheckAsync(yaml);
+        var json = await CheckAsync(yaml, "--json");
+
+        (text.ExitCode, json.ExitCode, text.Output).ShouldBe((2, 2, ""));
+        text.Errors.ShouldContain(error);
+        JsonNode.Parse(json.Output)!["errors"]![0]!.GetValue<string>().ShouldContain(error);
+    }
+
+    private static async Task<(int ExitCode, string Output, string Errors)> CheckAsync(string yaml, params string[] arguments)
+    {
+        using var directory = new TemporaryDirectory();
+        var file = directory.Join("bleepstore.yaml");
+        await File.WriteAllTextAsync(file, yaml, TestContext.Current.CancellationToken);
+        await using StringWriter output = new(), errors = new();
+
+        var exitCode = await CommandLineApp.RunAsync(
+            ["config", "check", "--config", file, "--data", directory.Join("data"), .. arguments], new Dictionary<string, string>(), output, errors);
+
+        Directory.GetFileSystemEntries(directory.Path).ShouldBe([file]);
+        $"{output}{errors}".ShouldNotContain("hush");
+        return (exitCode, output.ToString(), errors.ToString());
+    }
+}
