@@ -40,7 +40,7 @@ internal sealed record SinkOptions(SinkKind? Kind, SinkSettings Settings)
             {
                 settings.Reject(key, $"is taken from {variable}, which must be {setting.Allowed}.", isSecret: true);
             }
-            else if (setting.IsRequired && settings.OriginOf(key) is null)
+            else if ((setting.IsRequired || setting.Format == SinkSettingFormat.List) && settings.OriginOf(key) is null)
             {
                 settings.Reject(key, $"must be set to {setting.Allowed}.");
             }

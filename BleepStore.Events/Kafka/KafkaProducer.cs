@@ -40,8 +40,7 @@ internal sealed class KafkaProducer : IAsyncDisposable
     public void ForgetTopic(string name) => _createdTopics.Reset(name);
 
     /// <summary>Completes when a broker has responded.</summary>
-    public Task PingAsync(CancellationToken cancellationToken)
-        => _admin.Value.DescribeClusterAsync(new DescribeClusterOptions { RequestTimeout = SinkConventions.RequestTimeout }).WaitAsync(cancellationToken);
+    public Task PingAsync(CancellationToken cancellationToken) => ListTopicsAsync().WaitAsync(cancellationToken);
 
     // Flush first, because pending deliveries would never complete after disposal.
     public async ValueTask DisposeAsync() => await Task.Run(() =>
@@ -55,8 +54,17 @@ internal sealed class KafkaProducer : IAsyncDisposable
         _producer.Dispose();
     });
 
+    // Ask for all topics, because asking for one by name can make the broker create it with default settings. The call blocks its thread.
+    private Task<List<TopicMetadata>> ListTopicsAsync() => Task.Factory.StartNew(
+        () => _admin.Value.GetMetadata(SinkConventions.RequestTimeout).Topics, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
     private async Task CreateTopicAsync(TopicSpecification topic)
     {
+        if ((await ListTopicsAsync()).Exists(existing => existing.Topic == topic.Name))
+        {
+            return;
+        }
+
         try
         {
             var options = new CreateTopicsOptions { RequestTimeout = SinkConventions.RequestTimeout, OperationTimeout = SinkConventions.RequestTimeout };
@@ -66,9 +74,10 @@ internal sealed class KafkaProducer : IAsyncDisposable
         {
             var error = (e as CreateTopicsException)?.Results[0].Error ?? e.Error;
 
-            // A user that may not create topics can still publish to an existing one. If the topic is missing, publishing reports that.
-            if (error.Code is not (ErrorCode.TopicAlreadyExists or ErrorCode.TopicAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed
-                or ErrorCode.Local_UnsupportedFeature))
+            // If clients cannot create topics here, the broker may still create them itself. Otherwise, publishing reports the missing topic.
+            var hasNoController = error.Code == ErrorCode.Local_TimedOut && error.Reason.Contains("waiting for controller", StringComparison.Ordinal);
+            if (!hasNoController && error.Code is not (ErrorCode.TopicAlreadyExists or ErrorCode.TopicAuthorizationFailed
+                or ErrorCode.ClusterAuthorizationFailed or ErrorCode.Local_UnsupportedFeature))
             {
                 throw new KafkaException(new Error(error.Code, $"failed to create the topic {topic.Name}: {error.Reason}"), e);
             }

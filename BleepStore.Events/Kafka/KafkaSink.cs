@@ -58,8 +58,9 @@ internal sealed class KafkaSink : IConnectedSink
         }
         catch (Exception e) when (e is KafkaException or TimeoutException or ObjectDisposedException)
         {
+            producer?.ForgetTopic(topic);
             var error = (e as KafkaException)?.Error;
-            var isTimeout = error is { Code: ErrorCode.Local_MsgTimedOut or ErrorCode.Local_TimedOut };
+            var isTimeout = error is { Code: ErrorCode.Local_MsgTimedOut or ErrorCode.Local_TimedOut or ErrorCode.Local_Transport };
             if (producer is not null && (!isTimeout || producer.HasOutdatedCertificates()))
             {
                 // After an error, the idempotent producer's sequence number may be permanently wrong:

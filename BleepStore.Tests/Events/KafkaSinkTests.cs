@@ -1,4 +1,5 @@
 using BleepStore.Events;
+using BleepStore.Events.Kafka;
 using BleepStore.Tests.Events.Brokers;
 using Confluent.Kafka;
 
@@ -61,7 +62,6 @@ public sealed class KafkaSinkTests(SharedBrokers brokers) : EventSinkContract(br
         (await broker.ReadAsync("zstd", Cancelled)).ShouldHaveSingleItem().Data.Length.ShouldBe(1000);
     }
 
-    // The mock cluster does not implement CreateTopics, so this also covers a broker that does not allow the sink to create topics.
     [Theory]
     [InlineData("all", Acks.All)]
     [InlineData("1", Acks.Leader)]
@@ -69,7 +69,7 @@ public sealed class KafkaSinkTests(SharedBrokers brokers) : EventSinkContract(br
     public async Task Events_arrive_with_every_level_of_acknowledgment(string acks, Acks expected)
     {
         var broker = await GetBrokerAsync();
-        var settings = new Dictionary<string, string>(broker.SettingsFor("acks-" + acks)) { ["acks"] = acks, ["partitions"] = "2", ["replication_factor"] = "1" };
+        var settings = new Dictionary<string, string>(broker.SettingsFor("acks-" + acks)) { ["acks"] = acks };
         KafkaProperties.Build(new SinkSettings(settings)).Acks.ShouldBe(expected);
         await using var sink = Sinks.Create(Kind, settings);
 
@@ -77,6 +77,45 @@ public sealed class KafkaSinkTests(SharedBrokers brokers) : EventSinkContract(br
 
         await TestTimeout.UntilAsync(async () => (await broker.ReadAsync("acks-" + acks, Cancelled)).Count > 0);
         (await ((IConnectedSink)sink).IsConnectedAsync(Cancelled)).ShouldBeTrue();
+    }
+
+    // The mock cluster has no controller and creates topics on first use.
+    [Fact]
+    public async Task Events_arrive_if_only_the_broker_can_create_topics()
+    {
+        var broker = await GetBrokerAsync();
+        await using var sink = Sinks.Create(Kind, new Dictionary<string, string>(broker.SettingsFor("automatic")) { ["partitions"] = "2" });
+
+        await PublishUntilConfirmedAsync(sink, Sinks.Message("evt_1", "photos/a", "{}"));
+
+        (await broker.ReadAsync("automatic", Cancelled)).ShouldNotBeEmpty();
+    }
+
+    [Theory]
+    [InlineData(ErrorCode.NoError, 2, false)]
+    [InlineData(ErrorCode.TopicAlreadyExists, null, false)]
+    [InlineData(ErrorCode.TopicAuthorizationFailed, 2, false)]
+    [InlineData(ErrorCode.InvalidReplicationFactor, 2, true)]
+    public async Task The_topic_is_created_before_the_first_event(ErrorCode result, int? replicationFactor, bool isBlocked)
+    {
+        await using var controller = new KafkaController(result);
+        var settings = new Dictionary<string, string>
+        {
+            ["brokers"] = controller.Address,
+            ["topic_prefix"] = "store.",
+            ["partitions"] = "7",
+            ["acks"] = "1",
+            ["properties.message.timeout.ms"] = "100",
+        };
+        if (replicationFactor is not null)
+            settings["replication_factor"] = $"{replicationFactor}";
+        await using var sink = Sinks.Create(Kind, settings);
+
+        // The controller stores no events, so publishing fails even after the topic is created.
+        var error = await Record.ExceptionAsync(() => sink.PublishAsync(Sinks.Message("evt_1", "photos/a", "{}"), Cancelled));
+
+        controller.Requests.ShouldBe([("store.object.created", 7, replicationFactor ?? -1)]);
+        error.ShouldBeOfType<EventSinkUnavailableException>().Message.Contains("failed to create the topic", StringComparison.Ordinal).ShouldBe(isBlocked, error.Message);
     }
 
     // The mock cluster has no SASL, so this test ends at the identity provider.

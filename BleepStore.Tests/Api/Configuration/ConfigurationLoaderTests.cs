@@ -40,7 +40,7 @@ public sealed class ConfigurationLoaderTests
     [InlineData("server: {admin_token: short}", "server.admin_token (F:1): must be at least 16 visible ASCII characters.")]
     [InlineData("server: {tls: {cert: a.pem}}", "server.tls.cert = a.pem (F:1): requires server.tls.key.")]
     [InlineData("metadata: {engine: mysql}",
-        "metadata.engine = mysql (F:1): must be sqlite or memory or local or postgres or dynamodb or firestore or cosmos or etcd.")]
+        "metadata.engine = mysql (F:1): must be sqlite or memory or local or postgres or dynamodb or firestore or cosmos or etcd or raft.")]
     [InlineData("metadata: {engine: etcd}",
         "metadata.etcd.endpoints: is required when metadata.engine is etcd. Example: http://10.0.0.1:2379.")]
     [InlineData("metadata: {cosmos: {throughput: 300}}", "metadata.cosmos.throughput = 300 (F:1): must be a multiple of 100 and at least 400.")]
@@ -51,7 +51,7 @@ public sealed class ConfigurationLoaderTests
     [InlineData("storage: {backend: aws, aws: {bucket: blobs, naming: name}}", "storage.aws.naming = name (F:1): must be id or key.")]
     [InlineData("cluster: {enabled: true, node_id: a, peers: [{id: a, addr: '10.0.0.1:9100'}]}",
         "cluster.secret: must be set to the same value on all nodes. Generate one with openssl rand -hex 32.")]
-    [InlineData("cluster: {enabled: true, node_id: b, secret: 0123456789abcdef0123456789abcdef, peers: [{id: a, addr: '10.0.0.1:9100'}]}",
+    [InlineData("cluster: {enabled: true, node_id: b, secret: 0123456789abcdef0123456789abcdef, peers: [{id: a, addr: 'first.example:9100'}]}",
         "cluster.peers: must include an entry for this node (cluster.node_id = b) unless cluster.advertise_addr is set.")]
     [InlineData("queue: {targets: [{name: a b, type: redis}]}",
         "queue.targets.0.name = a b (F:1): must be up to 80 letters, digits, hyphens, underscores and dots.")]
