@@ -8,6 +8,7 @@ namespace BleepStore.Api.Store;
 /// <summary>Rejects settings with which a server cannot open its store. Reads no files and makes no connections.</summary>
 internal static class StoreRequirements
 {
+    /// <summary>Checks the settings that startup would otherwise reject while it opens the store.</summary>
     /// <exception cref="StartException">The settings are unusable.</exception>
     public static void Check(BleepStoreOptions options)
     {

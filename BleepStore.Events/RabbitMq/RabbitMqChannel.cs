@@ -77,7 +77,7 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
         ? _boundRoutes.RunAsync(route, async () =>
         {
             // A failed binding closes its channel, so it must not use the channel that publishes.
-            await using var channel = await _connection.CreateChannelAsync();
+            await using var channel = await _connection.CreateChannelAsync(cancellationToken: CancellationToken.None);
             await BindExistingQueueAsync(channel, _topology.Exchange, queue, route, CancellationToken.None);
         }).WaitAsync(cancellationToken)
         : Task.CompletedTask;

@@ -20,22 +20,6 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     // Allows 2^26 frames of 64 KiB, or 4 TiB, per object.
     public const int FrameBits = 26;
 
-    // Large pages suit 64 KiB frames. A weaker sync setting is enough for purging, because the purge is repeated after the restart if a
-    // crash undoes it.
-    private const string Settings = "PRAGMA page_size = 32768; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;";
-    private const string PurgeSettings = "PRAGMA synchronous = NORMAL;";
-
-    private const string MaxContentNumberSql =
-        "SELECT max((SELECT coalesce(max(place), 0) >> 26 FROM frames), "
-        + "(SELECT coalesce(max(content), 0) FROM objects), (SELECT coalesce(max(content), 0) FROM dead))";
-
-    private const string Schema = """
-        CREATE TABLE IF NOT EXISTS objects (name TEXT PRIMARY KEY, content INTEGER NOT NULL, length INTEGER NOT NULL) WITHOUT ROWID;
-        CREATE INDEX IF NOT EXISTS objects_by_content ON objects (content);
-        CREATE TABLE IF NOT EXISTS frames (place INTEGER PRIMARY KEY, bytes BLOB NOT NULL);
-        CREATE TABLE IF NOT EXISTS dead (content INTEGER PRIMARY KEY);
-        """;
-
     private readonly string _path;
     private readonly PhysicalFileSystem _fileSystem = new();
     private readonly IDisposable _lock;
@@ -66,11 +50,11 @@ internal sealed class SqliteBlobProvider : IBlobProvider
         {
             // Create the file with owner-only permissions, which SQLite then applies to the WAL.
             (_fileSystem.OpenFile(_path, writable: true) ?? _fileSystem.CreateFile(_path, preallocateBytes: 0)).Dispose();
-            _writer = Connect(Settings + Schema);
-            _purger = Connect(PurgeSettings);
+            _writer = Connect(BlobDatabaseSql.Settings + BlobDatabaseSql.Schema);
+            _purger = Connect(BlobDatabaseSql.PurgeSettings);
             using var names = _fileSystem.OpenDirectory(directory);
             names.Sync();
-            _content = _writer.Cached(MaxContentNumberSql).First(row => row.Int64(0));
+            _content = _writer.Cached(BlobDatabaseSql.MaxContentNumber).First(row => row.Int64(0));
             _usedBytes = maxSizeBytes is null ? 0 : _writer.Cached("SELECT coalesce(sum(length), 0) FROM objects").First(row => row.Int64(0));
             _deleted = mayRemove ? [.. _writer.Cached("SELECT content FROM dead").All(int.MaxValue, row => row.Int64(0))] : [];
         }
@@ -201,7 +185,7 @@ internal sealed class SqliteBlobProvider : IBlobProvider
     /// <summary>Runs a query with exclusive use of a pooled connection.</summary>
     public T Read<T>(Func<SqliteDatabase, T> read)
     {
-        var reader = _readers.TryTake(out var idle) ? idle : Connect(PurgeSettings);
+        var reader = _readers.TryTake(out var idle) ? idle : Connect(BlobDatabaseSql.PurgeSettings);
         try
         {
             return read(reader);

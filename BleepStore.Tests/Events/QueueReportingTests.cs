@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace BleepStore.Tests.Events;
 
 /// <summary>A target's own retry settings apply, and the health endpoint and the metrics report the results.</summary>
-public sealed class QueueReportingTests
+public sealed class QueueReportingTests : IAsyncDisposable
 {
     private readonly ScriptedSink _sink = new();
 
@@ -59,6 +59,8 @@ public sealed class QueueReportingTests
 
         await WaitForAsync(server.CreateHttpClient(), """{"backend":"rabbitmq","connected":false,"pending_tasks":0,"dead_letter_count":0}""");
     }
+
+    public ValueTask DisposeAsync() => _sink.DisposeAsync();
 
     private static Task WaitForAsync(HttpClient http, string expected)
         => TestTimeout.UntilAsync(async () => JsonNode.Parse(await http.GetStringAsync("/health", Token))!["queue"]?.ToJsonString() == expected, expected);

@@ -22,7 +22,7 @@ internal sealed class KafkaController : IAsyncDisposable
     private readonly ErrorCode _result;
     private readonly Task _accepting;
 
-    /// <param name="result">The response to every CreateTopics request.</param>
+    /// <summary>Starts a controller that answers every CreateTopics request with the given result.</summary>
     public KafkaController(ErrorCode result)
     {
         _result = result;
