@@ -34,16 +34,9 @@ internal sealed class AccessGuard : IDisposable
 
     /// <summary>Rechecks the current request, if there is one, and then executes a command.</summary>
     public static ValueTask<TResult> ExecuteAsync<TResult>(IMetadataStore metadata, MetadataCommand<TResult> command, CancellationToken cancellationToken)
-    {
-        var check = CheckAsync(cancellationToken);
-        if (!check.IsCompletedSuccessfully)
-        {
-            return ExecuteAfterAsync(check, metadata, command, cancellationToken);
-        }
-
-        check.GetAwaiter().GetResult();
-        return metadata.ExecuteAsync(command, cancellationToken);
-    }
+        => FindCurrent()?._recheck is { } recheck
+            ? ExecuteAfterAsync(recheck, metadata, command, cancellationToken)
+            : metadata.ExecuteAsync(command, cancellationToken);
 
     /// <summary>
     /// Runs a response stream until it ends, the client disconnects or the request is no longer allowed. A timer covers the time in which
@@ -82,9 +75,9 @@ internal sealed class AccessGuard : IDisposable
     }
 
     private static async ValueTask<TResult> ExecuteAfterAsync<TResult>(
-        ValueTask check, IMetadataStore metadata, MetadataCommand<TResult> command, CancellationToken cancellationToken)
+        Recheck recheck, IMetadataStore metadata, MetadataCommand<TResult> command, CancellationToken cancellationToken)
     {
-        await check;
+        await recheck(cancellationToken);
         return await metadata.ExecuteAsync(command, cancellationToken);
     }
 

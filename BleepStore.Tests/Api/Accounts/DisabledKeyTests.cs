@@ -16,7 +16,8 @@ namespace BleepStore.Tests.Api.Accounts;
 public sealed class DisabledKeyTests : IDisposable
 {
     private const string Secret = "secret-of-a-key";
-    private const string SelfService = """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"iam:*AccessKey","Resource":"arn:aws:iam::*:user/${aws:username}"}]}""";
+    private const string SelfService =
+        """{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"iam:*AccessKey","Resource":"arn:aws:iam::*:user/${aws:username}"}]}""";
 
     private readonly TemporaryDirectory _directory = new();
 
@@ -100,7 +101,8 @@ public sealed class DisabledKeyTests : IDisposable
         {
             (await WorksAsync(server, "spare")).ShouldBeFalse();
             (await WorksAsync(server, "bystander")).ShouldBeTrue();
-            (await new QueryClient(server, session["AccessKeyId"]!, session["SecretAccessKey"]!, session["SessionToken"]).StsAsync("GetCallerIdentity")).Status.ShouldBe(403);
+            (await new QueryClient(server, session["AccessKeyId"]!, session["SecretAccessKey"]!, session["SessionToken"])
+                .StsAsync("GetCallerIdentity")).Status.ShouldBe(403);
             await server.Log.WaitForAsync("Disabled access key spare");
             await AddKeyAsync(server, "later", owner);
         }
@@ -140,7 +142,8 @@ public sealed class DisabledKeyTests : IDisposable
         var type = RecordJsonContext.Default.CredentialRecord;
 
         JsonSerializer.Serialize(key, type).ShouldNotContain("disabled", Case.Insensitive);
-        JsonSerializer.Deserialize(JsonSerializer.Serialize(key.WithStatus(active: false, KeyAuthority.Operator), type), type)!.DisabledBy.ShouldBe(KeyAuthority.Operator);
+        JsonSerializer.Deserialize(JsonSerializer.Serialize(key.WithStatus(active: false, KeyAuthority.Operator), type), type)!
+            .DisabledBy.ShouldBe(KeyAuthority.Operator);
     }
 
     private static void WithAnn(TestServerOptions options)
@@ -156,7 +159,8 @@ public sealed class DisabledKeyTests : IDisposable
     private static async Task<int> SetStatusAsync(TestServer server, string caller, string accessKey, bool active)
         => caller == "operator"
             ? (await new SignedClient(server.AdminEndpoint!, server.AccessKey, server.SecretKey)
-                .SendAsync("PUT", $"/admin/credentials/{accessKey}/status", Encoding.UTF8.GetBytes(active ? """{"active":true}""" : """{"active":false}"""))).Status
+                .SendAsync("PUT", $"/admin/credentials/{accessKey}/status", Encoding.UTF8.GetBytes(active ? """{"active":true}""" : """{"active":false}""")))
+                .Status
             : (await new QueryClient(server, caller, Secret)
                 .IamAsync("UpdateAccessKey", ("UserName", "ann"), ("AccessKeyId", accessKey), ("Status", active ? "Active" : "Inactive"))).Status;
 

@@ -62,7 +62,10 @@ public sealed class RevocationTests(MinioModeFixture fixture) : IClassFixture<Mi
             var upload = (await Server.SendAsync("POST", $"/{bucket}/key?uploads")).Element("UploadId");
             var eTag = (await Server.SendAsync("PUT", $"/{bucket}/key?partNumber=1&uploadId={upload}", "part")).Header("ETag");
             var request = Sign(
-                user.Signer, method, "/" + bucket + target.Replace("UPLOAD", upload, StringComparison.Ordinal), body.Replace("ETAG", eTag, StringComparison.Ordinal));
+                user.Signer,
+                method,
+                "/" + bucket + target.Replace("UPLOAD", upload, StringComparison.Ordinal),
+                body.Replace("ETAG", eTag, StringComparison.Ordinal));
 
             var response = await SendAroundAsync(Server, request, () => ChangeAsync(change, user, bucket));
 
@@ -110,7 +113,8 @@ public sealed class RevocationTests(MinioModeFixture fixture) : IClassFixture<Mi
         await Server.SendAsync("DELETE", $"/{bucket}?publicAccessBlock");
         var policy = Policy($$"""{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::{{bucket}}/*"}""");
         var request = Sign(new TestSigner(Server.AccessKey, Server.SecretKey, Server.Region), "PUT", "/" + bucket + target, policy, ("x-amz-acl", acl));
-        const string block = "<PublicAccessBlockConfiguration><BlockPublicAcls>true</BlockPublicAcls><BlockPublicPolicy>true</BlockPublicPolicy></PublicAccessBlockConfiguration>";
+        const string block = "<PublicAccessBlockConfiguration><BlockPublicAcls>true</BlockPublicAcls>"
+            + "<BlockPublicPolicy>true</BlockPublicPolicy></PublicAccessBlockConfiguration>";
 
         (await SendAroundAsync(Server, request, () => Server.SendAsync("PUT", $"/{bucket}?publicAccessBlock", block))).Status.ShouldBe(status);
 
@@ -169,10 +173,11 @@ public sealed class RevocationTests(MinioModeFixture fixture) : IClassFixture<Mi
     {
         await using var server = await TestServer.StartAsync(_ => { });
         var root = new MinioTestUser("", server.AccessKey, server.SecretKey);
+        const string settings = """{"Source":"s","Settings":{},"IsRestricted":false,"IsDryRun":false,"Scope":"","Checkpoint":null,"IsTargetNamed":true}""";
         var endpoint = api == "admin" ? server.AdminEndpoint! : server.Endpoint;
         var request = api == "admin"
             ? Sign(root.Signer, "POST", "/admin/users", """{"name":"late"}""")
-            : Sign(root.Signer, "POST", "/late?bleepstore-import=settings", """{"Source":"s","Settings":{},"IsRestricted":false,"IsDryRun":false,"Scope":"","Checkpoint":null,"IsTargetNamed":true}""");
+            : Sign(root.Signer, "POST", "/late?bleepstore-import=settings", settings);
 
         (await SendAroundAsync(endpoint, request, () => ChangeAsync("change secret", root, bucket: "", server))).Status.ShouldBe(403);
     }
@@ -186,7 +191,8 @@ public sealed class RevocationTests(MinioModeFixture fixture) : IClassFixture<Mi
         await using var server = await TestServer.StartAsync(options => options.Set("server.compatibility", "minio").Time = time);
         var root = new MinioTestUser("", server.AccessKey, server.SecretKey);
         using var connection = await RawConnection.OpenAsync(api == "admin" ? server.AdminEndpoint! : server.Endpoint, Token);
-        await connection.WriteAsync(Sign(root.Signer, "GET", api == "admin" ? "/admin/events/stream" : "/?events=s3%3AObjectCreated%3APut&ping=86400", "").ToBytes(), Token);
+        var target = api == "admin" ? "/admin/events/stream" : "/?events=s3%3AObjectCreated%3APut&ping=86400";
+        await connection.WriteAsync(Sign(root.Signer, "GET", target, "").ToBytes(), Token);
         Encoding.ASCII.GetString(await connection.ReadUntilAsync("\r\n\r\n"u8.ToArray(), Token)).ShouldStartWith("HTTP/1.1 200");
 
         await ChangeAsync("change secret", root, bucket: "", server);
@@ -207,7 +213,8 @@ public sealed class RevocationTests(MinioModeFixture fixture) : IClassFixture<Mi
         return request;
     }
 
-    private static Task<RawResponse> SendAroundAsync(TestServer server, TestRequest request, Func<Task> change) => SendAroundAsync(server.Endpoint, request, change);
+    private static Task<RawResponse> SendAroundAsync(TestServer server, TestRequest request, Func<Task> change)
+        => SendAroundAsync(server.Endpoint, request, change);
 
     // Makes the change after the server has authorized the request and asked for its body.
     private static async Task<RawResponse> SendAroundAsync(Uri endpoint, TestRequest request, Func<Task> change)
@@ -228,7 +235,10 @@ public sealed class RevocationTests(MinioModeFixture fixture) : IClassFixture<Mi
         var (root, identities) = (new QueryClient(server), server.Services.GetRequiredService<IdentityEditor>());
         var keys = ActivatorUtilities.CreateInstance<MinioKeys>(server.Services);
         var key = (await keys.FindAsync(user.AccessKey, Token)).ShouldNotBeNull();
-        var deny = $$"""{"Effect":"Deny","Principal":"*","Action":"s3:*","Resource":["arn:aws:s3:::{{bucket}}","arn:aws:s3:::{{bucket}}/*"],"Condition":{"StringEquals":{"aws:username":"{{user.Name}}"} } }""";
+        var deny = $$"""
+            {"Effect":"Deny","Principal":"*","Action":"s3:*","Resource":["arn:aws:s3:::{{bucket}}","arn:aws:s3:::{{bucket}}/*"],
+            "Condition":{"StringEquals":{"aws:username":"{{user.Name}}"} } }
+            """;
         Task changing = change switch
         {
             "rename" => root.IamAsync("UpdateUser", ("UserName", user.Name), ("NewUserName", user.Name + "-renamed")),
