@@ -106,6 +106,25 @@ internal sealed class SqliteStatement(SqliteDatabase database, string sql) : IDi
         return rows;
     }
 
+    /// <summary>
+    /// Steps through the result as the sequence is enumerated, and resets the statement when the enumerator is disposed. Each item is this statement,
+    /// positioned on a row. Enumerate the sequence exactly once.
+    /// </summary>
+    public IEnumerable<SqliteStatement> Rows()
+    {
+        try
+        {
+            while (Step())
+            {
+                yield return this;
+            }
+        }
+        finally
+        {
+            Reset();
+        }
+    }
+
     /// <summary>Prepares the statement for reuse. The result code is ignored because it repeats the error that a failed step has already thrown.</summary>
     public void Reset()
     {

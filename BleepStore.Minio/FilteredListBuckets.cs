@@ -1,5 +1,5 @@
-using System.Collections.Immutable;
 using BleepStore.Metadata;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
@@ -34,37 +34,15 @@ internal sealed class FilteredListBuckets(IMetadataStore metadata, Authorizer au
             return await _list.HandleAsync(request, cancellationToken);
         }
 
-        if (request.Caller is not Caller.Account || (await ListVisibleAsync(request, prefix: "", after: null, limit: 1, cancellationToken)).IsEmpty)
-        {
-            return denial;
-        }
-
-        return await _list.ListAsync(request, (prefix, after, limit) => ListVisibleAsync(request, prefix, after, limit, cancellationToken), cancellationToken);
+        AuthorizationBatch.Begin(request.Verified);
+        return request.Caller is Caller.Account && await EnumerateVisibleAsync(request, prefix: "", after: null, cancellationToken).AnyAsync(cancellationToken)
+            ? await _list.ListAsync(request, (prefix, after, _) => EnumerateVisibleAsync(request, prefix, after, cancellationToken), cancellationToken)
+            : denial;
     }
 
-    private async ValueTask<ImmutableArray<BucketRecord>> ListVisibleAsync(
-        S3Request request, string prefix, string? after, int limit, CancellationToken cancellationToken)
-    {
-        var visible = ImmutableArray.CreateBuilder<BucketRecord>();
-        while (true)
-        {
-            var page = await metadata.ListBucketsAsync(request.CallerId, prefix, after, PageSize, cancellationToken);
-            foreach (var bucket in page)
-            {
-                if (visible.Count < limit && await IsVisibleAsync(request, bucket, cancellationToken))
-                {
-                    visible.Add(bucket);
-                }
-            }
-
-            if (visible.Count == limit || page.Length < PageSize)
-            {
-                return visible.DrainToImmutable();
-            }
-
-            after = page[^1].Name;
-        }
-    }
+    private IAsyncEnumerable<BucketRecord> EnumerateVisibleAsync(S3Request request, string prefix, string? after, CancellationToken cancellationToken)
+        => metadata.EnumerateBucketsAsync(request.CallerId, prefix, after, PageSize, cancellationToken)
+            .Where((BucketRecord bucket, CancellationToken _) => IsVisibleAsync(request, bucket, cancellationToken));
 
     private async ValueTask<bool> IsVisibleAsync(S3Request request, BucketRecord bucket, CancellationToken cancellationToken)
     {

@@ -24,6 +24,7 @@ internal sealed class ListingMetadata(Authorizer authorizer) : IListingExtension
             return null;
         }
 
+        AuthorizationBatch.Begin(request.Verified);
         var readable = new Dictionary<ObjectRecord, (bool Headers, bool Tags)>(ReferenceEqualityComparer.Instance);
         foreach (var record in records.Where(record => !record.IsDeleteMarker))
         {

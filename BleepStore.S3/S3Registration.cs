@@ -47,6 +47,7 @@ internal static class S3Registration
         services.AddSingleton<VerifiedRequest.Verifier>();
         services.TryAddSingleton<IPrincipalPolicies, NoPrincipalPolicies>();
         services.AddSingleton<AccessRules>();
+        services.AddSingleton<UploadAuthorizer>();
         services.AddSingleton<AccountDirectory>();
         services.AddSingleton<PrincipalBinding>();
         services.AddSingleton<Authorizer>();

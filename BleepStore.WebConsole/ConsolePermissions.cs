@@ -1,5 +1,6 @@
 using System.Text.Json;
 using BleepStore.Metadata;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
@@ -109,27 +110,16 @@ internal sealed class ConsolePermissions(Authorizer authorizer, ListableFolders 
     {
         json.WriteStartArray("buckets");
         var account = ((Caller.Account)request.Caller).AccountId;
-        for (string? after = null; ;)
+        using var lease = await listings.AcquireAsync(new Tenant(account), cancellationToken);
+        await foreach (var bucket in metadata.EnumerateBucketsAsync(account, prefix: "", after: null, BucketPageSize, cancellationToken))
         {
-            using var lease = await listings.AcquireAsync(new Tenant(account), cancellationToken);
-            var page = await metadata.ListBucketsAsync(account, prefix: "", after, BucketPageSize, cancellationToken);
-            foreach (var bucket in page)
+            if ((await folders.ListAsync(request, bucket, prefix: "", cancellationToken)).Count > 0)
             {
-                if ((await folders.ListAsync(request, bucket, prefix: "", cancellationToken)).Count > 0)
-                {
-                    json.WriteStartObject();
-                    json.WriteString("name", bucket.Name);
-                    json.WriteString("created", bucket.CreatedAt);
-                    json.WriteEndObject();
-                }
+                json.WriteStartObject();
+                json.WriteString("name", bucket.Name);
+                json.WriteString("created", bucket.CreatedAt);
+                json.WriteEndObject();
             }
-
-            if (page.Length < BucketPageSize)
-            {
-                break;
-            }
-
-            after = page[^1].Name;
         }
 
         json.WriteEndArray();

@@ -25,6 +25,7 @@ internal sealed class ListableFolders(AccessRules rules, IPrincipalPolicies prin
     /// <summary>Returns the topmost listable folders at or below <paramref name="prefix"/>, sorted by name.</summary>
     public async Task<List<string>> ListAsync(VerifiedRequest request, BucketRecord bucket, string prefix, CancellationToken cancellationToken)
     {
+        AuthorizationBatch.Begin(request);
         if (await rules.IsAllowedAsync(Check(request, bucket, prefix), cancellationToken))
         {
             return [prefix];
@@ -59,18 +60,21 @@ internal sealed class ListableFolders(AccessRules rules, IPrincipalPolicies prin
         var request = new PolicyRequest(check.Requirement.Action, check.Resource, PolicyCallers.Of(check.Caller), keys);
 
         // Take candidates from Deny statements too, because "deny unless the prefix is like X" confines a caller to X.
-        return policies.Identity.Concat(policies.Session ?? []).Append(BucketAccess.ForBucket(check.Bucket!).Policy)
+        var candidates = policies.Identity.Concat(policies.Session ?? []).Append(BucketAccess.ForBucket(check.Bucket!).Policy)
             .SelectMany(policy => policy?.Statements ?? [])
             .Where(statement => (statement with { Conditions = [] }).Match(request) != PrincipalMatch.None)
             .SelectMany(statement => statement.Conditions)
             .Where(condition => condition.Key == "s3:prefix")
             .SelectMany(condition => condition.Values)
-            .Select(value => value.FindLiteralPrefix(keys))
+            .Select(value => value.FindLiteralPrefix(request.Evaluation))
             .OfType<string>()
             .Select(literal => literal.EndsWith('/') ? literal : literal + "/")
             .Where(folder => folder.StartsWith(prefix, StringComparison.Ordinal))
             .Distinct(StringComparer.Ordinal)
             .Take(MaxCandidates)
-            .Order(StringComparer.Ordinal);
+            .Order(StringComparer.Ordinal)
+            .ToList();
+        AuthorizationBatch.Charge(check.Request, request.Evaluation, policies);
+        return candidates;
     }
 }

@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.Api.Admin;
 
@@ -9,6 +10,7 @@ internal sealed class CredentialRoutes(CredentialStore credentials, AdminAccount
 {
     private const int DefaultPageSize = 100;
     private const int MaxPageSize = 1000;
+    private const int MaxPolicyCharactersPerPage = 4 << 20;
     private const int MaxNameLength = 128;
 
     public IEnumerable<AdminRoute> Routes =>
@@ -23,8 +25,21 @@ internal sealed class CredentialRoutes(CredentialStore credentials, AdminAccount
     private async ValueTask<AdminResponse> ListAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var limit = AdminPipeline.ParseLimit(request.Query("limit"), DefaultPageSize, MaxPageSize);
-        var page = await credentials.ListAsync(request.Query("after"), limit + 1, cancellationToken);
-        return AdminResponse.Ok(new CredentialPage([.. page.Take(limit).Select(View)], page.Length > limit ? page[limit - 1].AccessKey : null));
+        var page = new List<CredentialView>();
+        var policyCharacters = 0;
+        await foreach (var credential in credentials.EnumerateAsync(request.Query("after"), cancellationToken))
+        {
+            if (page.Count == limit || policyCharacters >= MaxPolicyCharactersPerPage)
+            {
+                return AdminResponse.Ok(new CredentialPage([.. page], page[^1].AccessKey));
+            }
+
+            var view = View(credential);
+            page.Add(view.PolicyTooLarge ? view with { Policy = null } : view);
+            policyCharacters += page[^1].Policy?.Length ?? 0;
+        }
+
+        return AdminResponse.Ok(new CredentialPage([.. page], NextAfter: null));
     }
 
     private async ValueTask<AdminResponse> CreateAsync(AdminRequest request, CancellationToken cancellationToken)
@@ -89,7 +104,8 @@ internal sealed class CredentialRoutes(CredentialStore credentials, AdminAccount
         credential.Origin == CredentialOrigin.Admin ? "admin" : "configuration",
         credential.CreatedAt,
         credential.ExpiresAt,
-        credential.Policy);
+        credential.Policy,
+        credential.Policy?.Length > PolicyLimits.MaxCharacters);
 
     private static string? Validate(NewCredential body)
         => body.AccessKey is { } accessKey && !AccessKeys.IsAccessKey(accessKey) ? $"access_key must be {AccessKeys.AllowedAccessKeys}."
@@ -119,7 +135,8 @@ internal sealed class CredentialRoutes(CredentialStore credentials, AdminAccount
         string Origin,
         DateTimeOffset CreatedAt,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DateTimeOffset? ExpiresAt = null,
-        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Policy = null);
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Policy = null,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool PolicyTooLarge = false);
 
     internal sealed record CredentialPage(CredentialView[] Credentials, string? NextAfter);
 }

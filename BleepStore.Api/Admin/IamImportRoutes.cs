@@ -6,6 +6,7 @@ using BleepStore.Minio.Import;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.Api.Admin;
 
@@ -29,8 +30,16 @@ internal sealed class IamImportRoutes(
         var rootUser = request.Query("root_user") ?? (account == root.Id ? options.Auth.AccessKey : null);
         var plan = new IamImportPlan();
         var planner = new IdentityPlanner(identities, keys, archive, account, plan);
-        var users = await planner.PlanAsync(cancellationToken);
-        await new KeyPlanner(metadata, keys, archive, account, rootUser, plan).PlanAsync(users, delete, cancellationToken);
+        try
+        {
+            var users = await planner.PlanAsync(cancellationToken);
+            await new KeyPlanner(metadata, keys, archive, account, rootUser, plan).PlanAsync(users, delete, cancellationToken);
+        }
+        catch (PolicyException e)
+        {
+            return AdminResponse.BadRequest(e.Message);
+        }
+
         await planner.PlanDeletionsAsync(delete, cancellationToken);
         request.Audit.Details.Add(("dry_run", isDryRun ? "true" : "false"));
         return AdminResponse.Ok(await plan.ExecuteAsync(isDryRun, (subject, verb) => Audit(request.Audit, subject, verb), cancellationToken));

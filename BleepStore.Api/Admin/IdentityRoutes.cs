@@ -1,5 +1,6 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
@@ -49,8 +50,9 @@ internal sealed class IdentityRoutes(
     {
         var limit = AdminPipeline.ParseLimit(request.Query("limit"), DefaultPageSize, MaxPageSize);
         var account = await accounts.GetIdAsync(request, cancellationToken);
-        var page = await metadata.ListIdentitiesAsync(account, kind, request.Query("after"), limit + 1, cancellationToken);
-        var items = page.Take(limit).Select(AdminIdentity.View).ToArray();
+        var page = await metadata.EnumerateIdentitiesAsync(account, kind, request.Query("after"), cancellationToken)
+            .Take(limit + 1).Select(AdminIdentity.View).ToArrayAsync(cancellationToken);
+        var items = page.Take(limit).ToArray();
         var next = page.Length > limit ? page[limit - 1].Name : null;
         return AdminResponse.Ok(kind == IdentityKind.User ? new UserPage(items, next) : new GroupPage(items, next));
     }

@@ -1,4 +1,5 @@
 using BleepStore.Metadata;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Rules.Quotas;
 
@@ -21,14 +22,20 @@ internal sealed class QuotaRoutes(IMetadataStore metadata, BucketQuotas quotas) 
     private async ValueTask<AdminResponse> ListAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var limit = AdminPipeline.ParseLimit(request.Query("limit"), DefaultPageSize, MaxPageSize);
-        var page = await metadata.ListBucketsAsync(ownerId: null, prefix: "", request.Query("after"), limit + 1, cancellationToken);
         var views = new List<QuotaView>();
-        foreach (var bucket in page.Take(limit))
+        string? last = null;
+        await foreach (var bucket in metadata.EnumerateBucketsAsync(ownerId: null, prefix: "", request.Query("after"), limit + 1, cancellationToken))
         {
+            if (views.Count == limit)
+            {
+                return AdminResponse.Ok(new QuotaPage([.. views], last));
+            }
+
             views.Add(View(new QuotaStatus(bucket, BucketQuota.Of(bucket), await quotas.GetUsageAsync(bucket, cancellationToken))));
+            last = bucket.Name;
         }
 
-        return AdminResponse.Ok(new QuotaPage([.. views], page.Length > limit ? page[limit - 1].Name : null));
+        return AdminResponse.Ok(new QuotaPage([.. views], null));
     }
 
     private async ValueTask<AdminResponse> GetAsync(AdminRequest request, CancellationToken cancellationToken)

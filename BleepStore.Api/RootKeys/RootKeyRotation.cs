@@ -3,6 +3,7 @@ using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;
@@ -128,20 +129,20 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
         var count = 0;
         for (string? after = null; ;)
         {
-            var page = await metadata.ListCredentialsAsync(after, PageSize, cancellationToken);
-            var old = page.Where(row => !rootKey.IsWrappedByCurrentKey(row.WrappedSecret.Span)).ToImmutableArray();
+            var page = await metadata.Batches().ReadCredentialsAsync(after, PageSize, cancellationToken);
+            var old = page.Records.Where(row => !rootKey.IsWrappedByCurrentKey(row.WrappedSecret.Span)).ToImmutableArray();
             count += old.Length;
 
             // Update the rows concurrently so that the metadata store can batch the writes. A row that has changed since it was read is
             // skipped.
             await Task.WhenAll(old.Select(row => RewrapAsync(row, cancellationToken)));
             crashPoints.Hit("root-key.page");
-            if (page.Length < PageSize)
+            if (!page.IsFull)
             {
                 return count + await RewrapStoreKeysAsync(cancellationToken);
             }
 
-            after = page[^1].AccessKey;
+            after = page.Records[^1].AccessKey;
         }
     }
 

@@ -1,5 +1,6 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Listing;
 
 namespace BleepStore.Maintenance.Background;
 
@@ -59,21 +60,5 @@ internal sealed class UploadReaper(IMetadataStore metadata, TimeSpan lease, Time
                 new ForgetExpiredResults { Time = (await metadata.CheckTimeAsync(time.GetUtcNow(), cancellationToken)).Earliest }, cancellationToken);
 
     private async ValueTask<string?> FindBucketNameAsync(long bucketId, CancellationToken cancellationToken)
-    {
-        for (string? after = null; ;)
-        {
-            var page = await metadata.ListBucketsAsync(ownerId: null, prefix: "", after, limit: 1000, cancellationToken);
-            if (page.FirstOrDefault(bucket => bucket.BucketId == bucketId) is { } found)
-            {
-                return found.Name;
-            }
-
-            if (page.Length < 1000)
-            {
-                return null;
-            }
-
-            after = page[^1].Name;
-        }
-    }
+        => (await metadata.EnumerateBucketsAsync(cancellationToken).FirstOrDefaultAsync(bucket => bucket.BucketId == bucketId, cancellationToken))?.Name;
 }

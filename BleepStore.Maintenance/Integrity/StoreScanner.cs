@@ -15,26 +15,8 @@ internal sealed class StoreScanner(IMetadataStore metadata, ReaderRegistry reade
 {
     public const int RecordsPerPage = 200;
 
-    private const int BucketsPerPage = 1000;
 
-    public async IAsyncEnumerable<BucketRecord> BucketsAsync([EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        for (string? after = null; ;)
-        {
-            var page = await metadata.ListBucketsAsync(ownerId: null, prefix: "", after, BucketsPerPage, cancellationToken);
-            foreach (var bucket in page)
-            {
-                yield return bucket;
-            }
-
-            if (page.Length < BucketsPerPage)
-            {
-                yield break;
-            }
-
-            after = page[^1].Name;
-        }
-    }
+    public IAsyncEnumerable<BucketRecord> BucketsAsync(CancellationToken cancellationToken) => metadata.EnumerateBucketsAsync(cancellationToken);
 
     /// <summary>All versions of a bucket's objects, and its delete markers.</summary>
     public async IAsyncEnumerable<ImmutableArray<ListedVersion>> VersionsAsync(long bucketId, [EnumeratorCancellation] CancellationToken cancellationToken)

@@ -1,5 +1,6 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Rules.Expiration;
@@ -101,8 +102,8 @@ internal sealed partial class LifecycleWorker(
     {
         if (_buckets.Count == 0)
         {
-            var page = await metadata.ListBucketsAsync(ownerId: null, prefix: "", _lastListed, BucketsPerPage, cancellationToken);
-            _lastListed = page.LastOrDefault()?.Name;
+            var page = (await metadata.Batches().ReadBucketsAsync(ownerId: null, prefix: "", _lastListed, BucketsPerPage, cancellationToken)).Records;
+            _lastListed = page is [.., var last] ? last.Name : null;
             foreach (var listed in page.Where(bucket => bucket.Configurations.ContainsKey(LifecycleConfiguration.Document.Name)))
             {
                 _buckets.Enqueue(listed.Name);

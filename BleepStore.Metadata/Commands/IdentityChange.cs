@@ -16,11 +16,16 @@ public abstract record IdentityChange
 /// <param name="Limit">The maximum total length of the identity's inline policies, excluding whitespace.</param>
 public sealed record SetInlinePolicy(string Policy, string Document, int Limit) : IdentityChange
 {
+    // The limit does not count whitespace, so padding needs a limit of its own.
+    private const int MaxWhitespace = 256 * 1024;
+
     internal override (IdentityStatus Status, IdentityRecord Changed) Apply(IMetadataTransaction transaction, IdentityRecord identity)
     {
         var policies = identity.InlinePolicies.SetItem(Policy, Document);
         var size = policies.Values.Sum(document => document.Count(c => !char.IsWhiteSpace(c)));
-        return size > Limit ? (IdentityStatus.LimitExceeded, identity) : (IdentityStatus.Done, identity with { InlinePolicies = policies });
+        return size > Limit || policies.Values.Sum(document => (long)document.Length) > (long)Limit + MaxWhitespace
+            ? (IdentityStatus.LimitExceeded, identity)
+            : (IdentityStatus.Done, identity with { InlinePolicies = policies });
     }
 }
 

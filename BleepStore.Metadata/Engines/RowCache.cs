@@ -9,14 +9,18 @@ namespace BleepStore.Metadata.Engines;
 /// </summary>
 /// <typeparam name="TRow">The record type.</typeparam>
 /// <param name="limit">The capacity. The cache is cleared when it is full.</param>
+/// <param name="sizeOf">Estimates the memory of a row. The cache is also cleared when its rows reach <see cref="MaxBytes"/>.</param>
 /// <param name="maxAge">The TTL, or null to keep rows until they change.</param>
-internal sealed class RowCache<TRow>(int limit, TimeSpan? maxAge = null, TimeProvider? time = null)
+internal sealed class RowCache<TRow>(int limit, Func<TRow, long> sizeOf, TimeSpan? maxAge = null, TimeProvider? time = null)
     where TRow : class
 {
+    public const long MaxBytes = 16 << 20;
+
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<string, (TRow Row, long KeptAt)> _rows = new(StringComparer.Ordinal);
     private readonly List<string> _changed = [];
     private long _epoch;
+    private long _bytes;
 
     /// <summary>
     /// The invalidation counter and the current time. Read this value before loading a row, and pass it to <see cref="Add"/>. The TTL
@@ -43,9 +47,12 @@ internal sealed class RowCache<TRow>(int limit, TimeSpan? maxAge = null, TimePro
                 return;
             }
 
-            if (_rows.Count >= limit)
+            var size = sizeOf(row);
+            _bytes += size - (_rows.TryGetValue(key, out var replaced) ? sizeOf(replaced.Row) : 0);
+            if (_rows.Count >= limit || _bytes > MaxBytes)
             {
                 _rows.Clear();
+                _bytes = size;
             }
 
             _rows[key] = (row, epoch.Timestamp);
@@ -71,7 +78,7 @@ internal sealed class RowCache<TRow>(int limit, TimeSpan? maxAge = null, TimePro
             _epoch++;
             foreach (var key in _changed)
             {
-                _rows.TryRemove(key, out _);
+                _bytes -= _rows.TryRemove(key, out var removed) ? sizeOf(removed.Row) : 0;
             }
         }
 

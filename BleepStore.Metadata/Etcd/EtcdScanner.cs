@@ -23,6 +23,9 @@ internal sealed class EtcdScanner(EtcdKeys keys, Func<RangeRequest, Cancellation
     /// <summary>Reads one page at one revision. Revision 0 is the latest.</summary>
     public async ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, long revision, CancellationToken cancellationToken)
     {
+        // etcd cannot limit a response by size, and one of these rows can have 1.4 MB.
+        const int maxDocumentRows = 32;
+        limit = RowKeys.ListsDocuments(from, to) ? Math.Min(limit, maxDocumentRows) : limit;
         var rows = new List<StoredRow>();
         var isLarge = _hints.TryGetValue(to, out var length);
         length = Math.Min(length, from.Bytes.Length);

@@ -18,11 +18,10 @@ internal sealed partial class SharedMetadataStore
     public ValueTask<ImmutableArray<BucketRecord>> ListBucketsAsync(
         string? ownerId, string prefix, string? after, int limit, CancellationToken cancellationToken)
     {
-        var start = RowKeys.Bucket(prefix);
-        var from = after is not null && RowKeys.Bucket(after).Next() is var next && next.CompareTo(start) > 0 ? next : start;
+        var (from, to) = BucketRange(prefix, after);
         return ListAsync(
             from,
-            prefix.Length == 0 ? RowKeys.End(RowKind.Bucket) : start.PrefixEnd(),
+            to,
             limit,
             static row => BucketRecordEncoding.Decode(row.Value.Span),
             cancellationToken,

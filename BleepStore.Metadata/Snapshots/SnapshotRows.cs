@@ -26,7 +26,7 @@ public static class SnapshotRows
         }
 
         var (lastOrder, lastBucketId) = (0L, 0L);
-        await foreach (var bucket in ReadBucketsAsync(snapshot, cancellationToken))
+        await foreach (var bucket in snapshot.EnumerateBucketsAsync(cancellationToken))
         {
             lastBucketId = Math.Max(lastBucketId, bucket.BucketId);
             yield return new SnapshotRow(SnapshotRowKind.Bucket, bucket);
@@ -53,14 +53,9 @@ public static class SnapshotRows
             yield return new SnapshotRow(SnapshotRowKind.StoreKey, key);
         }
 
-        for (string? after = null; await snapshot.ListCredentialsAsync(after, PageSize, cancellationToken) is { IsEmpty: false } page;)
+        await foreach (var credential in snapshot.EnumerateCredentialsAsync(cancellationToken))
         {
-            foreach (var credential in page)
-            {
-                yield return new SnapshotRow(SnapshotRowKind.Credential, credential);
-            }
-
-            after = page[^1].AccessKey;
+            yield return new SnapshotRow(SnapshotRowKind.Credential, credential);
         }
 
         for (string? after = null; await snapshot.ListAccountsAsync(after, PageSize, cancellationToken) is { IsEmpty: false } page;)
@@ -70,7 +65,7 @@ public static class SnapshotRows
                 yield return new SnapshotRow(SnapshotRowKind.Account, account);
                 foreach (var kind in Enum.GetValues<IdentityKind>())
                 {
-                    await foreach (var identity in ReadIdentitiesAsync(snapshot, account.Id, kind, cancellationToken))
+                    await foreach (var identity in snapshot.EnumerateIdentitiesAsync(account.Id, kind, after: null, cancellationToken))
                     {
                         yield return new SnapshotRow(SnapshotRowKind.Identity, identity);
                     }
@@ -78,34 +73,6 @@ public static class SnapshotRows
             }
 
             after = page[^1].Id;
-        }
-    }
-
-    private static async IAsyncEnumerable<IdentityRecord> ReadIdentitiesAsync(
-        IMetadataStore snapshot, string accountId, IdentityKind kind, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        for (string? after = null; await snapshot.ListIdentitiesAsync(accountId, kind, after, PageSize, cancellationToken) is { IsEmpty: false } page;)
-        {
-            foreach (var identity in page)
-            {
-                yield return identity;
-            }
-
-            after = page[^1].Name;
-        }
-    }
-
-    private static async IAsyncEnumerable<BucketRecord> ReadBucketsAsync(
-        IMetadataStore snapshot, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        for (string? after = null; await snapshot.ListBucketsAsync(ownerId: null, prefix: "", after, PageSize, cancellationToken) is { IsEmpty: false } page;)
-        {
-            foreach (var bucket in page)
-            {
-                yield return bucket;
-            }
-
-            after = page[^1].Name;
         }
     }
 

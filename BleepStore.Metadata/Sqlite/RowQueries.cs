@@ -48,8 +48,17 @@ internal sealed class RowQueries(SqliteDatabase database) : ISqliteQueries
 
     public RowPage Scan(RowKey from, RowKey to, int limit)
     {
-        var rows = _scan.Bind(from.Bytes).Bind(to.Bytes).Bind(limit)
-            .All(limit, static row => new StoredRow(new RowKey(row.Bytes(0).ToArray()), row.Bytes(1).ToArray()));
+        var rows = new List<StoredRow>();
+        var remainingBytes = RowKeys.ListsDocuments(from, to) ? RowPage.MaxDocumentBytes : long.MaxValue;
+        foreach (var row in _scan.Bind(from.Bytes).Bind(to.Bytes).Bind(limit).Rows())
+        {
+            rows.Add(new StoredRow(new RowKey(row.Bytes(0).ToArray()), row.Bytes(1).ToArray()));
+            if ((remainingBytes -= rows[^1].Value.Length) <= 0)
+            {
+                return new RowPage(rows, HasMore: true);
+            }
+        }
+
         return new RowPage(rows, rows.Count == limit);
     }
 }

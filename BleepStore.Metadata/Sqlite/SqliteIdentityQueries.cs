@@ -27,12 +27,15 @@ internal sealed class SqliteIdentityQueries(SqliteDatabase database)
     public IdentityRecord? Find(string accountId, IdentityKind kind, string name)
         => _identity.Bind(accountId).Bind((int)kind).Bind(IdentityRecord.KeyOf(name)).First(row => IdentityRecordEncoding.Decode(row.Bytes(0)));
 
-    public List<IdentityRecord> List(string accountId, IdentityKind kind, string? after, int limit)
+    public IEnumerable<IdentityRecord> Read(string accountId, IdentityKind kind, string? after)
     {
         var rows = after is null
             ? _allIdentities.Bind(accountId).Bind((int)kind)
             : _identities.Bind(accountId).Bind((int)kind).Bind(IdentityRecord.KeyOf(after));
-        return rows.All(limit, row => IdentityRecordEncoding.Decode(row.Bytes(0)));
+        foreach (var row in rows.Rows())
+        {
+            yield return IdentityRecordEncoding.Decode(row.Bytes(0));
+        }
     }
 
     public int Count(string accountId, IdentityKind kind)

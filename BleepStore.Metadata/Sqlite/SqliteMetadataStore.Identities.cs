@@ -42,6 +42,6 @@ public sealed partial class SqliteMetadataStore
         string accountId, IdentityKind kind, string? after, int limit, CancellationToken cancellationToken)
         => ReadAsync(
             (accountId, kind, after, limit),
-            static (queries, page) => queries.Identities.List(page.accountId, page.kind, page.after, page.limit).ToImmutableArray(),
+            static (queries, page) => queries.Identities.Read(page.accountId, page.kind, page.after).Take(page.limit).ToImmutableArray(),
             cancellationToken);
 }

@@ -130,7 +130,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
         string? ownerId, string prefix, string? after, int limit, CancellationToken cancellationToken)
         => ReadAsync(
             (ownerId, prefix, after, limit),
-            static (queries, page) => queries.ListBuckets(page.ownerId, page.prefix, page.after, page.limit).ToImmutableArray(),
+            static (queries, page) => queries.ReadBuckets(page.ownerId, page.prefix, page.after).Take(page.limit).ToImmutableArray(),
             cancellationToken);
 
     /// <inheritdoc/>
@@ -233,7 +233,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
     /// <inheritdoc/>
     public ValueTask<ImmutableArray<CredentialRecord>> ListCredentialsAsync(string? after, int limit, CancellationToken cancellationToken)
         => ReadAsync((after, limit), static (queries, page)
-            => queries.ListCredentials(page.after, page.limit).ToImmutableArray(), cancellationToken);
+            => queries.ReadCredentials(page.after).Take(page.limit).ToImmutableArray(), cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask<ImmutableArray<GarbageEntry>> ReadGarbageAsync(

@@ -85,24 +85,14 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
 
     public BucketRecord? FindBucket(string name) => _bucket.Bind(name).First(row => BucketRecordEncoding.Decode(row.Bytes(0)));
 
-    public List<BucketRecord> ListBuckets(string? ownerId, string prefix, string? after, int limit)
+    /// <summary>Reads buckets as the sequence is enumerated. The query stays open until the enumerator is disposed.</summary>
+    public IEnumerable<BucketRecord> ReadBuckets(string? ownerId, string prefix, string? after)
     {
-        var buckets = new List<BucketRecord>();
-        var rows = ownerId is null ? _buckets : _bucketsOfOwner.Bind(ownerId);
-        rows.Bind(prefix).Bind(after ?? "");
-        try
+        var rows = (ownerId is null ? _buckets : _bucketsOfOwner.Bind(ownerId)).Bind(prefix).Bind(after ?? "").Rows();
+        foreach (var row in rows.TakeWhile(row => row.Text(0).StartsWith(prefix, StringComparison.Ordinal)))
         {
-            while (buckets.Count < limit && rows.Step() && rows.Text(0).StartsWith(prefix, StringComparison.Ordinal))
-            {
-                buckets.Add(BucketRecordEncoding.Decode(rows.Bytes(1)));
-            }
+            yield return BucketRecordEncoding.Decode(row.Bytes(1));
         }
-        finally
-        {
-            rows.Reset();
-        }
-
-        return buckets;
     }
 
     public BucketCounters Count(long bucketId) => _counters.Bind(bucketId).First(row => new BucketCounters(row.Int64(0), row.Int64(1)));
@@ -232,8 +222,13 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
     public CredentialRecord? FindCredential(string accessKey)
         => _credential.Bind(accessKey).First(row => CredentialRecordEncoding.Decode(row.Bytes(0)));
 
-    public List<CredentialRecord> ListCredentials(string? after, int limit)
-        => _credentials.Bind(after ?? "").All(limit, row => CredentialRecordEncoding.Decode(row.Bytes(0)));
+    public IEnumerable<CredentialRecord> ReadCredentials(string? after)
+    {
+        foreach (var row in _credentials.Bind(after ?? "").Rows())
+        {
+            yield return CredentialRecordEncoding.Decode(row.Bytes(0));
+        }
+    }
 
     public List<GarbageEntry> ReadGarbage((long Sequence, int Ordinal)? after, long upTo, int limit)
         => _garbage.Bind(after?.Sequence ?? long.MinValue).Bind(after?.Ordinal ?? 0).Bind(upTo)

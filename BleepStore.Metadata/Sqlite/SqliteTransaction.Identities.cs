@@ -12,7 +12,7 @@ internal sealed partial class SqliteTransaction
 
     /// <inheritdoc/>
     public IReadOnlyList<IdentityRecord> ListIdentities(string accountId, IdentityKind kind)
-        => _queries.Identities.List(accountId, kind, after: null, int.MaxValue);
+        => [.. _queries.Identities.Read(accountId, kind, after: null)];
 
     /// <inheritdoc/>
     public int CountIdentities(string accountId, IdentityKind kind) => _queries.Identities.Count(accountId, kind);

@@ -86,8 +86,8 @@ internal sealed class AttachmentOperations(IdentityEditor identities, PolicyCata
     private async Task<JsonNode?> ListEntitiesAsync(AdminCall call, CancellationToken cancellationToken)
     {
         var (userNames, groupNames, policyNames) = (call.FindAll("user"), call.FindAll("group"), call.FindAll("policy"));
-        var users = await identities.ListAllAsync(call.Account, IdentityKind.User, cancellationToken);
-        var groups = await identities.ListAllAsync(call.Account, IdentityKind.Group, cancellationToken);
+        var users = await identities.ListSummariesAsync(call.Account, IdentityKind.User, cancellationToken);
+        var groups = await identities.ListSummariesAsync(call.Account, IdentityKind.Group, cancellationToken);
         var holders = users.Concat(groups)
             .SelectMany(AdminViews.PolicyNames, (identity, policy) => (identity, policy))
             .ToLookup(pair => pair.policy, pair => pair.identity, StringComparer.Ordinal);

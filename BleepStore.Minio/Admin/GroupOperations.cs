@@ -71,12 +71,12 @@ internal sealed class GroupOperations(IdentityEditor identities, AdminAuthorizer
     }
 
     private async Task<JsonNode?> ListAsync(AdminCall call, CancellationToken cancellationToken)
-        => AdminViews.List((await identities.ListAllAsync(call.Account, IdentityKind.Group, cancellationToken)).Select(group => group.Name));
+        => AdminViews.List((await identities.ListSummariesAsync(call.Account, IdentityKind.Group, cancellationToken)).Select(group => group.Name));
 
     private async Task<JsonNode?> GetAsync(AdminCall call, CancellationToken cancellationToken)
     {
         var group = await identities.GetAsync(call, IdentityKind.Group, call.Get("group"), cancellationToken);
-        var users = await identities.ListAllAsync(call.Account, IdentityKind.User, cancellationToken);
+        var users = await identities.ListSummariesAsync(call.Account, IdentityKind.User, cancellationToken);
         return new JsonObject
         {
             ["name"] = group.Name,

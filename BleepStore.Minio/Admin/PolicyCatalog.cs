@@ -1,5 +1,4 @@
 using System.Collections.Frozen;
-using System.Text.Json.Nodes;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
@@ -32,12 +31,12 @@ internal sealed class PolicyCatalog(IdentityEditor identities)
     /// API has no way to return a warning.
     /// </summary>
     /// <exception cref="MinioAdminException">The policy is invalid or cannot be translated completely.</exception>
-    public static string Translate(string text)
+    public static string Translate(string text, MinioPolicyLimits? limits = null)
     {
         const string code = "XMinioMalformedIAMPolicy";
         try
         {
-            var translation = MinioPolicyTranslator.TranslateIdentityPolicy(text);
+            var translation = MinioPolicyTranslator.TranslateIdentityPolicy(text, limits);
             return translation.Losses.IsEmpty ? translation.Document
                 : throw new MinioAdminException(
                     StatusCodes.Status400BadRequest,
@@ -53,17 +52,19 @@ internal sealed class PolicyCatalog(IdentityEditor identities)
     /// <summary>
     /// Returns the policy text that the client originally sent. If the policy has since been edited through IAM, returns the edited text.
     /// </summary>
-    public static JsonNode? Show(IdentityRecord policy)
+    public static string Show(IdentityRecord policy)
     {
         var document = policy.Document ?? "{}";
         try
         {
-            return JsonNode.Parse(
-                policy.SourceDocument is { } source && MinioPolicyTranslator.TranslateIdentityPolicy(source).Document == document ? source : document);
+            // A policy without a history was never edited through IAM.
+            return policy.SourceDocument is { } source && (policy.History is null || MinioPolicyTranslator.TranslateIdentityPolicy(source).Document == document)
+                ? source.TrimStart('\uFEFF')
+                : document;
         }
         catch (PolicyException)
         {
-            return JsonNode.Parse(document);
+            return document;
         }
     }
 

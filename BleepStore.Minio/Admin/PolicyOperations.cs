@@ -9,6 +9,8 @@ namespace BleepStore.Minio.Admin;
 /// <summary>The calls behind <c>mc admin policy create</c>, <c>list</c>, <c>info</c> and <c>remove</c>.</summary>
 internal sealed class PolicyOperations(IdentityEditor identities, PolicyCatalog policies) : IAdminOperations
 {
+    private const int MaxListedCharacters = 12 << 20;
+
     public IEnumerable<AdminOperation> Operations =>
     [
         new("PUT", "add-canned-policy", "admin:CreatePolicy", PutAsync) { Parameter = "name" },
@@ -38,9 +40,13 @@ internal sealed class PolicyOperations(IdentityEditor identities, PolicyCatalog 
     private async Task<JsonNode?> ListAsync(AdminCall call, CancellationToken cancellationToken)
     {
         var all = AdminViews.Map(PolicyCatalog.BuiltIn.Select(pair => (pair.Key, JsonNode.Parse(pair.Value))));
-        foreach (var policy in await identities.ListAllAsync(call.Account, IdentityKind.Policy, cancellationToken))
+        var length = 0;
+        await foreach (var policy in identities.EnumerateAsync(call.Account, IdentityKind.Policy, cancellationToken))
         {
-            all[policy.Name] = PolicyCatalog.Show(policy);
+            var text = PolicyCatalog.Show(policy);
+            length += text.Length;
+            all[policy.Name] = length <= MaxListedCharacters ? JsonNode.Parse(text)
+                : throw AdminErrors.Conflict("The policies are too large to list in one response. Use aws iam list-policies, which returns pages.");
         }
 
         return all;
@@ -49,10 +55,10 @@ internal sealed class PolicyOperations(IdentityEditor identities, PolicyCatalog 
     private async Task<JsonNode?> GetAsync(AdminCall call, CancellationToken cancellationToken)
     {
         var policy = await policies.GetAsync(call, call.Get("name"), cancellationToken);
-        return call.Find("v") != "2" ? PolicyCatalog.Show(policy) : new JsonObject
+        return call.Find("v") != "2" ? JsonNode.Parse(PolicyCatalog.Show(policy)) : new JsonObject
         {
             ["PolicyName"] = policy.Name,
-            ["Policy"] = PolicyCatalog.Show(policy),
+            ["Policy"] = JsonNode.Parse(PolicyCatalog.Show(policy)),
             ["CreateDate"] = policy.CreatedAt.UtcDateTime,
             ["UpdateDate"] = policy.UpdatedAt.UtcDateTime,
         };

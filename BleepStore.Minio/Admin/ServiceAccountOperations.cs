@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Rules.Policies.Minio;
 
 namespace BleepStore.Minio.Admin;
 
@@ -20,7 +21,8 @@ internal sealed class ServiceAccountOperations(
         new("DELETE", "delete-service-account", Action: null, DeleteAsync) { Parameter = "accessKey", Status = StatusCodes.Status204NoContent },
     ];
 
-    private static string? ToPolicy(JsonElement policy) => MinioKeys.ToPolicyText(policy) is { } text ? PolicyCatalog.Translate(text) : null;
+    private static string? ToPolicy(JsonElement policy)
+        => MinioKeys.ToPolicyText(policy) is { } text ? PolicyCatalog.Translate(text, MinioPolicyLimits.AccessKey) : null;
 
     private static string? ToLabel(string? text) => string.IsNullOrEmpty(text) ? null
         : text.Length <= MaxLabelLength && !text.Any(char.IsControl) ? text

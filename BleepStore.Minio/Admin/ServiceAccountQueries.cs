@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
 
@@ -41,7 +42,7 @@ internal sealed class ServiceAccountQueries(ServiceAccounts accounts, IdentityEd
                 throw AdminErrors.AccessDenied();
             }
 
-            owners.AddRange(await identities.ListAllAsync(call.Account, IdentityKind.User, cancellationToken));
+            owners.AddRange(await identities.ListSummariesAsync(call.Account, IdentityKind.User, cancellationToken));
             names = call.Caller.HasFullAccountAccess ? [accounts.RootName(call)] : [];
         }
         else if (names.IsEmpty)
@@ -51,11 +52,11 @@ internal sealed class ServiceAccountQueries(ServiceAccounts accounts, IdentityEd
 
         foreach (var name in names.Distinct(StringComparer.OrdinalIgnoreCase))
         {
-            owners.Add(await accounts.GetOwnerAsync(call, name, Action, IamAction, cancellationToken));
+            owners.Add((await accounts.GetOwnerAsync(call, name, Action, IamAction, cancellationToken)).WithoutDocuments());
         }
 
         var result = new JsonObject();
-        foreach (var owner in owners)
+        foreach (var owner in owners.DistinctBy(owner => (owner.Kind, owner.Name)))
         {
             result[owner.Kind == IdentityKind.User ? owner.Name : accounts.RootName(call)] = new JsonObject
             {
@@ -78,7 +79,10 @@ internal sealed class ServiceAccountQueries(ServiceAccounts accounts, IdentityEd
     }
 
     private async Task<JsonArray> ListKeysAsync(AdminCall call, IdentityRecord owner, CancellationToken cancellationToken)
-        => AdminViews.List((await identities.ListKeysAsync(owner, cancellationToken)).Where(MinioKeys.IsServiceAccount).Select(key => View(call, key)));
+        => AdminViews.List(await identities.EnumerateKeysAsync(owner, cancellationToken)
+            .Where(MinioKeys.IsServiceAccount)
+            .Select(key => View(call, key))
+            .ToListAsync(cancellationToken));
 
     private JsonObject View(AdminCall call, CredentialRecord key) => new()
     {

@@ -89,7 +89,7 @@ internal sealed class UserOperations(IdentityEditor identities, MinioKeys keys, 
     }
 
     private async Task<JsonNode?> ListAsync(AdminCall call, CancellationToken cancellationToken)
-        => AdminViews.Map((await identities.ListAllAsync(call.Account, IdentityKind.User, cancellationToken))
+        => AdminViews.Map((await identities.ListSummariesAsync(call.Account, IdentityKind.User, cancellationToken))
             .Select(user => (user.Name, (JsonNode?)View(user))));
 
     private async Task<JsonNode?> GetAsync(AdminCall call, CancellationToken cancellationToken)

@@ -1,4 +1,5 @@
 using BleepStore.Metadata.Commands;
+using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.Minio.Import;
 
@@ -31,13 +32,27 @@ internal sealed class IamImportPlan
     // in parallel so that these waits overlap.
     private const int Parallelism = 32;
 
+    private const int MaxPolicyCharacters = 16 << 20;
+
     private readonly List<Step> _steps = [];
+    private long _policyCharacters;
 
     public int Unchanged { get; set; }
 
     public List<string> Notes { get; } = [];
 
     public List<string> Problems { get; } = [];
+
+    /// <summary>Counts a translated policy and its notes, which stay in memory until the plan has been executed.</summary>
+    /// <exception cref="PolicyException">The archive's policies are too large.</exception>
+    public void CountPolicy(int characters)
+    {
+        if ((_policyCharacters += characters) > MaxPolicyCharacters)
+        {
+            throw new PolicyException(
+                $"The policies have more than {MaxPolicyCharacters} characters in AWS syntax. Nothing was imported. Remove unused policies and export again.");
+        }
+    }
 
     /// <summary>Adds a change to the plan.</summary>
     /// <param name="subject">The kind and name of the item, such as <c>user ann</c>.</param>

@@ -24,20 +24,22 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
     /// Translates a policy from MinIO's syntax to IAM's, and adds any differences to the plan's notes and problems. A policy that cannot be
     /// translated is replaced with one that denies everything, because skipping it could drop a Deny statement.
     /// </summary>
-    public static string Translate(string text, string subject, IamImportPlan plan)
+    public static string Translate(string text, string subject, IamImportPlan plan, MinioPolicyLimits? limits = null)
     {
+        MinioPolicyTranslation translation;
         try
         {
-            var translation = MinioPolicyTranslator.TranslateIdentityPolicy(text);
-            plan.Notes.AddRange(translation.Changes.Select(change => $"{subject}: {change}"));
-            plan.Problems.AddRange(translation.Losses.Select(loss => $"{subject}: {loss}"));
-            return translation.Document;
+            translation = MinioPolicyTranslator.TranslateIdentityPolicy(text, limits);
         }
         catch (PolicyException e)
         {
-            plan.Problems.Add($"{subject}: The policy cannot be translated, so it is replaced with a policy that denies everything. {e.Explanation}");
-            return DenyAll;
+            translation = new(DenyAll, [], [$"The policy cannot be translated, so it is replaced with a policy that denies everything. {e.Explanation}"]);
         }
+
+        plan.CountPolicy(translation.Document.Length + translation.Changes.Concat(translation.Losses).Sum(note => subject.Length + note.Length));
+        plan.Notes.AddRange(translation.Changes.Select(change => $"{subject}: {change}"));
+        plan.Problems.AddRange(translation.Losses.Select(loss => $"{subject}: {loss}"));
+        return translation.Document;
     }
 
     /// <summary>Plans creations and updates. Returns the users whose keys can be imported.</summary>
@@ -45,7 +47,7 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
     {
         foreach (var kind in (IdentityKind[])[IdentityKind.Policy, IdentityKind.Group, IdentityKind.User])
         {
-            foreach (var identity in await identities.ListAllAsync(account, kind, cancellationToken))
+            await foreach (var identity in identities.EnumerateAsync(account, kind, cancellationToken))
             {
                 _local[KeyOf(kind, identity.Name)] = identity;
             }
@@ -85,7 +87,8 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
         foreach (var identity in _local.Where(pair => !_claimed.Contains(pair.Key) && ImportMark.IsImported(pair.Value)).Select(pair => pair.Value))
         {
             var subject = SubjectOf(identity);
-            if (!ImportMark.IsUnmodified(identity) || (await identities.ListKeysAsync(identity, cancellationToken)).Exists(key => !key.IsImported))
+            if (!ImportMark.IsUnmodified(identity)
+                || await identities.EnumerateKeysAsync(identity, cancellationToken).AnyAsync(key => !key.IsImported, cancellationToken))
             {
                 plan.Problems.Add($"{subject}: Deleted at the source, but kept because it was changed on this server.");
             }

@@ -1,8 +1,9 @@
 using System.Text.Json;
 using BleepStore.Metadata;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
-using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Rules.Policies.Minio;
 
 namespace BleepStore.Minio.Import;
 
@@ -90,7 +91,9 @@ internal sealed class KeyPlanner(IMetadataStore metadata, MinioKeys keys, IamArc
 
     private CredentialRecord ToRecord(string accessKey, IamArchive.ServiceAccount service, string? user)
     {
-        var policy = MinioKeys.ToPolicyText(service.SessionPolicy) is { } text ? IdentityPlanner.Translate(text, $"key {accessKey}", plan) : null;
+        var policy = MinioKeys.ToPolicyText(service.SessionPolicy) is { } text
+            ? IdentityPlanner.Translate(text, $"key {accessKey}", plan, MinioPolicyLimits.AccessKey)
+            : null;
         return keys.NewRecord(account, user, accessKey, service.SecretKey!) with
         {
             Active = service.Status is "on" or "enabled",

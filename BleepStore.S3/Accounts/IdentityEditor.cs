@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authorization;
@@ -10,8 +12,6 @@ namespace BleepStore.S3.Accounts;
 /// <summary>Reads and changes users, groups and managed policies for the administrative APIs.</summary>
 internal sealed class IdentityEditor(IMetadataStore metadata, CredentialStore credentials, TimeProvider time)
 {
-    private const int PageSize = 1000;
-
     /// <summary>Converts policy ARNs to the form that <see cref="ChangeAccess"/> takes.</summary>
     public static ImmutableArray<(string Arn, string? Name)> Attachments(IEnumerable<string> arns)
         => [.. arns.Select(arn => (arn, ManagedPolicy.FindCustomerManagedName(arn)))];
@@ -23,31 +23,23 @@ internal sealed class IdentityEditor(IMetadataStore metadata, CredentialStore cr
     public ValueTask<IdentityRecord?> FindAsync(string account, IdentityKind kind, string name, CancellationToken cancellationToken)
         => metadata.FindIdentityAsync(account, kind, name, cancellationToken);
 
-    public async Task<List<IdentityRecord>> ListAllAsync(string account, IdentityKind kind, CancellationToken cancellationToken)
-    {
-        var all = new List<IdentityRecord>();
-        ImmutableArray<IdentityRecord> page;
-        do
-        {
-            page = await metadata.ListIdentitiesAsync(account, kind, all.Count == 0 ? null : all[^1].Name, PageSize, cancellationToken);
-            all.AddRange(page);
-        }
-        while (page.Length == PageSize);
-        return all;
-    }
+    public IAsyncEnumerable<IdentityRecord> EnumerateAsync(string account, IdentityKind kind, CancellationToken cancellationToken)
+        => metadata.EnumerateIdentitiesAsync(account, kind, after: null, cancellationToken);
 
-    public async Task<List<CredentialRecord>> ListKeysAsync(IdentityRecord owner, CancellationToken cancellationToken)
+    /// <summary>Lists all identities of a kind for display, without their policy documents.</summary>
+    public ValueTask<List<IdentityRecord>> ListSummariesAsync(string account, IdentityKind kind, CancellationToken cancellationToken)
+        => EnumerateAsync(account, kind, cancellationToken).Select(identity => identity.WithoutDocuments()).ToListAsync(cancellationToken);
+
+    /// <summary>Reads an identity's keys one at a time, because their policies together may not fit in memory.</summary>
+    public async IAsyncEnumerable<CredentialRecord> EnumerateKeysAsync(IdentityRecord owner, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var keys = new List<CredentialRecord>();
         foreach (var accessKey in owner.AccessKeys)
         {
             if (await credentials.FindAsync(accessKey, cancellationToken) is { } key)
             {
-                keys.Add(key);
+                yield return key;
             }
         }
-
-        return keys;
     }
 
     public ValueTask<IdentityStatus> CreateAsync(IdentityRecord identity, int limit, CancellationToken cancellationToken)
@@ -66,7 +58,7 @@ internal sealed class IdentityEditor(IMetadataStore metadata, CredentialStore cr
     /// <summary>Removes an identity's keys, policies and group memberships. Returns a conflict message, or null on success.</summary>
     public async ValueTask<string?> RemoveDependenciesAsync(IdentityRecord identity, CancellationToken cancellationToken)
     {
-        foreach (var key in await ListKeysAsync(identity, cancellationToken))
+        await foreach (var key in EnumerateKeysAsync(identity, cancellationToken))
         {
             if (await credentials.DeleteAsync(key, cancellationToken) is { } conflict)
             {

@@ -33,8 +33,10 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
         var policies = request.Caller is Caller.Account { HasFullAccountAccess: false } user ? await principals.FindAsync(user, cancellationToken) : null;
         var identityDecision = policies?.Decide(policyRequest) ?? GetImplicitDecision(request.Caller);
         var bucketDecision = EvaluateBucketPolicy(request, access, policyRequest);
-        if (identityDecision == PolicyDecision.Deny || bucketDecision == PolicyDecision.Deny
-            || (policies?.IsWithinSession(policyRequest) == false && !IsGrantedToSession(request.Caller, access, policyRequest)))
+        var isDenied = identityDecision == PolicyDecision.Deny || bucketDecision == PolicyDecision.Deny
+            || (policies?.IsWithinSession(policyRequest) == false && !IsGrantedToSession(request.Caller, access, policyRequest));
+        AuthorizationBatch.Charge(request.Request, policyRequest.Evaluation, policies);
+        if (isDenied)
         {
             return false;
         }
@@ -51,7 +53,8 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
         => caller is Caller.Account { Session.Kind: not SessionKind.Own }
             && access.Policy is { } policy
             && policy.Evaluate(policyRequest with { Caller = new PolicyCaller { Arn = policyRequest.Caller.Arn } }) == PolicyDecision.Allow
-            && policy.Evaluate(policyRequest with { Caller = PolicyCaller.Anonymous }) != PolicyDecision.Allow;
+            && policy.Evaluate(policyRequest with { Caller = PolicyCaller.Anonymous }) != PolicyDecision.Allow
+            && !policyRequest.Evaluation.Budget.IsExhausted;
 
     private static PolicyDecision EvaluateBucketPolicy(AuthorizationRequest request, BucketAccess access, PolicyRequest policyRequest)
     {

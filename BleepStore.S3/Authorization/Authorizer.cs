@@ -13,7 +13,7 @@ namespace BleepStore.S3.Authorization;
 /// Loads the records that an operation needs and checks each permission with <see cref="AccessRules"/>. The operation's handler receives
 /// the same bucket and object records, so it acts on exactly what was authorized.
 /// </summary>
-internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
+internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules, UploadAuthorizer uploads)
 {
     /// <summary>
     /// Authorizes a request and returns the bucket and object records that were loaded for it. If authorization fails, returns an error
@@ -67,6 +67,7 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules)
             var marker = found is { Object.IsDeleteMarker: true } hidden ? hidden.Object : null;
             var record = marker is null ? found?.Object : null;
             check = check with { Bucket = bucket, Object = record };
+            check = requirement.UploadId is null ? check : await uploads.WithSettingsAsync(check, cancellationToken);
             if (NeedsDocument(check, BucketAccess.ForBucket(bucket)))
             {
                 (check, authorization) = await WithDocumentAsync(check, authorization, cancellationToken);

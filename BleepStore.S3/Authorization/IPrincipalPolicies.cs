@@ -16,6 +16,9 @@ internal sealed record PrincipalPolicies(ImmutableArray<PolicyDocument> Identity
     /// </summary>
     public PolicyDocument? Key { get; init; }
 
+    /// <summary>The number of identity and policy records that were read to find the policies.</summary>
+    public int RecordCount { get; init; }
+
     /// <summary>Returns the combined decision of the key, identity and session policies.</summary>
     public PolicyDecision Decide(PolicyRequest request)
     {

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Runtime.CompilerServices;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
@@ -10,28 +9,40 @@ namespace BleepStore.S3.Authorization;
 
 /// <summary>
 /// Loads the policies of users, roles and sessions. Identity records are read from the metadata store's cache for every authorization
-/// decision, so changes apply immediately. A compiled policy is reused as long as the metadata store returns the same record object.
+/// decision, so changes apply immediately. If a policy cannot be loaded, the caller is denied everything, because that policy may contain a Deny.
 /// </summary>
-internal sealed class IdentityPolicies(IMetadataStore metadata) : IPrincipalPolicies
+internal sealed partial class IdentityPolicies(IMetadataStore metadata, TimeProvider time, ILogger<IdentityPolicies> logger) : IPrincipalPolicies
 {
-    private static readonly PolicyDocument DenyAll = PolicyDocument.Parse(
-        """{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"*","Resource":"*"}]}""", PolicyKind.Identity);
+    private static readonly PrincipalPolicies Denied = new([PolicyCache.DenyAll]);
 
     private static readonly ImmutableArray<PolicyDocument> AllowAll =
         [PolicyDocument.Parse("""{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":"*","Resource":"*"}]}""", PolicyKind.Identity)];
 
-    private readonly ConditionalWeakTable<IdentityRecord, PolicyDocument[]> _compiled = [];
-    private readonly ConditionalWeakTable<CallerSession, PolicyDocument[]> _compiledSessions = [];
-    private readonly ConditionalWeakTable<string, PolicyDocument> _compiledKeys = [];
+    private long _warnedMinute;
 
     /// <inheritdoc/>
     public async ValueTask<PrincipalPolicies> FindAsync(Caller.Account caller, CancellationToken cancellationToken)
-        => new(await FindIdentityPoliciesAsync(caller, cancellationToken), await FindSessionAsync(caller, cancellationToken))
+    {
+        var loader = new Loader(metadata, caller.AccountId);
+        var key = caller.KeyPolicy is { } text ? loader.Compile(text, "the policy of the access key") : null;
+        var identity = await FindIdentityPoliciesAsync(loader, caller, cancellationToken);
+        var session = await FindSessionPoliciesAsync(loader, caller, cancellationToken);
+        if (loader.Problem is not { } problem)
         {
-            Key = caller.KeyPolicy is { } policy ? _compiledKeys.GetValue(policy, Compile) : null,
-        };
+            return new PrincipalPolicies(identity, session) { Key = key, RecordCount = loader.RecordCount };
+        }
 
-    private async ValueTask<ImmutableArray<PolicyDocument>> FindIdentityPoliciesAsync(Caller.Account caller, CancellationToken cancellationToken)
+        var minute = time.GetUtcNow().UtcTicks / TimeSpan.TicksPerMinute;
+        if (Interlocked.Exchange(ref _warnedMinute, minute) != minute)
+        {
+            Log.Denied(logger, caller.Arn, caller.AccessKey, problem);
+        }
+
+        return Denied with { RecordCount = loader.RecordCount };
+    }
+
+    private static async ValueTask<ImmutableArray<PolicyDocument>> FindIdentityPoliciesAsync(
+        Loader loader, Caller.Account caller, CancellationToken cancellationToken)
     {
         var (kind, name) = caller.Session?.Role is { } role ? (IdentityKind.Role, role) : (IdentityKind.User, caller.User);
         if (name is null)
@@ -41,88 +52,118 @@ internal sealed class IdentityPolicies(IMetadataStore metadata) : IPrincipalPoli
         }
 
         // The name may belong to another identity by now.
-        if (await metadata.FindIdentityAsync(caller.AccountId, kind, name, cancellationToken) is not { } principal
+        if (await loader.FindAsync(kind, name, cancellationToken) is not { } principal
             || (caller.IdentityId is { } id && id != principal.Id))
         {
             return [];
         }
 
         var policies = ImmutableArray.CreateBuilder<PolicyDocument>();
-        await AddAsync(policies, principal, cancellationToken);
+        await AddAsync(loader, policies, principal, cancellationToken);
         foreach (var group in principal.Groups)
         {
-            if (await metadata.FindIdentityAsync(caller.AccountId, IdentityKind.Group, group, cancellationToken) is { } found)
+            if (await loader.FindAsync(IdentityKind.Group, group, cancellationToken) is { } found)
             {
                 if (found.IsDisabled)
                 {
-                    return [DenyAll];
+                    return Denied.Identity;
                 }
 
-                await AddAsync(policies, found, cancellationToken);
+                await AddAsync(loader, policies, found, cancellationToken);
             }
         }
 
         return policies.DrainToImmutable();
     }
 
-    private async ValueTask AddAsync(ImmutableArray<PolicyDocument>.Builder policies, IdentityRecord identity, CancellationToken cancellationToken)
+    private static async ValueTask AddAsync(
+        Loader loader, ImmutableArray<PolicyDocument>.Builder policies, IdentityRecord identity, CancellationToken cancellationToken)
     {
-        policies.AddRange(_compiled.GetValue(identity, static record => [.. record.InlinePolicies.Values.Select(Compile)]));
+        foreach (var (name, text) in identity.InlinePolicies)
+        {
+            policies.Add(loader.Compile(text, name));
+        }
+
         foreach (var arn in identity.AttachedPolicies)
         {
-            await AddManagedAsync(policies, identity.AccountId, arn, cancellationToken);
+            policies.Add(await loader.GetManagedAsync(arn, cancellationToken));
         }
     }
 
-    private async ValueTask AddManagedAsync(
-        ImmutableArray<PolicyDocument>.Builder policies, string accountId, string arn, CancellationToken cancellationToken)
+    private static async ValueTask<ImmutableArray<PolicyDocument>?> FindSessionPoliciesAsync(
+        Loader loader, Caller.Account caller, CancellationToken cancellationToken)
     {
-        if (ManagedPolicy.FindAwsManaged(arn) is { } common)
-        {
-            policies.Add(common.Compiled);
-        }
-        else if (IdentityArn.TryParse(arn) is { } parsed
-            && await metadata.FindIdentityAsync(accountId, IdentityKind.Policy, parsed.Name, cancellationToken) is { } policy)
-        {
-            policies.AddRange(_compiled.GetValue(policy, static record => [Compile(record.Document ?? "")]));
-        }
-        else
-        {
-            // The policy was not found. It may have contained a Deny statement, so deny all access.
-            policies.Add(DenyAll);
-        }
-    }
-
-    private async ValueTask<ImmutableArray<PolicyDocument>?> FindSessionAsync(Caller.Account caller, CancellationToken cancellationToken)
-    {
-        if (caller.Session is not { Policies: { } texts } session)
+        if (caller.Session?.Policies is not { } texts)
         {
             return null;
         }
 
         var policies = ImmutableArray.CreateBuilder<PolicyDocument>();
-        policies.AddRange(_compiledSessions.GetValue(session, static found => [.. found.Policies!.Value.Where(IsDocument).Select(Compile)]));
-        foreach (var arn in texts.Where(text => !IsDocument(text)))
+        foreach (var text in texts)
         {
-            await AddManagedAsync(policies, caller.AccountId, arn, cancellationToken);
+            // A session policy is either an ARN or an inline document.
+            policies.Add(text.StartsWith("arn:", StringComparison.Ordinal)
+                ? await loader.GetManagedAsync(text, cancellationToken)
+                : loader.Compile(text, "the session policy"));
         }
 
         return policies.DrainToImmutable();
     }
 
-    // A session policy is either an inline document or an ARN.
-    private static bool IsDocument(string text) => !text.StartsWith("arn:", StringComparison.Ordinal);
-
-    // Fail closed if a stored policy no longer parses, because it may have contained a deny.
-    private static PolicyDocument Compile(string document)
+    /// <summary>Reads and compiles the policies for one decision. It loads nothing more after the first problem.</summary>
+    private sealed class Loader(IMetadataStore metadata, string accountId)
     {
-        try
+        private long _bytes;
+
+        public int RecordCount { get; private set; }
+
+        public string? Problem { get; private set; }
+
+        public async ValueTask<IdentityRecord?> FindAsync(IdentityKind kind, string name, CancellationToken cancellationToken)
         {
-            return PolicyDocument.Parse(document.TrimStart(), PolicyKind.Identity);
+            var record = Problem is null ? await metadata.FindIdentityAsync(accountId, kind, name, cancellationToken) : null;
+            RecordCount++;
+            Count(record is null ? 0 : RecordSizes.Of(record));
+            return record;
         }
-        catch (PolicyException)
+
+        public async ValueTask<PolicyDocument> GetManagedAsync(string arn, CancellationToken cancellationToken)
         {
-            return DenyAll;
+            if (ManagedPolicy.FindAwsManaged(arn) is { } common)
+            {
+                return common.Compiled;
+            }
+
+            // A session can refer to a policy that has since been deleted.
+            return IdentityArn.TryParse(arn) is { } parsed && await FindAsync(IdentityKind.Policy, parsed.Name, cancellationToken) is { } policy
+                ? Compile(policy.Document ?? "", arn)
+                : PolicyCache.DenyAll;
         }
+
+        public PolicyDocument Compile(string text, string name)
+        {
+            var policy = Problem is null ? PolicyCache.Shared.Get(text, PolicyKind.Identity) : PolicyCache.DenyAll;
+            if (ReferenceEquals(policy, PolicyCache.DenyAll))
+            {
+                Problem ??= $"{name} is invalid or has more than {PolicyLimits.MaxCharacters} characters. Replace that policy.";
+            }
+
+            Count(policy.SizeBytes);
+            return policy;
+        }
+
+        private void Count(long bytes)
+        {
+            if ((_bytes += bytes) > PolicyLimits.MaxBytesPerCaller)
+            {
+                Problem ??= "the caller's policies are too large together. Detach or shorten some of them.";
+            }
+        }
+    }
+
+    private static partial class Log
+    {
+        [LoggerMessage(5120, LogLevel.Warning, "Denied all access to {Principal} with access key {AccessKey}: {Problem}")]
+        public static partial void Denied(ILogger logger, string principal, string accessKey, string problem);
     }
 }

@@ -82,6 +82,7 @@ internal sealed class RequestConditionKeys(AuthorizationRequest authorization, S
         // The signature age and the remaining retention describe the request as it arrived, so that a long upload passes its recheck.
         "s3:signatureage" => SignatureConditionKeys.Age(_request, _request.VerifiedAt)?.TotalMilliseconds.ToString("F0", CultureInfo.InvariantCulture),
         _ when authorization.Requirement.IsCopySource => null,
+        _ when authorization.Upload is { } upload && upload.TryFind(key, out var setting) => setting,
         "s3:x-amz-copy-source" => _request.Header(CopySource.Header) is null ? null
             : CopySource.Parse(_request.Incoming) is var source ? $"{source.Bucket}/{source.Key}" : null,
         "s3:if-match" or "s3:if-none-match" => _request.Incoming.Header(key[3..]),
@@ -100,7 +101,7 @@ internal sealed class RequestConditionKeys(AuthorizationRequest authorization, S
             return [];
         }
 
-        return _requestTags ??= ReadRequestTags();
+        return _requestTags ??= authorization.Upload?.Upload.Tags ?? ReadRequestTags();
     }
 
     // Malformed tags count as no tags during authorization. The operation's handler rejects them later.

@@ -1,5 +1,6 @@
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
 
 namespace BleepStore.S3.Requests;
 
@@ -17,6 +18,9 @@ internal readonly record struct AuthorizationRequest(
     /// permission.
     /// </summary>
     public bool IncludesOtherOwners { get; init; }
+
+    /// <summary>The settings of the multipart upload that the request continues, or null for any other request.</summary>
+    public UploadSettings? Upload { get; init; }
 
     public Caller Caller => Request.Caller;
 

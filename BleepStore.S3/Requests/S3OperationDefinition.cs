@@ -148,7 +148,7 @@ internal readonly record struct HeaderAction(string Header, string Action, strin
     /// <summary>Headers for CreateBucket: https://docs.aws.amazon.com/AmazonS3/latest/API/API_CreateBucket.html</summary>
     public static readonly ImmutableArray<HeaderAction> ForNewBucket =
     [
-        new("x-amz-acl", "s3:PutBucketAcl"),
+        new("x-amz-acl", "s3:PutBucketAcl", ExemptValue: "private"),
         new("x-amz-grant-read", "s3:PutBucketAcl"),
         new("x-amz-grant-write", "s3:PutBucketAcl"),
         new("x-amz-grant-read-acp", "s3:PutBucketAcl"),
@@ -162,7 +162,7 @@ internal readonly record struct HeaderAction(string Header, string Action, strin
     /// <summary>Headers for operations that create an object.</summary>
     public static readonly ImmutableArray<HeaderAction> ForNewObject =
     [
-        new("x-amz-acl", "s3:PutObjectAcl"),
+        new("x-amz-acl", "s3:PutObjectAcl", ExemptValue: "private"),
         new("x-amz-grant-read", "s3:PutObjectAcl"),
         new("x-amz-grant-write", "s3:PutObjectAcl"),
         new("x-amz-grant-read-acp", "s3:PutObjectAcl"),
@@ -198,6 +198,9 @@ internal sealed record AccessRequirement(string Action, S3Resource Resource, Acl
     /// <summary>True if the permission is for setting an attribute, such as tags, on the object that is being created.</summary>
     public bool AppliesToNewObject { get; init; }
 
+    /// <summary>The multipart upload whose settings policy conditions test instead of the request's headers, or null.</summary>
+    public string? UploadId { get; init; }
+
     /// <summary>
     /// The key of the missing object, if this requirement was created by <see cref="Listing"/>. Null for all other requirements, including
     /// those of real list requests.
@@ -226,6 +229,10 @@ internal sealed record AccessRequirement(string Action, S3Resource Resource, Acl
     /// </summary>
     public static AccessRequirement OnKey(string action, AclPermission? permission, IncomingRequest request)
         => new(action, S3Resource.Bucket, permission, request.Bucket, request.Key);
+
+    /// <summary>Requires permission to add a part to the request's multipart upload, or to complete it.</summary>
+    public static AccessRequirement OnUpload(IncomingRequest request)
+        => OnKey("s3:PutObject", AclPermission.Write, request) with { UploadId = request.Query["uploadId"] };
 
     /// <summary>Requires permission to delete a key. Deleting a specific version is a separate action that ACLs cannot grant.</summary>
     public static AccessRequirement OnKeyVersion(string? versionId, IncomingRequest request)

@@ -1,4 +1,5 @@
 using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
@@ -240,6 +241,37 @@ public abstract class IdentityContract<TEngine> : StoreTest<TEngine>
 
         (await Store.ListAccountsAsync(null, 2, Cancellation)).Select(account => account.Id).ShouldBe(["a", "b"]);
         (await Store.ListAccountsAsync("b", 2, Cancellation)).Select(account => account.Id).ShouldBe(["c"]);
+    }
+
+    [Fact]
+    public async Task Large_records_are_enumerated_completely_in_batches_of_limited_size()
+    {
+        var document = new string('x', 300_000);
+        string[] names = [.. Enumerable.Range(10, 6).Select(number => $"n{number}")];
+        foreach (var name in names)
+        {
+            await ExecuteAsync(new CreateIdentity { Time = Now(), Identity = New(IdentityKind.Policy, name) with { Document = document } });
+            await ExecuteAsync(new PutCredential { Time = Now(), Credential = Key(name, "u") with { Policy = document } });
+        }
+
+        var keys = await Store.Batches().ReadCredentialsAsync(after: null, limit: 1000, Cancellation);
+        var policies = await Store.Batches().ReadIdentitiesAsync(Account, IdentityKind.Policy, after: null, limit: 1000, Cancellation);
+
+        (keys.Records.Count, keys.IsFull, policies.Records.Count, policies.IsFull).ShouldBe((4, true, 4, true));
+        (await Store.EnumerateCredentialsAsync(Cancellation).Select(key => key.AccessKey).ToArrayAsync(Cancellation)).ShouldBe(names);
+        (await Store.EnumerateIdentitiesAsync(Account, IdentityKind.Policy, "N10", Cancellation).Select(policy => policy.Name).ToArrayAsync(Cancellation))
+            .ShouldBe(names[1..]);
+        (await Store.ListCredentialsAsync(after: null, limit: 1000, Cancellation)).Length.ShouldBe(names.Length);
+    }
+
+    [Fact]
+    public async Task Whitespace_in_inline_policies_is_limited()
+    {
+        var padded = "1" + new string(' ', 100_000);
+        await CreateAsync(IdentityKind.User, "u");
+
+        (await ChangeAsync(IdentityKind.User, "u", new SetInlinePolicy("p", padded, Limit: 10))).ShouldBe(IdentityStatus.Done);
+        (await ChangeAsync(IdentityKind.User, "u", new SetInlinePolicy("q", padded + padded, Limit: 10))).ShouldBe(IdentityStatus.LimitExceeded);
     }
 
     private async Task<IdentityRecord?> FindAsync(IdentityKind kind, string name) => await Store.FindIdentityAsync(Account, kind, name, Cancellation);

@@ -6,7 +6,7 @@ namespace BleepStore.Tests.Metadata;
 /// <summary>Tests row cache consistency and its size limit.</summary>
 public sealed class RowCacheTests
 {
-    private readonly RowCache<string> _cache = new(limit: 3);
+    private readonly RowCache<string> _cache = new(limit: 3, static row => row.Length);
 
     [Fact]
     public void A_row_is_kept_until_it_changes()
@@ -46,6 +46,24 @@ public sealed class RowCacheTests
             _cache.Add(Text(number), "row", _cache.Epoch);
             Enumerable.Range(0, 100).Count(other => _cache.TryFind(Text(other), out _)).ShouldBeInRange(1, 3);
         }
+    }
+
+    [Fact]
+    public void Rows_are_evicted_when_they_exceed_the_size_limit()
+    {
+        var cache = new RowCache<string>(limit: 100, _ => RowCache<string>.MaxBytes / 2);
+        foreach (var key in (string[])["a", "a", "b"])
+        {
+            cache.Add(key, key, cache.Epoch);
+        }
+
+        cache.MarkChanged("b");
+        cache.InvalidateChanged();
+        cache.Add("c", "c", cache.Epoch);
+        cache.TryFind("a", out _).ShouldBeTrue("replaced and invalidated rows do not count");
+
+        cache.Add("d", "d", cache.Epoch);
+        (cache.TryFind("a", out _), cache.TryFind("c", out _), cache.TryFind("d", out _)).ShouldBe((false, false, true));
     }
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);

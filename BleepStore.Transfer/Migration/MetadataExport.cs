@@ -3,6 +3,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using BleepStore.Metadata;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
@@ -112,15 +113,10 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
 
     private async IAsyncEnumerable<SnapshotRow> BucketRowsAsync([System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        for (string? after = null;
-            await snapshot.ListBucketsAsync(ownerId: null, prefix: "", after, limit: 1000, cancellationToken) is { IsEmpty: false } page;
-            after = page[^1].Name)
+        await foreach (var bucket in snapshot.EnumerateBucketsAsync(cancellationToken))
         {
-            foreach (var bucket in page)
-            {
-                _buckets[bucket.BucketId] = bucket.Name;
-                yield return new SnapshotRow(SnapshotRowKind.Bucket, bucket);
-            }
+            _buckets[bucket.BucketId] = bucket.Name;
+            yield return new SnapshotRow(SnapshotRowKind.Bucket, bucket);
         }
     }
 

@@ -13,7 +13,7 @@ namespace BleepStore.Api.Observability.Tracing;
 /// Creates a tracing span for each metadata query and command. If tracing is disabled, the overhead is one conditional branch.
 /// Every command of a request passes through this store, so it also applies the request's <see cref="AccessGuard"/>.
 /// </summary>
-internal sealed class TracedMetadataStore(IMetadataStore inner) : IMetadataStore
+internal sealed class TracedMetadataStore(IMetadataStore inner) : IMetadataStore, IBatchReader
 {
     public string Engine => inner.Engine;
 
@@ -108,6 +108,16 @@ internal sealed class TracedMetadataStore(IMetadataStore inner) : IMetadataStore
 
     public ValueTask<CredentialRecord?> FindCredentialAsync(string accessKey, CancellationToken cancellationToken)
         => Span.EndAsync(Start("FindCredential"), inner.FindCredentialAsync(accessKey, cancellationToken));
+
+    public ValueTask<RecordBatch<BucketRecord>> ReadBucketsAsync(string? ownerId, string prefix, string? after, int limit, CancellationToken cancellationToken)
+        => Span.EndAsync(Start("ListBuckets"), inner.Batches().ReadBucketsAsync(ownerId, prefix, after, limit, cancellationToken));
+
+    public ValueTask<RecordBatch<CredentialRecord>> ReadCredentialsAsync(string? after, int limit, CancellationToken cancellationToken)
+        => Span.EndAsync(Start("ListCredentials"), inner.Batches().ReadCredentialsAsync(after, limit, cancellationToken));
+
+    public ValueTask<RecordBatch<IdentityRecord>> ReadIdentitiesAsync(
+        string accountId, IdentityKind kind, string? after, int limit, CancellationToken cancellationToken)
+        => Span.EndAsync(Start("ListIdentities"), inner.Batches().ReadIdentitiesAsync(accountId, kind, after, limit, cancellationToken));
 
     public ValueTask<ImmutableArray<CredentialRecord>> ListCredentialsAsync(string? after, int limit, CancellationToken cancellationToken)
         => Span.EndAsync(Start("ListCredentials"), inner.ListCredentialsAsync(after, limit, cancellationToken));

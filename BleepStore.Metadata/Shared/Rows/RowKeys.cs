@@ -88,6 +88,10 @@ internal static class RowKeys
 
     public static RowKey End(RowKind kind) => First(kind + 1);
 
+    /// <summary>Returns true if a range lists rows that can each hold megabytes of documents, so that a page needs a size limit.</summary>
+    public static bool ListsDocuments(RowKey from, RowKey to)
+        => from.Bytes is [var kind, ..] && (RowKind)kind is RowKind.Bucket or RowKind.Credential or RowKind.Identity && to.CompareTo(End((RowKind)kind)) <= 0;
+
     public static RowKey Bucket(string name) => Begin(RowKind.Bucket).Last(name).Build();
 
     public static RowKey Counters(long bucketId) => Begin(RowKind.Counters).Number(bucketId).Build();

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
 
@@ -19,8 +20,8 @@ internal sealed class CredentialStore(IMetadataStore metadata, RootKey rootKey, 
     public ValueTask<CredentialRecord?> FindAsync(string accessKey, CancellationToken cancellationToken)
         => metadata.FindCredentialAsync(accessKey, cancellationToken);
 
-    public ValueTask<ImmutableArray<CredentialRecord>> ListAsync(string? after, int limit, CancellationToken cancellationToken)
-        => metadata.ListCredentialsAsync(after, limit, cancellationToken);
+    public IAsyncEnumerable<CredentialRecord> EnumerateAsync(string? after, CancellationToken cancellationToken)
+        => metadata.EnumerateCredentialsAsync(after, cancellationToken);
 
     /// <summary>
     /// Creates an access key. If the request does not specify an account, also creates a new account. The secret is returned only by

@@ -19,8 +19,12 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
     // The limit for sessions is lower, because each session token is several kilobytes.
     private const int MaxCachedSessions = 2000;
 
+    // Each entry keeps its key's policy and its user's or role's record in memory.
+    private const long MaxCachedBytes = 16 << 20;
+
     private readonly ConcurrentDictionary<string, CachedCredential> _credentialCache = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, CachedSession> _sessionCache = new(StringComparer.Ordinal);
+    private long _addedBytes;
 
     /// <summary>
     /// Returns the context (associated data) for encrypting a secret key. It binds the encrypted secret to its access key.
@@ -60,6 +64,7 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
             SourceKey = SourceKey.Create(accessKey, secret, record.CreatedAt),
             HasDefaultSecret = secret == AccessKeys.DefaultSecret || (record.IsStoreRoot && secret == fallback.Value),
         };
+        Reserve(record.Policy, user);
         AddToCache(_credentialCache, MaxCachedCredentials, accessKey, new CachedCredential(record, user, credential));
         return credential;
     }
@@ -100,6 +105,7 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
 
         var account = await metadata.FindAccountAsync(grant.AccountId, cancellationToken);
         var credential = CredentialOf(grant, parent, principal, account?.DisplayName ?? grant.AccountId);
+        Reserve(credential.KeyPolicy, principal);
         AddToCache(_sessionCache, MaxCachedSessions, token, new CachedSession(grant, principal, credential));
         return credential;
     }
@@ -142,6 +148,17 @@ internal sealed class StoreCredentialLookup(IMetadataStore metadata, RootKey roo
     // Builds the user's ARN from the access key record alone. This is needed during an upgrade, when the user record may not exist yet.
     private static string? GetFallbackArn(CredentialRecord record)
         => record.IsAccountRoot ? null : IdentityArn.Of(AccountNumber.Of(record.AccountId), IdentityKind.User, "/", record.PrincipalId);
+
+    private void Reserve(string? keyPolicy, IdentityRecord? identity)
+    {
+        var size = RecordSizes.Of(keyPolicy) + (identity is null ? 0 : RecordSizes.Of(identity));
+        if (Interlocked.Add(ref _addedBytes, size) > MaxCachedBytes)
+        {
+            Interlocked.Exchange(ref _addedBytes, size);
+            _credentialCache.Clear();
+            _sessionCache.Clear();
+        }
+    }
 
     private static void AddToCache<T>(ConcurrentDictionary<string, T> cache, int limit, string key, T value)
     {

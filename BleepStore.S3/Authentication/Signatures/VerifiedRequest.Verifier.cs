@@ -177,7 +177,10 @@ internal sealed partial class VerifiedRequest
             request.Signer,
             FormPayload,
             request.IsPresigned,
-            request.VerifiedAt);
+            request.VerifiedAt)
+        {
+            BatchBudget = request.BatchBudget,
+        };
 
         /// <summary>
         /// Looks up the credential of a request in progress again, and returns the request with the current caller. The request's time

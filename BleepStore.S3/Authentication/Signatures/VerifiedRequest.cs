@@ -37,6 +37,12 @@ internal sealed partial class VerifiedRequest
     /// <summary>The form upload's constraints, or null for other requests.</summary>
     public FormUpload? Upload { get; private init; }
 
+    /// <summary>
+    /// The budget that all authorization decisions of this request share, or null if only each decision is limited. Requests that are derived from
+    /// this one share the budget.
+    /// </summary>
+    public WorkBudget? BatchBudget { get; set; }
+
     public bool IsSigned => Caller is Caller.Account;
 
     /// <summary>The bucket from the path or host name, or null for a service-level request.</summary>

@@ -89,6 +89,7 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
     private async ValueTask<ImmutableArray<Entry>> AuthorizeEntriesAsync(
         S3Request request, ImmutableArray<Entry> entries, bool bypasses, CancellationToken cancellationToken)
     {
+        AuthorizationBatch.Begin(request.Verified);
         foreach (var entry in entries.Where(entry => entry.Error is null))
         {
             if (request.Incoming.Dialect.IsMinio)

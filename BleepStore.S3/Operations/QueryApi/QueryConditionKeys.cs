@@ -11,6 +11,10 @@ internal sealed class QueryConditionKeys(QueryRequest request, TimeProvider time
     private const string PrincipalTag = "aws:principaltag/";
     private const string RequestTag = "aws:requesttag/";
 
+    private ImmutableArray<KeyValuePair<string, string>>? _tags;
+
+    private ImmutableArray<KeyValuePair<string, string>> Tags => _tags ??= request.Tags();
+
     public ImmutableArray<string> Find(string key)
     {
         return key switch
@@ -20,13 +24,13 @@ internal sealed class QueryConditionKeys(QueryRequest request, TimeProvider time
             "aws:securetransport" => [request.Incoming.IsTls ? "true" : "false"],
             "aws:sourceip" => Optional(request.Incoming.RemoteAddress?.ToString()),
             "aws:useragent" => Optional(request.Incoming.Header("User-Agent")),
-            "aws:tagkeys" => [.. request.Tags().Select(tag => tag.Key)],
+            "aws:tagkeys" => [.. Tags.Select(tag => tag.Key)],
             "sts:externalid" => Optional(request.Find("ExternalId")),
             "sts:rolesessionname" => Optional(request.Find("RoleSessionName")),
             "sts:sourceidentity" => Optional(request.Find("SourceIdentity")),
             "iam:policyarn" => Optional(request.Find("PolicyArn")),
             _ when key.StartsWith(PrincipalTag, StringComparison.Ordinal) => Optional(CallerConditionKeys.FindTag(request.Sender, key[PrincipalTag.Length..])),
-            _ when key.StartsWith(RequestTag, StringComparison.Ordinal) => TagOf(request.Tags(), key[RequestTag.Length..]),
+            _ when key.StartsWith(RequestTag, StringComparison.Ordinal) => TagOf(Tags, key[RequestTag.Length..]),
             _ => CallerConditionKeys.FindAll(request.Sender, key),
         };
     }

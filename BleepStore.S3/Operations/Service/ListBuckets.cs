@@ -1,6 +1,6 @@
-using System.Collections.Immutable;
 using System.Globalization;
 using BleepStore.Metadata;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Operations.Buckets;
 using BleepStore.S3.Requests;
@@ -22,12 +22,12 @@ internal sealed class ListBuckets(IMetadataStore metadata, StoreRegion storeRegi
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
         => ListAsync(
-            request, (prefix, after, limit) => metadata.ListBucketsAsync(request.CallerId, prefix, after, limit, cancellationToken), cancellationToken);
+            request, (prefix, after, limit) => metadata.EnumerateBucketsAsync(request.CallerId, prefix, after, limit, cancellationToken), cancellationToken);
 
-    /// <summary>Responds with one page of the buckets that <paramref name="readPage"/> returns.</summary>
-    /// <param name="readPage">Takes a prefix, the name to start after and a limit. Returns buckets in name order.</param>
+    /// <summary>Responds with one page of the buckets that <paramref name="enumerate"/> returns.</summary>
+    /// <param name="enumerate">Takes a prefix, the name to start after and the number of buckets needed. Returns buckets in name order.</param>
     public async ValueTask<S3Response> ListAsync(
-        S3Request request, Func<string, string?, int, ValueTask<ImmutableArray<BucketRecord>>> readPage, CancellationToken cancellationToken)
+        S3Request request, Func<string, string?, int, IAsyncEnumerable<BucketRecord>> enumerate, CancellationToken cancellationToken)
     {
         var limit = ObjectListing.ReadNumber(request.Query, "max-buckets") ?? S3Limits.MaxBuckets;
         if (limit is < 1 or > S3Limits.MaxBuckets)
@@ -48,7 +48,8 @@ internal sealed class ListBuckets(IMetadataStore metadata, StoreRegion storeRegi
         var prefix = request.Query["prefix"];
         var after = request.Query["continuation-token"] is { Length: > 0 } token ? ContinuationToken.Decode(token) : null;
         using var lease = await limiter.AcquireAsync(request.Tenant, cancellationToken);
-        var buckets = await readPage(prefix ?? "", after, limit + 1);
+        var buckets = await enumerate(prefix ?? "", after, limit + 1)
+            .Take(limit + 1).Select(bucket => (bucket.Name, bucket.CreatedAt, bucket.Region)).ToArrayAsync(cancellationToken);
         var isTruncated = buckets.Length > limit;
         var page = isTruncated ? buckets[..limit] : buckets;
 

@@ -42,7 +42,7 @@ internal sealed class CompleteMultipartUpload(
             S3Errors.BadDigest, S3Errors.ConditionalRequestConflict, S3Errors.EntityTooSmall, S3Errors.InvalidPart, S3Errors.InvalidPartOrder,
             S3Errors.InvalidRequest, S3Errors.MalformedXML, S3Errors.NoSuchBucket, S3Errors.NoSuchUpload, S3Errors.PreconditionFailed,
         ],
-        Requirements = request => [AccessRequirement.OnKey("s3:PutObject", AclPermission.Write, request)],
+        Requirements = request => [AccessRequirement.OnUpload(request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)

@@ -29,7 +29,7 @@ internal sealed class UploadPart(
             S3Errors.BadDigest, S3Errors.EntityTooLarge, S3Errors.IncompleteBody, S3Errors.InvalidArgument, S3Errors.InvalidDigest,
             S3Errors.NoSuchBucket, S3Errors.NoSuchUpload, S3Errors.QuotaExceeded,
         ],
-        Requirements = request => [AccessRequirement.OnKey("s3:PutObject", AclPermission.Write, request)],
+        Requirements = request => [AccessRequirement.OnUpload(request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)

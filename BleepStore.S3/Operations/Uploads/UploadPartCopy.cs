@@ -44,7 +44,7 @@ internal sealed class UploadPartCopy(
             S3Errors.NoSuchVersion, S3Errors.PreconditionFailed, S3Errors.QuotaExceeded,
         ],
         Validate = CopySource.RejectBody,
-        Requirements = request => [CopySource.GetRequirement(request), AccessRequirement.OnKey("s3:PutObject", AclPermission.Write, request)],
+        Requirements = request => [CopySource.GetRequirement(request), AccessRequirement.OnUpload(request)],
     };
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)

@@ -14,6 +14,12 @@ internal sealed record CorsRequest(string Origin, string Method, ImmutableArray<
     public const string MethodHeader = "Access-Control-Request-Method";
     public const string HeadersHeader = "Access-Control-Request-Headers";
 
+    /// <summary>
+    /// No rule allows a request that lists more headers, because each header is matched against every pattern. The server would reject that many
+    /// headers in the actual request.
+    /// </summary>
+    public const int MaxHeaders = 256;
+
     /// <summary>Parses the CORS headers, or returns null if there is no Origin header.</summary>
     public static CorsRequest? Parse(IncomingRequest request)
         => request.Header("Origin") is { Length: > 0 } origin
@@ -27,7 +33,8 @@ internal sealed record CorsRequest(string Origin, string Method, ImmutableArray<
     public string? InvalidHeader => Headers.FirstOrDefault(header => !CorsRule.IsHeaderName(header));
 
     public bool IsAllowedBy(CorsRule rule)
-        => rule.AllowedMethods.Contains(Method)
+        => Headers.Length <= MaxHeaders
+            && rule.AllowedMethods.Contains(Method)
             && rule.AllowedOrigins.Any(pattern => Matches(Origin, pattern, StringComparison.Ordinal))
             && Headers.All(header => rule.AllowedHeaders.Any(pattern => Matches(header, pattern, StringComparison.OrdinalIgnoreCase)));
 

@@ -50,7 +50,7 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
             { Mode: EncryptionMode.SseS3 } => await storeKeys.GetCurrentAsync(cancellationToken),
             { Mode: EncryptionMode.SseC, CustomerKey: { } customer } => ("", customer.Key.ToArray()),
             { Mode: EncryptionMode.SseKms, KeyId: var id }
-                => await FindKmsKeyAsync(id ?? settings.KmsKeys.Default?.Id ?? ManagedKeyId, isNew: true, cancellationToken),
+                => await FindKmsKeyAsync(id ?? GetDefaultKmsKeyId(settings), isNew: true, cancellationToken),
             _ => throw new ArgumentOutOfRangeException(nameof(requested), requested.Mode, "No wrapping key is available for this encryption mode."),
         };
         var dataKey = RandomNumberGenerator.GetBytes(DataKey.SizeBytes);
@@ -63,6 +63,9 @@ internal sealed class ObjectKeys(StoreKeys storeKeys, EncryptionSettings setting
         };
         return new ObjectEncryption(record, new DataKey(dataKey, DeriveETagKey(requested.Mode, wrappingKey)), requested.CustomerKey?.Md5);
     }
+
+    /// <summary>Returns the KMS key for a request that names none.</summary>
+    public static string GetDefaultKmsKeyId(EncryptionSettings settings) => settings.KmsKeys.Default?.Id ?? ManagedKeyId;
 
     /// <summary>Unwraps a record's data key. Returns null if the SSE-C key is incorrect.</summary>
     /// <param name="customerKey">The key from the request. Required for SSE-C.</param>

@@ -19,7 +19,7 @@ internal static class LockConditionKeys
         if (key == "s3:object-lock-remaining-retention-days")
         {
             return Find("s3:object-lock-retain-until-date", request, definition, document, now) is { } text && Timestamp.Parse(text) is { } until
-                ? Math.Ceiling((until - now).TotalDays).ToString("F0", CultureInfo.InvariantCulture)
+                ? DaysBetween(now, until)
                 : null;
         }
 
@@ -32,6 +32,10 @@ internal static class LockConditionKeys
             _ => request.Header("x-amz-" + key[3..]),
         };
     }
+
+    /// <summary>Formats a retention period as <c>s3:object-lock-remaining-retention-days</c>.</summary>
+    public static string DaysBetween(DateTimeOffset start, DateTimeOffset end)
+        => Math.Ceiling((end - start).TotalDays).ToString("F0", CultureInfo.InvariantCulture);
 
     // Returns null for malformed XML. The S3 operation rejects such a request later.
     private static string? FindElement(ReadOnlyMemory<byte> document, string root, string name)

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Rules.Configurations;
 
@@ -18,9 +17,6 @@ internal readonly record struct BucketAccess(PolicyDocument? Policy, PublicAcces
     /// <summary>The settings of an unconfigured bucket.</summary>
     public static readonly BucketAccess Default = new(Policy: null, PublicAccessBlock.None, ObjectOwnership.ObjectWriter);
 
-    // The cache key is the JSON string instance in the bucket record, so each policy is cached for the lifetime of its bucket record.
-    private static readonly ConditionalWeakTable<string, PolicyDocument> Compiled = [];
-
     public bool AreAclsDisabled => Ownership == ObjectOwnership.BucketOwnerEnforced;
 
     /// <summary>Returns a bucket's settings, with a fast path for unconfigured buckets.</summary>
@@ -30,7 +26,5 @@ internal readonly record struct BucketAccess(PolicyDocument? Policy, PublicAcces
             : new BucketAccess(FindPolicy(bucket), PublicAccessBlock.ForBucket(bucket), OwnershipControls.ForBucket(bucket));
 
     private static PolicyDocument? FindPolicy(BucketRecord bucket)
-        => bucket.Configurations.TryGetValue(PolicyName, out var text)
-            ? Compiled.GetValue(text, stored => PolicyDocument.Parse(stored, PolicyKind.Bucket))
-            : null;
+        => bucket.Configurations.TryGetValue(PolicyName, out var text) ? PolicyCache.Shared.Get(text, PolicyKind.Bucket) : null;
 }

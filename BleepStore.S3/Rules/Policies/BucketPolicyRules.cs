@@ -32,6 +32,15 @@ internal static class BucketPolicyRules
     /// <exception cref="PolicyException">The policy is too large.</exception>
     public static void CheckSize(string text)
     {
+        if (SizeOf(text) > MaxBytes)
+        {
+            throw new PolicyException("Policy exceeds the maximum allowed document size.");
+        }
+    }
+
+    /// <summary>Returns the size of a JSON document in UTF-8 bytes, ignoring whitespace outside strings.</summary>
+    public static int SizeOf(string text)
+    {
         var (size, isInString) = (0, false);
         for (var at = 0; at < text.Length; at++)
         {
@@ -51,10 +60,7 @@ internal static class BucketPolicyRules
             }
         }
 
-        if (size > MaxBytes)
-        {
-            throw new PolicyException("Policy exceeds the maximum allowed document size.");
-        }
+        return size;
     }
 
     /// <summary>The ARN of a bucket, or of an object in it.</summary>
@@ -76,7 +82,7 @@ internal static class BucketPolicyRules
         var name = resource.Source[ArnPrefix.Length..];
         var slash = name.IndexOf('/', StringComparison.Ordinal);
         var bucketPart = slash < 0 ? name : name[..slash];
-        var isMatch = PolicyPattern.Compile(bucketPart, withVariables: false, withWildcards: true).Matches(bucket, NoConditionKeys.Instance);
+        var isMatch = PolicyPattern.Compile(bucketPart, withVariables: false, withWildcards: true).MatchesName(bucket);
         return (isMatch, slash >= 0) switch
         {
             (true, true) => ActionTarget.Object,
@@ -106,8 +112,8 @@ internal static class BucketPolicyRules
     {
         if (!statement.Actions.IsNegated
             && statement.Conditions.Any(condition => ConditionKey.IsListingKey(condition.Key))
-            && !statement.Actions.Patterns.Any(action => action.Matches("s3:ListBucket", NoConditionKeys.Instance)
-                || action.Matches("s3:ListBucketVersions", NoConditionKeys.Instance)))
+            && !statement.Actions.Patterns.Any(action => action.MatchesName("s3:ListBucket")
+                || action.MatchesName("s3:ListBucketVersions")))
         {
             throw new PolicyException("Conditions do not apply to combination of actions and resources in statement");
         }

@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
+using System.Runtime.CompilerServices;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Rules.Policies;
@@ -10,12 +11,20 @@ namespace BleepStore.S3.Rules.Policies;
 internal sealed class ConditionValue
 {
     private const int ArnParts = 6;
+    private const int StepsPerComparison = 16;
+    private const int StepsPerDate = 256;
 
     private readonly PolicyPattern _pattern;
     private readonly ImmutableArray<PolicyPattern> _arn;
 
-    private ConditionValue(PolicyPattern pattern, ImmutableArray<PolicyPattern> arn)
-        => (_pattern, _arn) = (pattern, arn);
+    // Parsed in advance, because policies often list hundreds of networks.
+    private readonly StrongBox<IPNetwork>? _network;
+
+    private ConditionValue(PolicyPattern pattern, ImmutableArray<PolicyPattern> arn, StrongBox<IPNetwork>? network = null)
+        => (_pattern, _arn, _network) = (pattern, arn, network);
+
+    /// <inheritdoc cref="PolicyPattern.SizeBytes"/>
+    public long SizeBytes => 48 + _pattern.SizeBytes + _arn.Sum(part => part.SizeBytes) + (_network is null ? 0 : 96);
 
     /// <summary>The original text from the policy.</summary>
     public string Source => _pattern.Source;
@@ -24,7 +33,7 @@ internal sealed class ConditionValue
     public bool IsFixed => _pattern.IsFixed;
 
     /// <inheritdoc cref="PolicyPattern.FindLiteralPrefix"/>
-    public string? FindLiteralPrefix(IConditionKeys keys) => _pattern.FindLiteralPrefix(keys);
+    public string? FindLiteralPrefix(PolicyEvaluation evaluation) => _pattern.FindLiteralPrefix(evaluation);
 
     /// <summary>Compiles a value, or returns null if it is invalid for the operator.</summary>
     public static ConditionValue? Compile(ConditionOperator op, string source, bool withVariables)
@@ -39,15 +48,23 @@ internal sealed class ConditionValue
                 [.. parts.Select(part => PolicyPattern.Compile(part, withVariables, withWildcards: true))]);
         }
 
+        if (op.Comparison == Comparison.Address && !pattern.HasVariables)
+        {
+            return TryNetwork(source, out var network) ? new ConditionValue(pattern, [], new(network)) : null;
+        }
+
         return pattern.HasVariables || CanCompare(op.Comparison, source) ? new ConditionValue(pattern, []) : null;
     }
 
     /// <summary>Compares a request value with this value. The caller applies any negation.</summary>
-    public bool Matches(ConditionOperator op, string value, IConditionKeys keys) => op.Comparison switch
+    public bool Matches(ConditionOperator op, string value, PolicyEvaluation evaluation) => op.Comparison switch
     {
-        Comparison.Text or Comparison.TextIgnoringCase or Comparison.TextLike => _pattern.Matches(value, keys),
-        Comparison.Arn => MatchesArn(value, keys),
-        _ => _pattern.Expand(keys) is { } expected && Compare(op, value, expected),
+        Comparison.Text or Comparison.TextIgnoringCase or Comparison.TextLike => _pattern.Matches(value, evaluation),
+        Comparison.Arn => evaluation.Budget.TrySpend(StepsPerComparison + value.Length) && MatchesArn(value, evaluation),
+        _ when _network is not null => evaluation.Budget.TrySpend(value.Length + 1) && Contains(_network.Value, value),
+        _ => _pattern.Expand(evaluation) is { } expected
+            && evaluation.Budget.TrySpend((op.Comparison == Comparison.Date ? StepsPerDate : StepsPerComparison) + (4L * (value.Length + expected.Length)))
+            && Compare(op, value, expected),
     };
 
     private static bool Compare(ConditionOperator op, string value, string expected) => op.Comparison switch
@@ -55,9 +72,11 @@ internal sealed class ConditionValue
         Comparison.Number => TryNumber(value, out var number) && TryNumber(expected, out var limit) && Satisfies(op.Relation, number.CompareTo(limit)),
         Comparison.Date => TryDate(value, out var date) && TryDate(expected, out var limit) && Satisfies(op.Relation, date.CompareTo(limit)),
         Comparison.Binary => value == expected,
-        Comparison.Address => TryNetwork(expected, out var network) && IPAddress.TryParse(value, out var address) && network.Contains(Normalize(address)),
+        Comparison.Address => TryNetwork(expected, out var network) && Contains(network, value),
         _ => value.Equals(expected, StringComparison.OrdinalIgnoreCase),
     };
+
+    private static bool Contains(IPNetwork network, string value) => IPAddress.TryParse(value, out var address) && network.Contains(Normalize(address));
 
     private static bool Satisfies(Relation relation, int order) => relation switch
     {
@@ -74,7 +93,6 @@ internal sealed class ConditionValue
         Comparison.Date => TryDate(source, out _),
         Comparison.Bool or Comparison.Null => bool.TryParse(source, out _),
         Comparison.Binary => Base64.IsValid(source),
-        Comparison.Address => TryNetwork(source, out _),
         _ => true,
     };
 
@@ -123,7 +141,7 @@ internal sealed class ConditionValue
         return parsed is not null;
     }
 
-    private bool MatchesArn(string value, IConditionKeys keys)
+    private bool MatchesArn(string value, PolicyEvaluation evaluation)
     {
         var parts = SplitArn(value);
         if (parts.Length != _arn.Length)
@@ -134,7 +152,7 @@ internal sealed class ConditionValue
 
         for (var part = 0; part < parts.Length; part++)
         {
-            if (!_arn[part].Matches(parts[part], keys))
+            if (!_arn[part].Matches(parts[part], evaluation))
             {
                 return false;
             }

@@ -8,14 +8,27 @@ internal static class Glob
 {
     /// <summary>Matches the entire text against a pattern in O(pattern length * text length) time.</summary>
     /// <param name="isWild">Indicates which pattern characters are wildcards.</param>
-    public static bool Matches(ReadOnlySpan<char> pattern, ReadOnlySpan<bool> isWild, ReadOnlySpan<char> text, bool ignoreCase)
+    /// <param name="steps">The number of comparisons that were made. The match fails if it reaches <paramref name="maxSteps"/>.</param>
+    public static bool Matches(
+        ReadOnlySpan<char> pattern, ReadOnlySpan<bool> isWild, ReadOnlySpan<char> text, bool ignoreCase, long maxSteps, out long steps)
     {
+        steps = 0;
         var (at, position) = (0, 0);
         var (star, retry) = (-1, 0);
         while (position < text.Length)
         {
+            if (++steps >= maxSteps)
+            {
+                return false;
+            }
+
             if (at < pattern.Length && isWild[at] && pattern[at] == '*')
             {
+                if (at == pattern.Length - 1)
+                {
+                    return true;
+                }
+
                 (star, retry) = (at++, position);
             }
             else if (at < pattern.Length && isWild[at])
@@ -43,6 +56,7 @@ internal static class Glob
         while (at < pattern.Length && isWild[at] && pattern[at] == '*')
         {
             at++;
+            steps++;
         }
 
         return at == pattern.Length;

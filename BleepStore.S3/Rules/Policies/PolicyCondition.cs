@@ -9,12 +9,12 @@ namespace BleepStore.S3.Rules.Policies;
 internal sealed record PolicyCondition(ConditionOperator Operator, string Key, ImmutableArray<ConditionValue> Values)
 {
     /// <summary>Checks whether the request satisfies the condition.</summary>
-    public bool IsSatisfied(IConditionKeys keys)
+    public bool IsSatisfied(PolicyEvaluation evaluation)
     {
-        var found = keys.Find(Key);
+        var found = evaluation.Find(Key);
         if (Operator.Comparison == Comparison.Null)
         {
-            return MatchesAny(found.IsEmpty ? "true" : "false", keys);
+            return MatchesAny(found.IsEmpty ? "true" : "false", evaluation);
         }
 
         if (found.IsEmpty)
@@ -32,7 +32,7 @@ internal sealed record PolicyCondition(ConditionOperator Operator, string Key, I
         var needsAll = Operator.Quantifier == Quantifier.ForAllValues || (Operator.Quantifier == Quantifier.None && Operator.IsNegated);
         foreach (var value in found)
         {
-            var holds = MatchesAny(value, keys) != Operator.IsNegated;
+            var holds = MatchesAny(value, evaluation) != Operator.IsNegated;
             if (holds != needsAll)
             {
                 return holds;
@@ -42,11 +42,16 @@ internal sealed record PolicyCondition(ConditionOperator Operator, string Key, I
         return needsAll;
     }
 
-    private bool MatchesAny(string value, IConditionKeys keys)
+    private bool MatchesAny(string value, PolicyEvaluation evaluation)
     {
+        if (!evaluation.Budget.TrySpend(1))
+        {
+            return false;
+        }
+
         foreach (var expected in Values)
         {
-            if (expected.Matches(Operator, value, keys))
+            if (expected.Matches(Operator, value, evaluation))
             {
                 return true;
             }

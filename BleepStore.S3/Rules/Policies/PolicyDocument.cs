@@ -42,6 +42,9 @@ internal sealed record PolicyDocument(string? Id, ImmutableArray<PolicyStatement
     /// <summary>Whether Version is 2012-10-17. A missing Version defaults to 2008-10-17.</summary>
     public bool IsCurrentVersion { get; init; }
 
+    /// <summary>An estimate of the memory that the compiled policy takes.</summary>
+    public long SizeBytes { get; } = (2L * (Id?.Length ?? 0)) + Statements.Sum(statement => statement.SizeBytes);
+
     /// <summary>Reads and compiles a policy.</summary>
     /// <param name="text">The JSON document.</param>
     /// <param name="kind">The policy type.</param>
@@ -49,7 +52,7 @@ internal sealed record PolicyDocument(string? Id, ImmutableArray<PolicyStatement
     /// <exception cref="PolicyException">The document is not a valid policy of this type.</exception>
     public static PolicyDocument Parse(string text, PolicyKind kind, string? bucket = null)
     {
-        var document = PolicyParser.Parse(text, kind);
+        var document = PolicyParser.Parse(text, new PolicyValidator(kind));
         if (kind == PolicyKind.Bucket && bucket is not null)
         {
             BucketPolicyRules.Check(document, bucket);
@@ -58,7 +61,10 @@ internal sealed record PolicyDocument(string? Id, ImmutableArray<PolicyStatement
         return document;
     }
 
-    /// <summary>Evaluates the statements and returns the decision with the highest precedence.</summary>
+    /// <summary>
+    /// Evaluates the statements and returns the decision with the highest precedence. Denies if the request's work budget is exhausted, because a
+    /// Deny statement may not have been matched.
+    /// </summary>
     public PolicyDecision Evaluate(PolicyRequest policyRequest)
     {
         var decision = PolicyDecision.None;
@@ -79,6 +85,6 @@ internal sealed record PolicyDocument(string? Id, ImmutableArray<PolicyStatement
             decision = allowed > decision ? allowed : decision;
         }
 
-        return decision;
+        return policyRequest.Evaluation.Budget.IsExhausted ? PolicyDecision.Deny : decision;
     }
 }

@@ -13,9 +13,13 @@ internal static class PolicyParser
 
     /// <summary>Reads and compiles a policy.</summary>
     /// <exception cref="PolicyException">The document is not a valid policy of this type.</exception>
-    public static PolicyDocument Parse(string text, PolicyKind kind)
+    public static PolicyDocument Parse(string text, PolicyValidator validator)
     {
-        var validator = new PolicyValidator(kind);
+        if (text.Length > PolicyLimits.MaxCharacters)
+        {
+            throw new PolicyException($"The policy has {text.Length} characters, but the limit is {PolicyLimits.MaxCharacters}.");
+        }
+
         if (!text.StartsWith('{'))
         {
             throw validator.NotAnObject();

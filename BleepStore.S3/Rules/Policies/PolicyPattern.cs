@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using System.Text;
 
 namespace BleepStore.S3.Rules.Policies;
@@ -9,27 +10,41 @@ namespace BleepStore.S3.Rules.Policies;
 /// </summary>
 internal sealed class PolicyPattern
 {
-    private readonly ImmutableArray<Token> _tokens;
+    private const int StepsPerMatch = 4;
+    private const int StepsPerExpandedCharacter = 4;
+    private const int PrefixCharactersPerStep = 8;
+    private const int BytesPerObject = 96;
+
+    // Empty unless the pattern has variables.
+    private readonly ImmutableArray<Token> _tokens = [];
     private readonly bool _ignoreCase;
-    private readonly char[] _fixedText;
-    private readonly bool[] _fixedWild;
+    private readonly Expansion _fixed;
 
     private PolicyPattern(string source, ImmutableArray<Token> tokens, bool ignoreCase)
     {
         Source = source;
-        _tokens = tokens;
         _ignoreCase = ignoreCase;
-        HasVariables = tokens.Any(token => token.Variable is not null);
-        (_fixedText, _fixedWild) = HasVariables ? ([], []) : Resolve(NoConditionKeys.Instance) ?? ([], []);
+        if (tokens.Any(token => token.Variable is not null))
+        {
+            _tokens = tokens;
+        }
+        else
+        {
+            var joined = Join(tokens.AsSpan());
+            _fixed = joined.Text == source ? joined with { Text = source } : joined;
+        }
     }
 
     /// <summary>The original text from the policy.</summary>
     public string Source { get; }
 
-    public bool HasVariables { get; }
+    public bool HasVariables => !_tokens.IsEmpty;
 
     /// <summary>Whether the pattern is a literal without wildcards or variables.</summary>
-    public bool IsFixed => !HasVariables && !_fixedWild.Contains(true);
+    public bool IsFixed => !HasVariables && _fixed.IsWild.Length == 0;
+
+    /// <summary>An estimate of the memory that the compiled pattern takes.</summary>
+    public long SizeBytes => (BytesPerObject * (1L + _tokens.Length)) + (5L * Source.Length);
 
     /// <summary>Compiles a pattern.</summary>
     /// <param name="withVariables">Whether to expand <c>${…}</c> variables, which require policy version 2012-10-17.</param>
@@ -37,56 +52,91 @@ internal sealed class PolicyPattern
     public static PolicyPattern Compile(string source, bool withVariables, bool withWildcards, bool ignoreCase = false)
         => new(source, Split(source, withVariables, withWildcards), ignoreCase);
 
+    /// <summary>
+    /// Matches a name that the server knows, such as an action or a bucket name. The name must be short, because this match has no budget.
+    /// </summary>
+    public bool MatchesName(string name) => !HasVariables && Matches(_fixed, name, long.MaxValue, out _);
+
     /// <summary>Matches the entire text. The match fails if a policy variable cannot be resolved or has more than one value.</summary>
-    public bool Matches(ReadOnlySpan<char> text, IConditionKeys keys)
+    public bool Matches(ReadOnlySpan<char> text, PolicyEvaluation evaluation)
     {
-        if (!HasVariables)
+        if (!evaluation.Budget.TrySpend(StepsPerMatch) || Resolve(evaluation) is not { } pattern)
         {
-            return Glob.Matches(_fixedText, _fixedWild, text, _ignoreCase);
+            return false;
         }
 
-        return Resolve(keys) is { } resolved && Glob.Matches(resolved.Text, resolved.IsWild, text, _ignoreCase);
+        var isMatch = Matches(pattern, text, evaluation.Budget.Remaining + 1, out var steps);
+        return evaluation.Budget.TrySpend(steps) && isMatch;
     }
 
     /// <summary>Expands variables for numeric, date and address comparisons. Returns null if a variable cannot be resolved.</summary>
-    public string? Expand(IConditionKeys keys)
-        => HasVariables ? (Resolve(keys) is { } resolved ? new string(resolved.Text) : null) : new string(_fixedText);
+    public string? Expand(PolicyEvaluation evaluation) => Resolve(evaluation)?.Text;
 
     /// <summary>Expands variables and returns the text before the first wildcard. Returns null if a variable cannot be resolved.</summary>
-    public string? FindLiteralPrefix(IConditionKeys keys)
-        => Resolve(keys) is { } resolved ? new string(resolved.Text, 0, resolved.IsWild.TakeWhile(isWild => !isWild).Count()) : null;
+    public string? FindLiteralPrefix(PolicyEvaluation evaluation) => Resolve(evaluation) is { } pattern ? pattern.Prefix.ToString() : null;
 
-    private (char[] Text, bool[] IsWild)? Resolve(IConditionKeys keys)
+    private bool Matches(Expansion pattern, ReadOnlySpan<char> text, long maxSteps, out long steps)
     {
-        var text = new StringBuilder(Source.Length);
-        var isWild = new List<bool>(Source.Length);
-        foreach (var token in _tokens)
-        {
-            var value = token.Text;
-            if (token.Variable is { } variable)
-            {
-                var values = keys.Find(variable);
-                value = values.Length == 1 ? values[0] : values.IsEmpty ? token.Default : null;
-                if (value is null)
-                {
-                    return null;
-                }
-            }
+        var prefix = pattern.Prefix;
+        steps = 0;
+        var isMatch = text.StartsWith(prefix, _ignoreCase ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal)
+            && Glob.Matches(pattern.Text.AsSpan(prefix.Length), pattern.IsWild, text[prefix.Length..], _ignoreCase, maxSteps, out steps);
+        steps += Math.Min(prefix.Length, text.Length) / PrefixCharactersPerStep;
+        return isMatch;
+    }
 
-            text.Append(value);
-            isWild.AddRange(Enumerable.Repeat(token.IsWild, value.Length));
+    private Expansion? Resolve(PolicyEvaluation evaluation)
+    {
+        if (!HasVariables)
+        {
+            return _fixed;
         }
 
-        return (text.ToString().ToCharArray(), [.. isWild]);
+        // Charge for each token before the tokens are joined. A pattern can repeat a variable whose value is a long request header.
+        var resolved = new List<Token>();
+        foreach (var token in _tokens)
+        {
+            var value = token.Variable is not { } variable ? token.Text : evaluation.Find(variable) switch
+            {
+                [var single] => single,
+                [] => token.Default,
+                _ => null,
+            };
+            if (value is null || !evaluation.Budget.TrySpend(StepsPerExpandedCharacter * (value.Length + 2L)))
+            {
+                return null;
+            }
+
+            resolved.Add(token with { Text = value });
+        }
+
+        return Join(CollectionsMarshal.AsSpan(resolved));
+    }
+
+    private static Expansion Join(ReadOnlySpan<Token> tokens)
+    {
+        var text = new StringBuilder();
+        var isWild = new List<bool>();
+        foreach (var token in tokens)
+        {
+            text.Append(token.Text);
+            if (token.IsWild || isWild.Count > 0)
+            {
+                isWild.AddRange(Enumerable.Repeat(token.IsWild, token.Text.Length));
+            }
+        }
+
+        return new Expansion(text.ToString(), [.. isWild]);
     }
 
     private static ImmutableArray<Token> Split(string source, bool withVariables, bool withWildcards)
     {
         var tokens = ImmutableArray.CreateBuilder<Token>();
         var literal = new StringBuilder();
+        var lastBrace = withVariables ? source.LastIndexOf('}') : -1;
         for (var at = 0; at < source.Length; at++)
         {
-            var end = withVariables && source[at] == '$' && at + 1 < source.Length && source[at + 1] == '{' ? source.IndexOf('}', at) : -1;
+            var end = at < lastBrace && source[at] == '$' && source[at + 1] == '{' ? source.IndexOf('}', at) : -1;
             if (end > at + 2)
             {
                 var name = source[(at + 2)..end];
@@ -105,7 +155,9 @@ internal sealed class PolicyPattern
             else if (withWildcards && source[at] is '*' or '?')
             {
                 Flush(tokens, literal);
-                tokens.Add(new Token(source[at].ToString(), IsWild: true, Variable: null, Default: null));
+                var length = source.AsSpan(at).IndexOfAnyExcept('*', '?') is >= 0 and var other ? other : source.Length - at;
+                tokens.Add(new Token(source.Substring(at, length), IsWild: true, Variable: null, Default: null));
+                at += length - 1;
             }
             else
             {
@@ -134,6 +186,13 @@ internal sealed class PolicyPattern
         }
     }
 
-    /// <summary>A literal string, wildcard or variable within a pattern.</summary>
-    private sealed record Token(string Text, bool IsWild, string? Variable, string? Default);
+    /// <summary>A literal string, a run of wildcards or a variable within a pattern.</summary>
+    private readonly record struct Token(string Text, bool IsWild, string? Variable, string? Default);
+
+    /// <summary>A pattern without variables.</summary>
+    /// <param name="IsWild">Marks the wildcards in the end of the text, starting at the first wildcard.</param>
+    private readonly record struct Expansion(string Text, bool[] IsWild)
+    {
+        public ReadOnlySpan<char> Prefix => Text.AsSpan(0, Text.Length - IsWild.Length);
+    }
 }

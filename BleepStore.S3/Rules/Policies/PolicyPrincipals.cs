@@ -58,8 +58,9 @@ internal enum PrincipalMatch
 internal sealed record PolicyPrincipals(bool IsNegated, ImmutableArray<PolicyPrincipal> Entries)
 {
     /// <summary>Returns the most specific match for the caller.</summary>
-    public PrincipalMatch Match(PolicyCaller caller)
+    public PrincipalMatch Match(PolicyCaller caller, PolicyEvaluation evaluation)
     {
+        _ = evaluation.Budget.TrySpend(4L * Entries.Length);
         var best = PrincipalMatch.None;
         foreach (var entry in Entries)
         {

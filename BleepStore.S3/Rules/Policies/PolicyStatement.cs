@@ -14,18 +14,22 @@ internal enum PolicyEffect
 /// <param name="Resource">The resource ARN.</param>
 /// <param name="Caller">The principal making the request.</param>
 /// <param name="Keys">The request's condition keys.</param>
-internal sealed record PolicyRequest(string Action, string Resource, PolicyCaller Caller, IConditionKeys Keys);
+internal sealed record PolicyRequest(string Action, string Resource, PolicyCaller Caller, IConditionKeys Keys)
+{
+    /// <summary>Shared by all policies that are evaluated for this request, and by copies of the request.</summary>
+    public PolicyEvaluation Evaluation { get; } = new(Keys);
+}
 
 /// <summary>A list of action or resource patterns, optionally negated.</summary>
 /// <param name="IsNegated">True for <c>NotAction</c> and <c>NotResource</c>.</param>
 /// <param name="Patterns">The patterns.</param>
 internal sealed record PolicyPatterns(bool IsNegated, ImmutableArray<PolicyPattern> Patterns)
 {
-    public bool Matches(string text, IConditionKeys keys)
+    public bool Matches(string text, PolicyEvaluation evaluation)
     {
         foreach (var pattern in Patterns)
         {
-            if (pattern.Matches(text, keys))
+            if (pattern.Matches(text, evaluation))
             {
                 return !IsNegated;
             }
@@ -53,15 +57,22 @@ internal sealed record PolicyStatement
     /// <summary>The conditions, all of which must be satisfied.</summary>
     public ImmutableArray<PolicyCondition> Conditions { get; init; } = [];
 
+    /// <summary>An estimate of the memory that the compiled statement takes.</summary>
+    public long SizeBytes => 256 + (2L * (Sid?.Length ?? 0))
+        + (Principals?.Entries.Sum(entry => 64 + (2L * entry.Name.Length)) ?? 0)
+        + Actions.Patterns.Concat(Resources?.Patterns ?? []).Sum(pattern => pattern.SizeBytes)
+        + Conditions.Sum(condition => 128 + (2L * condition.Key.Length) + condition.Values.Sum(value => value.SizeBytes));
+
     /// <summary>Matches the statement against a request. Returns <see cref="PrincipalMatch.None"/> if it does not apply.</summary>
     public PrincipalMatch Match(PolicyRequest policyRequest)
     {
-        if (!Actions.Matches(policyRequest.Action, policyRequest.Keys) || Resources?.Matches(policyRequest.Resource, policyRequest.Keys) == false)
+        var evaluation = policyRequest.Evaluation;
+        if (!Actions.Matches(policyRequest.Action, evaluation) || Resources?.Matches(policyRequest.Resource, evaluation) == false)
         {
             return PrincipalMatch.None;
         }
 
-        var match = Principals?.Match(policyRequest.Caller) ?? PrincipalMatch.Direct;
-        return match != PrincipalMatch.None && Conditions.All(condition => condition.IsSatisfied(policyRequest.Keys)) ? match : PrincipalMatch.None;
+        var match = Principals?.Match(policyRequest.Caller, evaluation) ?? PrincipalMatch.Direct;
+        return match != PrincipalMatch.None && Conditions.All(condition => condition.IsSatisfied(evaluation)) ? match : PrincipalMatch.None;
     }
 }

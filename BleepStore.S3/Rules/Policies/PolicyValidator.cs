@@ -11,6 +11,9 @@ internal sealed class PolicyValidator(PolicyKind kind)
 
     public PolicyKind Kind => kind;
 
+    /// <summary>True if the policy was validated when it was saved. Its actions are then not compared with every known action again.</summary>
+    public bool IsStored { get; init; }
+
     public PolicyException NotAnObject()
     {
         const string message = "Policies must be valid JSON and the first byte must be '{'";
@@ -57,6 +60,11 @@ internal sealed class PolicyValidator(PolicyKind kind)
     /// <summary>Rejects actions that are invalid for this policy type.</summary>
     public void CheckAction(string text)
     {
+        if (IsStored)
+        {
+            return;
+        }
+
         if (_isBucket)
         {
             var isKnown = text == "*" || (text.StartsWith("s3:", StringComparison.OrdinalIgnoreCase)

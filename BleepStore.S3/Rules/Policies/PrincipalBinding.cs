@@ -4,6 +4,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using BleepStore.Metadata;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
 
@@ -46,29 +47,60 @@ internal sealed partial class PrincipalBinding(IMetadataStore metadata, AccountD
         return bound.Count == 0 ? text : Replace(text, name => bound.GetValueOrDefault(name));
     }
 
-    /// <summary>Returns the display form of a policy, with ARNs for existing principals and unique IDs for deleted principals.</summary>
-    public async ValueTask<string> UnbindAsync(string text, CancellationToken cancellationToken)
-    {
-        var displayNames = new Dictionary<string, string>(StringComparer.Ordinal);
-        _ = Replace(text, name =>
-        {
-            if (TrySplit(name) is not null)
-            {
-                displayNames[name] = name;
-            }
+    /// <summary>Returns the display form of a policy, with current ARNs for existing principals and unique IDs for deleted principals.</summary>
+    public async ValueTask<string> UnbindAsync(string text, CancellationToken cancellationToken) => (await UnbindAsync([text], cancellationToken))[0];
 
-            return null;
-        });
-        foreach (var name in displayNames.Keys.ToArray())
+    /// <summary>Returns the display forms of several policies. Searches each account for renamed users at most once.</summary>
+    public async ValueTask<string[]> UnbindAsync(IReadOnlyList<string> texts, CancellationToken cancellationToken)
+    {
+        var bound = new Dictionary<string, (string Id, string Arn)>(StringComparer.Ordinal);
+        foreach (var text in texts)
         {
-            var (id, principalArn) = TrySplit(name)!.Value;
-            var exists = IdentityArn.TryParse(principalArn) is { } arn
-                && await accounts.FindIdAsync(arn.Account, cancellationToken) is { } accountId
-                && (await FindAsync(accountId, arn, cancellationToken))?.Id == id;
-            displayNames[name] = exists ? principalArn : id;
+            _ = Replace(text, name =>
+            {
+                if (TrySplit(name) is { } parts)
+                {
+                    bound[name] = parts;
+                }
+
+                return null;
+            });
         }
 
-        return displayNames.Count == 0 ? text : Replace(text, name => displayNames.GetValueOrDefault(name));
+        var displayNames = new Dictionary<string, string>(StringComparer.Ordinal);
+        var missing = new List<(string AccountId, string Id, string Name)>();
+        foreach (var (name, (id, principalArn)) in bound)
+        {
+            displayNames[name] = id;
+            if (IdentityArn.TryParse(principalArn) is not { } arn || await accounts.FindIdAsync(arn.Account, cancellationToken) is not { } accountId)
+            {
+                continue;
+            }
+
+            if ((await FindAsync(accountId, arn, cancellationToken))?.Id == id)
+            {
+                displayNames[name] = principalArn;
+            }
+            else if (arn.Type == "user")
+            {
+                // Only a user can get a new name or path.
+                missing.Add((accountId, id, name));
+            }
+        }
+
+        foreach (var account in missing.GroupBy(user => user.AccountId, StringComparer.Ordinal))
+        {
+            var namesById = account.ToLookup(user => user.Id, user => user.Name, StringComparer.Ordinal);
+            await foreach (var user in metadata.EnumerateIdentitiesAsync(account.Key, IdentityKind.User, after: null, cancellationToken))
+            {
+                foreach (var name in namesById[user.Id])
+                {
+                    displayNames[name] = IdentityArn.Of(user);
+                }
+            }
+        }
+
+        return [.. texts.Select(text => Replace(text, name => displayNames.GetValueOrDefault(name)))];
     }
 
     /// <summary>Converts a stored policy back to its submitted form, with ARNs even for deleted principals.</summary>

@@ -65,7 +65,7 @@ internal static class S3Actions
         ActionTarget? targets = null;
         foreach (var (name, target) in Targets)
         {
-            if (pattern.Matches(name, NoConditionKeys.Instance))
+            if (pattern.MatchesName(name))
             {
                 targets = (targets ?? ActionTarget.None) | target;
             }

@@ -121,12 +121,44 @@ public sealed class PolicyDocumentTests
     }
 
     [Fact]
-    public void A_long_pattern_of_asterisks_is_evaluated_quickly()
+    public void A_long_pattern_of_asterisks_stays_within_the_work_budget()
     {
         var pattern = "arn:aws:s3:::b/" + string.Concat(Enumerable.Repeat("*a", 5000)) + "b";
-        var watch = TimeProvider.System.GetTimestamp();
-        Decide($"{{'Effect':'Allow','Principal':'*','Action':'s3:GetObject','Resource':'{pattern}'}}", Ann, resource: "arn:aws:s3:::b/" + new string('a', 1024)).ShouldBe(PolicyDecision.None);
-        TimeProvider.System.GetElapsedTime(watch).ShouldBeLessThan(TimeSpan.FromSeconds(5));
+        var resource = "arn:aws:s3:::b/" + new string('a', 1024);
+        Decide($"{{'Effect':'Allow','Principal':'*','Action':'s3:GetObject','Resource':'{pattern}'}}", Ann, resource: resource).ShouldBe(PolicyDecision.None);
+    }
+
+    [Theory]
+    [InlineData("StringLike", "*${aws:referer}b", 1)]
+    [InlineData("StringNotLike", "*${aws:referer}b", 1)]
+    [InlineData("ArnLike", "*${aws:referer}b", 1)]
+    [InlineData("StringEquals", "${aws:referer}", 200)]
+    [InlineData("NumericEquals", "${aws:referer}", 200)]
+    public void A_match_that_exceeds_the_work_budget_denies(string op, string value, int repetitions)
+    {
+        var condition = $"{{'{op}':{{'aws:UserAgent':'{string.Concat(Enumerable.Repeat(value, repetitions))}'}}}}";
+        var statements = "[{'Effect':'Allow','Principal':'*','Action':'*','Resource':'*'},"
+            + $"{{'Effect':'Deny','Principal':'*','Action':'*','Resource':'*','Condition':{condition}}}]";
+        var costly = new TestKeys("aws:referer=" + new string('a', 9000), "aws:UserAgent=" + new string('a', 18_000));
+
+        Decide(statements, Ann, keys: costly).ShouldBe(PolicyDecision.Deny);
+        Decide(statements, Ann, keys: new TestKeys("aws:referer=a", op == "StringNotLike" ? "aws:UserAgent=ab" : "aws:UserAgent=c"))
+            .ShouldBe(PolicyDecision.Allow);
+    }
+
+    [Fact]
+    public void The_cache_evicts_policies_at_its_size_limit_and_replaces_an_oversized_policy_with_a_deny()
+    {
+        var text = """{"Statement":{"Effect":"Allow","Action":"*","Resource":"*"}}""";
+        var cache = new PolicyCache(2 * PolicyDocument.Parse(text, PolicyKind.Identity).SizeBytes);
+        var first = cache.Get(text, PolicyKind.Identity);
+        cache.Get(text + " ", PolicyKind.Identity);
+        cache.Get(text, PolicyKind.Identity).ShouldBeSameAs(first);
+
+        cache.Get(text + "  ", PolicyKind.Identity);
+
+        cache.Get(text, PolicyKind.Identity).ShouldNotBeSameAs(first);
+        cache.Get(text.PadRight(PolicyLimits.MaxCharacters + 1), PolicyKind.Identity).ShouldBeSameAs(PolicyCache.DenyAll);
     }
 
     private static PolicyDecision Decide(

@@ -54,6 +54,31 @@ public sealed class PrincipalBindingTests(TestServerFixture fixture) : IClassFix
         (await inSession.S3Async("GET", bucket)).ShouldBe((403, "AccessDenied"), "a session is its user's");
     }
 
+    [Theory]
+    [InlineData("renamed", "NewUserName", "new-name")]
+    [InlineData("moved", "NewPath", "/staff/")]
+    public async Task Policies_show_the_current_ARN_of_a_user(string name, string parameter, string value)
+    {
+        var bucket = "/current-" + name;
+        await _root.S3Async("PUT", bucket);
+        var before = (await _root.IamAsync("CreateUser", ("UserName", name))).Ok()["Arn"]!;
+        (await _root.S3Async("PUT", bucket + "?policy", BucketPolicy("Allow", before, bucket))).Status.ShouldBe(204);
+        (await _root.IamAsync("CreateRole", ("RoleName", name), ("Path", $"/{name}/"), ("AssumeRolePolicyDocument", QueryClient.Trust(before)))).Ok();
+
+        (await _root.IamAsync("UpdateUser", ("UserName", name), (parameter, value))).Ok();
+        var after = (await _root.IamAsync("GetUser", ("UserName", parameter == "NewPath" ? name : value))).Ok()["Arn"]!;
+        await _root.IamAsync("CreateUser", ("UserName", name));
+
+        var shown = await _root.S3TextAsync("GET", bucket + "?policy");
+        shown.ShouldBe(BucketPolicy("Allow", after, bucket));
+        (await _root.S3Async("PUT", bucket + "?policy", shown)).Status.ShouldBe(204);
+        QueryResult[] roles = [await _root.IamAsync("GetRole", ("RoleName", name)), await _root.IamAsync("ListRoles", ("PathPrefix", $"/{name}/"))];
+        foreach (var role in roles)
+        {
+            Uri.UnescapeDataString(role.Ok()["AssumeRolePolicyDocument"]!).ShouldBe(QueryClient.Trust(after));
+        }
+    }
+
     [Fact]
     public async Task A_role_does_not_trust_a_recreated_principal()
     {

@@ -76,7 +76,8 @@ internal sealed class AccessKeyActions(IMetadataStore metadata, CredentialStore 
         {
             if (await metadata.FindCredentialAsync(accessKey, cancellationToken) is { } credential)
             {
-                keys.Add(credential);
+                // The listing does not show policies, and together they may not fit in memory.
+                keys.Add(credential with { Policy = null });
             }
         }
 

@@ -1,4 +1,5 @@
 using BleepStore.Metadata;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Wire.Protocol;
 
@@ -51,8 +52,8 @@ internal sealed class AccountActions(IMetadataStore metadata) : IQueryActions
             xml.End();
         });
 
-        async ValueTask<int> CountAsync(IdentityKind kind)
-            => (await metadata.ListIdentitiesAsync(request.AccountId, kind, after: null, int.MaxValue, cancellationToken)).Length;
+        ValueTask<int> CountAsync(IdentityKind kind)
+            => metadata.EnumerateIdentitiesAsync(request.AccountId, kind, after: null, cancellationToken).CountAsync(cancellationToken);
     }
 
     private static readonly (string Key, int Value)[] Quotas =

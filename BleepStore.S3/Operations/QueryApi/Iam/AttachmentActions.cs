@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authorization;
@@ -90,9 +91,10 @@ internal sealed class AttachmentActions(IMetadataStore metadata, TimeProvider ti
         ImmutableArray<IamEntityType> searched = request.FiltersByPermissionsBoundary() ? [] : EntityTypes;
         foreach (var entityType in searched.Where(entityType => filter is null or "LocalManagedPolicy" or "AWSManagedPolicy" || filter == entityType.TypeName))
         {
-            var all = await metadata.ListIdentitiesAsync(request.AccountId, entityType.Kind, after: null, int.MaxValue, cancellationToken);
-            attached.AddRange(
-                all.Where(identity => identity.AttachedPolicies.Contains(policy.Arn) && identity.Path.StartsWith(prefix, StringComparison.Ordinal)));
+            attached.AddRange(await metadata.EnumerateIdentitiesAsync(request.AccountId, entityType.Kind, after: null, cancellationToken)
+                .Where(identity => identity.AttachedPolicies.Contains(policy.Arn) && identity.Path.StartsWith(prefix, StringComparison.Ordinal))
+                .Select(identity => identity.WithoutDocuments())
+                .ToListAsync(cancellationToken));
         }
 
         var (page, next) = IamPaginator.Page(request, attached, identity => $"{IamConventions.NameOf(identity.Kind)}/{identity.Name}");

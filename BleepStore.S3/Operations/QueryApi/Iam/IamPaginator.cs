@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Collections.Immutable;
 using System.Text;
 using BleepStore.Metadata;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Wire.Protocol;
 
@@ -10,7 +11,8 @@ namespace BleepStore.S3.Operations.QueryApi.Iam;
 /// <summary>Paginates IAM list responses.</summary>
 internal sealed class IamPaginator(IMetadataStore metadata)
 {
-    private const int BatchSize = 500;
+    // As in AWS, a truncated page can have fewer than MaxItems entries.
+    private const long MaxPageBytes = 2 << 20;
 
     /// <summary>Reads one page of the account's IAM entities that are of the given kind and match the predicate.</summary>
     public async ValueTask<(ImmutableArray<IdentityRecord> Items, string? NextMarker)> ListAsync(
@@ -18,31 +20,19 @@ internal sealed class IamPaginator(IMetadataStore metadata)
     {
         var (limit, after) = (request.MaxItems, FindMarker(request));
         var items = ImmutableArray.CreateBuilder<IdentityRecord>();
-        while (true)
+        var bytes = 0L;
+        await foreach (var row in metadata.EnumerateIdentitiesAsync(request.AccountId, kind, after, cancellationToken).Where(predicate))
         {
-            var rows = await metadata.ListIdentitiesAsync(request.AccountId, kind, after, BatchSize, cancellationToken);
-            foreach (var row in rows)
+            if (items.Count == limit || bytes >= MaxPageBytes)
             {
-                if (!predicate(row))
-                {
-                    continue;
-                }
-
-                if (items.Count == limit)
-                {
-                    return (items.ToImmutable(), EncodeMarker(items[^1].Name));
-                }
-
-                items.Add(row);
+                return (items.ToImmutable(), EncodeMarker(items[^1].Name));
             }
 
-            if (rows.Length < BatchSize)
-            {
-                return (items.ToImmutable(), null);
-            }
-
-            after = rows[^1].Name;
+            items.Add(row);
+            bytes += RecordSizes.Of(row);
         }
+
+        return (items.ToImmutable(), null);
     }
 
     /// <summary>Returns one page of an in-memory collection, sorted by name.</summary>

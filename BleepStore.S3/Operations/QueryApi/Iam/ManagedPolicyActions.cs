@@ -1,5 +1,6 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Wire.Protocol;
@@ -69,8 +70,8 @@ internal sealed class ManagedPolicyActions(IMetadataStore metadata, TimeProvider
 
         var (prefix, attachedOnly) = (request.FindPathPrefix(), request.Find("OnlyAttached") == "true");
         var isBoundary = request.FiltersByPermissionsBoundary();
-        var own = scope == "AWS" ? [] : await metadata.ListIdentitiesAsync(
-            request.AccountId, IdentityKind.Policy, after: null, int.MaxValue, cancellationToken);
+        var own = scope == "AWS" ? [] : await metadata.EnumerateIdentitiesAsync(request.AccountId, IdentityKind.Policy, after: null, cancellationToken)
+            .Select(policy => policy.WithoutDocuments()).ToListAsync(cancellationToken);
         var all = (scope == "Local" ? [] : ManagedPolicy.AwsManaged).Concat(own.Select(ManagedPolicy.Of))
             .Where(policy => !isBoundary && policy.Path.StartsWith(prefix, StringComparison.Ordinal) && (!attachedOnly || policy.Attachments > 0));
         var (page, next) = IamPaginator.Page(request, all, policy => policy.Arn);

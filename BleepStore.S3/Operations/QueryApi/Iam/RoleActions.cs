@@ -72,12 +72,8 @@ internal sealed class RoleActions(IMetadataStore metadata, IamPaginator pages, P
         var prefix = request.FindPathPrefix();
         var (roles, next) = await pages.ListAsync(
             request, IdentityKind.Role, role => role.Path.StartsWith(prefix, StringComparison.Ordinal), cancellationToken);
-        var display = new List<IdentityRecord>(roles.Length);
-        foreach (var role in roles)
-        {
-            display.Add(await ForDisplayAsync(role, cancellationToken));
-        }
-
+        var documents = await binding.UnbindAsync([.. roles.Select(role => (role.Document ?? "").TrimStart())], cancellationToken);
+        var display = roles.Zip(documents, (role, document) => role with { Document = document }).ToArray();
         return QueryResponse.FromXml(xml =>
         {
             xml.Members("Roles", display, IdentityXml.Role);

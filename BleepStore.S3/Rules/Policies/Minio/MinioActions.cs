@@ -137,5 +137,5 @@ internal sealed class MinioActions
                 || (statement.Matches(PutBucketPolicy) && (resources.CoversWholeBuckets || S3Actions.All[action] == ActionTarget.Bucket)));
     }
 
-    private static bool Matches(PolicyPattern pattern, string action) => pattern.Matches(action, NoConditionKeys.Instance);
+    private static bool Matches(PolicyPattern pattern, string action) => pattern.MatchesName(action);
 }

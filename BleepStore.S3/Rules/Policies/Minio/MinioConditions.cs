@@ -44,7 +44,8 @@ internal static class MinioConditions
             {
                 var values = condition.Values.Select(value => ConditionValue.Compile(parsed, value, withVariables: true)).OfType<ConditionValue>();
                 var compiled = new PolicyCondition(parsed, key, [.. values]);
-                var (onMinio, onAws) = (compiled.IsSatisfied(new EmptyValue(key)), compiled.IsSatisfied(NoConditionKeys.Instance));
+                var onMinio = compiled.IsSatisfied(new PolicyEvaluation(new EmptyValue(key)));
+                var onAws = compiled.IsSatisfied(new PolicyEvaluation(NoConditionKeys.Instance));
                 isRewritten |= onMinio != onAws;
                 name += onMinio && !onAws ? "IfExists" : "";
                 if (onAws && !onMinio && block["Null"]?[condition.Key] is null)

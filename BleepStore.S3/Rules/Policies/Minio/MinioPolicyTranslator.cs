@@ -23,25 +23,38 @@ internal sealed class MinioPolicyTranslator
     private static readonly JsonSerializerOptions Output = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private readonly string? _bucket;
+    private readonly MinioPolicyLimits _limits;
     private readonly JsonArray _output = [];
     private readonly HashSet<string> _sids = new(StringComparer.Ordinal);
     private readonly List<string> _changes = [];
     private readonly List<string> _losses = [];
     private int _number;
+    private int _length;
 
-    private MinioPolicyTranslator(string? bucket) => _bucket = bucket;
+    private MinioPolicyTranslator(string? bucket, MinioPolicyLimits limits) => (_bucket, _limits) = (bucket, limits);
 
     /// <summary>Translates the policy of a user, group or service account.</summary>
-    /// <exception cref="PolicyException">The text is not a valid MinIO policy.</exception>
-    public static MinioPolicyTranslation TranslateIdentityPolicy(string text) => new MinioPolicyTranslator(bucket: null).Translate(text);
+    /// <exception cref="PolicyException">The text is not a valid MinIO policy, or exceeds a limit.</exception>
+    public static MinioPolicyTranslation TranslateIdentityPolicy(string text, MinioPolicyLimits? limits = null)
+        => new MinioPolicyTranslator(bucket: null, limits ?? MinioPolicyLimits.Default).Translate(text);
 
     /// <summary>Translates the bucket policy of <paramref name="bucket"/>. Its resources must belong to that bucket.</summary>
     /// <exception cref="PolicyException">The text is not a valid MinIO policy for this bucket.</exception>
-    public static MinioPolicyTranslation TranslateBucketPolicy(string text, string bucket) => new MinioPolicyTranslator(bucket).Translate(text);
+    public static MinioPolicyTranslation TranslateBucketPolicy(string text, string bucket)
+        => new MinioPolicyTranslator(bucket, MinioPolicyLimits.Default).Translate(text);
 
     private MinioPolicyTranslation Translate(string text)
     {
+        if (text.Length > PolicyLimits.MaxCharacters || BucketPolicyRules.SizeOf(text) > _limits.MaxSourceBytes)
+        {
+            throw new PolicyException($"The policy is larger than {_limits.MaxSourceBytes} bytes. Remove statements, or combine them with wildcards.");
+        }
+
         var statements = MinioStatement.ReadAll(text);
+        if (statements.Sum(statement => statement.Actions.Count(action => action.AsSpan().ContainsAny('*', '?'))) > MinioPolicyLimits.MaxWildcardActions)
+        {
+            throw new PolicyException($"The policy has more than {MinioPolicyLimits.MaxWildcardActions} actions with wildcards.");
+        }
 
         // MinIO applies a bucket policy only to anonymous requests, whereas AWS applies it to all requests. The difference matters only for
         // a statement whose principal is "*", and only if that statement denies access or depends on the caller's identity.
@@ -57,7 +70,7 @@ internal sealed class MinioPolicyTranslator
             Add(statement, isAnonymousOnly);
         }
 
-        if (_changes.Count == 0 && _losses.Count == 0 && FindError(text) is null)
+        if (_changes.Count == 0 && _losses.Count == 0 && text.Length <= _limits.MaxTranslatedCharacters && FindError(text) is null)
         {
             return new MinioPolicyTranslation(text, [], []);
         }
@@ -75,6 +88,7 @@ internal sealed class MinioPolicyTranslator
         }
 
         var document = new JsonObject { ["Version"] = Version, ["Statement"] = _output }.ToJsonString(Output);
+        CheckLength(document.Length);
         return FindError(document) is { } error ? throw error : new MinioPolicyTranslation(document, [.. _changes], [.. _losses]);
     }
 
@@ -248,7 +262,19 @@ internal sealed class MinioPolicyTranslator
             written["Condition"] = conditions.DeepClone();
         }
 
+        _length += written.ToJsonString(Output).Length;
+        CheckLength(_length);
         _output.Add((JsonNode)written);
+    }
+
+    private void CheckLength(int length)
+    {
+        if (length > _limits.MaxTranslatedCharacters)
+        {
+            throw new PolicyException(
+                $"The policy has more than {_limits.MaxTranslatedCharacters} characters in AWS syntax. "
+                + "List the actions instead of using NotAction, or combine statements that have the same actions.");
+        }
     }
 
     private JsonObject WithPrincipal(JsonObject statement)

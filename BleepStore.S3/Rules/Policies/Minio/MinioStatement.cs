@@ -106,7 +106,7 @@ internal sealed class MinioStatement
     /// <c>s3:GetObject</c>.
     /// </summary>
     public bool Matches(string action)
-        => IsNotAction != (_patterns.Any(pattern => pattern.Matches(action, NoConditionKeys.Instance))
+        => IsNotAction != (_patterns.Any(pattern => pattern.MatchesName(action))
             || (action == "s3:GetObject" && Actions.Contains("s3:GetObjectVersion", StringComparer.OrdinalIgnoreCase)));
 
     private static string WithUserName(string text) => text.Replace("${" + UserId + "}", "${" + UserName + "}", StringComparison.OrdinalIgnoreCase);
