@@ -1,7 +1,7 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
-using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
 
 namespace BleepStore.Api.Store;

@@ -10,7 +10,7 @@ namespace BleepStore.S3.Authorization;
 internal sealed class UploadAuthorizer(IMetadataStore metadata, AccessRules rules, EncryptionSettings encryption)
 {
     /// <summary>
-    /// Adds the upload's settings to a check. If several <see cref="UploadSettings.ListEquivalent"/> forms exist, adds one that the policies allow.
+    /// Adds the upload's settings to a check. If several <see cref="UploadConditionKeys.ListEquivalent"/> forms exist, adds an allowed one.
     /// Returns the check unchanged if no policy applies or the upload does not exist.
     /// </summary>
     public async ValueTask<AuthorizationRequest> WithSettingsAsync(AuthorizationRequest check, CancellationToken cancellationToken)
@@ -22,7 +22,7 @@ internal sealed class UploadAuthorizer(IMetadataStore metadata, AccessRules rule
             return check;
         }
 
-        foreach (var settings in UploadSettings.ListEquivalent(upload, bucket, encryption))
+        foreach (var settings in UploadConditionKeys.ListEquivalent(upload, bucket, encryption))
         {
             check = check with { Upload = settings };
             if (await rules.IsAllowedAsync(check, cancellationToken))

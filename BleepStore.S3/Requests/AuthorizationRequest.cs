@@ -1,6 +1,5 @@
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.S3.Authorization;
 
 namespace BleepStore.S3.Requests;
 

@@ -1,4 +1,5 @@
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Acl;
 using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Rules.Encryption;
@@ -6,19 +7,11 @@ using BleepStore.S3.Rules.Locks;
 
 namespace BleepStore.S3.Authorization;
 
-/// <summary>
-/// The headers that created a multipart upload, reconstructed from the upload's record. Policies evaluate parts and completion with these values,
-/// because those requests cannot repeat the headers and cannot change the settings.
-/// </summary>
-/// <param name="Algorithm">The value of <c>x-amz-server-side-encryption</c>.</param>
-/// <param name="Acl">The canned ACL.</param>
-internal sealed record UploadSettings(UploadRecord Upload, string? Algorithm, string? KmsKeyId, string? Acl, string? StorageClass)
+/// <summary>Derives the condition keys of a multipart upload from its record.</summary>
+internal static class UploadConditionKeys
 {
     private static readonly string[] CannedAcls =
         ["private", CannedAcl.BucketOwnerFullControl, "bucket-owner-read", "public-read", "public-read-write", "authenticated-read"];
-
-    /// <summary>Whether the ACL came from <c>x-amz-grant-</c> headers.</summary>
-    private bool HasGrants { get; init; }
 
     /// <summary>
     /// Lists the combinations of headers that result in this upload. There can be several, because the record does not show whether a setting was
@@ -35,39 +28,40 @@ internal sealed record UploadSettings(UploadRecord Upload, string? Algorithm, st
     }
 
     /// <summary>Returns true if the upload determines the condition key. The value is null if the upload does not have the setting.</summary>
-    public bool TryFind(string key, out string? value)
+    public static bool TryFind(this UploadSettings settings, string key, out string? value)
     {
-        var locked = Upload.Lock;
+        var upload = settings.Upload;
+        var locked = upload.Lock;
         var isRetained = locked.Mode != RetentionMode.None;
         (var isSetting, value) = key switch
         {
-            "s3:x-amz-server-side-encryption" => (true, Algorithm),
-            "s3:x-amz-server-side-encryption-aws-kms-key-id" => (true, KmsKeyId),
-            "s3:x-amz-server-side-encryption-customer-algorithm" => (true, Upload.Encryption?.Mode == EncryptionMode.SseC ? EncryptionHeaders.SseS3 : null),
-            "s3:x-amz-acl" => (true, Acl),
-            "s3:x-amz-grant-read" => (true, FindGrants(AclPermission.Read)),
-            "s3:x-amz-grant-write" => (true, FindGrants(AclPermission.Write)),
-            "s3:x-amz-grant-read-acp" => (true, FindGrants(AclPermission.ReadAcp)),
-            "s3:x-amz-grant-write-acp" => (true, FindGrants(AclPermission.WriteAcp)),
-            "s3:x-amz-grant-full-control" => (true, FindGrants(AclPermission.FullControl)),
-            "s3:x-amz-storage-class" => (true, StorageClass),
-            "s3:x-amz-website-redirect-location" => (true, Upload.WebsiteRedirect),
+            "s3:x-amz-server-side-encryption" => (true, settings.Algorithm),
+            "s3:x-amz-server-side-encryption-aws-kms-key-id" => (true, settings.KmsKeyId),
+            "s3:x-amz-server-side-encryption-customer-algorithm" => (true, upload.Encryption?.Mode == EncryptionMode.SseC ? EncryptionHeaders.SseS3 : null),
+            "s3:x-amz-acl" => (true, settings.Acl),
+            "s3:x-amz-grant-read" => (true, FindGrants(settings, AclPermission.Read)),
+            "s3:x-amz-grant-write" => (true, FindGrants(settings, AclPermission.Write)),
+            "s3:x-amz-grant-read-acp" => (true, FindGrants(settings, AclPermission.ReadAcp)),
+            "s3:x-amz-grant-write-acp" => (true, FindGrants(settings, AclPermission.WriteAcp)),
+            "s3:x-amz-grant-full-control" => (true, FindGrants(settings, AclPermission.FullControl)),
+            "s3:x-amz-storage-class" => (true, settings.StorageClass),
+            "s3:x-amz-website-redirect-location" => (true, upload.WebsiteRedirect),
             "s3:object-lock-mode" => (true, isRetained ? locked.Mode.ToString().ToUpperInvariant() : null),
             "s3:object-lock-legal-hold" => (true, locked.LegalHold == LegalHold.Unset ? null : locked.LegalHold.ToString().ToUpperInvariant()),
             "s3:object-lock-retain-until-date" => (true, isRetained ? LockTime.Format(locked.RetainUntil) : null),
 
             // Count from the start of the upload, so that the result does not change while the parts are sent.
-            "s3:object-lock-remaining-retention-days" => (true, isRetained ? LockConditionKeys.DaysBetween(Upload.InitiatedAt, locked.RetainUntil) : null),
+            "s3:object-lock-remaining-retention-days" => (true, isRetained ? LockConditionKeys.DaysBetween(upload.InitiatedAt, locked.RetainUntil) : null),
             _ => (false, null),
         };
         return isSetting;
     }
 
-    private string? FindGrants(AclPermission permission)
+    private static string? FindGrants(UploadSettings settings, AclPermission permission)
     {
-        var grantees = Upload.Acl.Grants.Where(grant => grant.Permission == permission)
+        var grantees = settings.Upload.Acl.Grants.Where(grant => grant.Permission == permission)
             .Select(grant => (grant.Kind == GranteeKind.Group ? "uri=" : "id=") + grant.Grantee);
-        return HasGrants && string.Join(", ", grantees) is { Length: > 0 } text ? text : null;
+        return settings.HasGrants && string.Join(", ", grantees) is { Length: > 0 } text ? text : null;
     }
 
     private static List<string?> ListCannedAcls(AccessControlList acl, BucketRecord bucket)
