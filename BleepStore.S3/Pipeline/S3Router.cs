@@ -48,6 +48,9 @@ internal sealed class S3Router
                     .ToImmutableArray());
     }
 
+    /// <summary>Every operation that the router serves.</summary>
+    public IEnumerable<S3OperationDefinition> Definitions => _candidates.Values.SelectMany(group => group).Select(candidate => candidate.Definition);
+
     /// <summary>Returns the matching operation or an error.</summary>
     public (S3OperationDefinition? Definition, IS3Handler? Handler, S3Error? Refusal) Route(IncomingRequest request)
     {
