@@ -22,6 +22,9 @@ internal sealed class AdminRequest(IncomingRequest incoming, PayloadMode payload
     /// <summary>The request's audit record. A handler can add results to it, such as the ID of a new access key.</summary>
     public AuditRecord Audit { get; } = audit;
 
+    /// <summary>The declared length of the body, or null if it is unknown.</summary>
+    public long? ContentLength => incoming.ContentLength;
+
     /// <summary>A query parameter, null when absent.</summary>
     public string? Query(string name) => incoming.Query[name];
 

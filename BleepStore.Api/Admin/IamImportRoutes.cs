@@ -26,6 +26,7 @@ internal sealed class IamImportRoutes(
     {
         var account = await accounts.GetIdAsync(request, cancellationToken);
         var (isDryRun, delete) = (IsSet(request, "dry_run"), IsSet(request, "delete"));
+        RequireMemory(request.ContentLength is { } length and <= IamArchive.MaxBytes ? IamArchiveSize.Copies * length : 0);
         var archive = Parse(await request.ReadBytesAsync(cancellationToken));
         var rootUser = request.Query("root_user") ?? (account == root.Id ? options.Auth.AccessKey : null);
         var plan = new IamImportPlan();
@@ -61,19 +62,23 @@ internal sealed class IamImportRoutes(
         _ => throw new AdminException(AdminResponse.BadRequest($"{name} must be true or false.")),
     };
 
+    private void RequireMemory(long bytes)
+    {
+        if (bytes > budget.MaxDocumentBytes)
+        {
+            throw new AdminException(AdminResponse.BadRequest(
+                $"The import needs at least {bytes >> 20} MiB of memory, but one request can use only {budget.MaxDocumentBytes >> 20} MiB. "
+                + "Give the server more memory, or raise limits.request_memory."));
+        }
+    }
+
     private IamArchive Parse(byte[] body)
     {
         try
         {
             var size = new IamArchiveSize();
             size.Add(body, entryDepth: 2);
-            if (size.ImportBytes > budget.MaxReservationBytes)
-            {
-                throw new InvalidDataException(
-                    $"The import needs about {size.ImportBytes >> 20} MiB of memory, but one request can use only {budget.MaxReservationBytes >> 20} MiB. "
-                    + "Give the server more memory, or raise limits.request_memory.");
-            }
-
+            RequireMemory(size.ImportBytes);
             return JsonSerializer.Deserialize(body, IamArchiveJson.Default.IamArchive) is { IsComplete: true } archive
                 ? archive
                 : throw new AdminException(AdminResponse.BadRequest("The body must have policies, users, groups, svcaccts, user_mappings and group_mappings."));

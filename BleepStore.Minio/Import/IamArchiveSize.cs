@@ -8,6 +8,9 @@ internal sealed class IamArchiveSize
     /// <summary>The maximum number of policies, users, groups, service accounts and mappings, counted together.</summary>
     public const int MaxEntries = 100_000;
 
+    /// <summary>The memory that an import needs for each byte of JSON.</summary>
+    public const int Copies = 6;
+
     public const int MaxEntryBytes = 1 << 20;
 
     /// <summary>The maximum number of JSON names, values and brackets.</summary>
@@ -18,7 +21,7 @@ internal sealed class IamArchiveSize
     private long _tokens;
 
     /// <summary>An estimate of the memory that parsing the archive and planning its import need.</summary>
-    public long ImportBytes => (6 * _bytes) + (16 * _tokens) + (512 * _entries);
+    public long ImportBytes => (Copies * _bytes) + (16 * _tokens) + (512 * _entries);
 
     /// <summary>Adds a JSON document to the totals.</summary>
     /// <param name="entryDepth">The depth of the entries' names: 1 in one file of the archive, or 2 if the files are combined.</param>

@@ -50,6 +50,7 @@ public sealed class SmallHeapTests
 
         foreach (var (name, requests) in (await ListDocumentRoundsAsync(server)).Concat(ListOtherRounds(server.S3Url)))
         {
+            TestContext.Current.TestOutputHelper?.WriteLine($"{TimeProvider.System.GetUtcNow():T} {name}");
             var sockets = new List<Socket>();
             try
             {
@@ -85,7 +86,8 @@ public sealed class SmallHeapTests
     {
         var keys = string.Concat(Enumerable.Range(0, 100).Select(index => $"<Object><Key>{index:D200}</Key></Object>"));
         (await client.SendAsync("PUT", "/quiet/data", Data)).Status.ShouldBe(200, round);
-        (await client.SendAsync("GET", "/quiet/data")).Body.Length.ShouldBe(Data.Length, round);
+        var download = await client.SendAsync("GET", "/quiet/data");
+        (download.Status, download.Body.Length).ShouldBe((200, Data.Length), round);
         (await client.SendAsync("GET", "/quiet?list-type=2")).Status.ShouldBe(200, round);
         (await client.SendAsync("POST", "/quiet?delete", Encoding.UTF8.GetBytes($"<Delete>{keys}</Delete>"))).Status.ShouldBe(200, round);
     }
@@ -127,7 +129,8 @@ public sealed class SmallHeapTests
     // Fills the body with the smallest possible elements, which need the most memory when parsed.
     private static Request Create(LimitedRoute route, Uri endpoint)
     {
-        var length = (int)route.MaxBytes!;
+        // This server has too little memory to accept a larger IAM archive.
+        var length = (int)Math.Min(route.MaxBytes!.Value, 5 << 20);
         var (start, element, end) = route.Form is { } form ? (form, "+", "")
             : route.Root.Length > 0 ? ($"<{route.Root}>", length > 1 << 19 ? $"<a>{new string('b', 15)}</a>" : "<a/>", $"</{route.Root}>")
             : ("{\"policy\":[", "0,", "0]}");

@@ -1,5 +1,4 @@
 using BleepStore.Tests.S3.QueryApi;
-using BleepStore.Tests.Support;
 using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Minio;

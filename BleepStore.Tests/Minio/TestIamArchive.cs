@@ -1,7 +1,6 @@
 using System.IO.Compression;
 using System.Text.Json.Nodes;
 using BleepStore.Api.CommandLine;
-using BleepStore.Tests.Support;
 using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Minio;

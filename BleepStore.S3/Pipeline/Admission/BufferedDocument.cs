@@ -36,7 +36,7 @@ internal sealed class BufferedDocument(HttpContext context, Stream source, long 
     /// <summary>The caller, or null while the signature is unverified.</summary>
     public Caller? Caller { get; set; }
 
-    private long ParsedBytes => (Copies * _received) + (BytesPerElement * Math.Min(_elements, S3Limits.MaxXmlElements));
+    private long ParsedBytes => Math.Min(budget.MaxDocumentBytes, (Copies * _received) + (BytesPerElement * Math.Min(_elements, S3Limits.MaxXmlElements)));
 
     // Leave room for aws-chunked framing. The reader enforces the exact limit on the decoded body, and reports it with its own error.
     private long MaxRawBytes => maxBytes + (maxBytes / 8) + ChunkBytes;

@@ -31,8 +31,8 @@ internal sealed class MemoryBudget(long limitBytes, TimeProvider time)
 
     public long LimitBytes => limitBytes;
 
-    /// <summary>The most memory that one request can reserve.</summary>
-    public long MaxReservationBytes => _running.CapacityBytes;
+    /// <summary>The most memory that one document reserves. A larger reservation would stop other tenants while it is held.</summary>
+    public long MaxDocumentBytes => _running.CapacityBytes / 2;
 
     /// <summary>The eighth of the budget that holds partly received documents and unsent responses.</summary>
     public ClientBuffers Clients { get; } = new(limitBytes / 8);

@@ -43,7 +43,7 @@ public sealed class DocumentAdmissionTests
             }
 
             (await connections[0].ReadResponseAsync("POST", Token)).Status.ShouldBe(503);
-            await TestTimeout.UntilAsync(() => server.Services.GetRequiredService<ThrottleCounts>()[ThrottleReason.Memory] >= 23);
+            await TestTimeout.UntilAsync(() => server.Services.GetRequiredService<ThrottleCounts>()[ThrottleReason.Memory] >= 20);
             await TestTimeout.UntilAsync(() => budget.ReservedBytes <= budget.LimitBytes / 8);
             (await root.IamAsync("GetUser", ("Padding", new string('a', 100_000)))).Ok();
             var keys = string.Concat(Enumerable.Range(0, 1000).Select(index => $"<Object><Key>{index:D200}</Key></Object>"));
