@@ -17,7 +17,8 @@ internal static class AdmissionRegistration
     /// The most data that a connection receives before the server reads it. The memory budget does not cover this buffer for most requests,
     /// so it shrinks with the budget.
     /// </summary>
-    public static int ReadAheadBytesOf(BleepStoreOptions options) => (int)Math.Clamp(BudgetOf(options) / 2048, MinReadAheadBytes, BufferSizes.MaxReadAheadBytes);
+    public static int ReadAheadBytesOf(BleepStoreOptions options)
+        => (int)Math.Clamp(BudgetOf(options) / 2048, MinReadAheadBytes, BufferSizes.MaxReadAheadBytes);
 
     /// <summary>Adds the memory budget and the request limits.</summary>
     /// <param name="code">The erasure code of the disk pool, or null if the store has no pool.</param>

@@ -13,7 +13,10 @@ namespace BleepStore.Storage.FileSystem;
 public interface IFileSystem
 {
     /// <summary>Creates a read-write file with owner-only permissions. Throws <see cref="IOException"/> if it already exists.</summary>
-    /// <param name="preallocateBytes">The space to preallocate, or 0 for none. If preallocation fails, no file is left behind.</param>
+    /// <param name="preallocateBytes">
+    /// The expected size, or 0 to preallocate nothing. Only the start of a large file may be preallocated. If preallocation fails, no file is
+    /// left behind.
+    /// </param>
     IStorageFile CreateFile(string path, long preallocateBytes);
 
     /// <summary>Opens a file, or returns null if it does not exist. Symbolic links are rejected.</summary>

@@ -12,6 +12,9 @@ namespace BleepStore.Storage.FileSystem;
 [SuppressMessage("Reliability", "CA2000", Justification = "Handles belong to the files and directories returned.")]
 public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFileSystem
 {
+    // The size of a new file is a client's claim. Without this limit, a few uploads that send nothing could occupy the whole disk.
+    internal const long MaxPreallocationBytes = 32 << 20;
+
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     private readonly IFatalErrors _fatalErrors = fatalErrors ?? ProcessFatalErrors.Instance;
@@ -32,7 +35,7 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
         }
 
         var handle = OpenOrThrow(path, LinuxCalls.ReadWrite | LinuxCalls.Create | LinuxCalls.Exclusive | LinuxCalls.NoFollow, "create");
-        int error = preallocateBytes > 0 ? LinuxCalls.Preallocate(handle, preallocateBytes) : 0;
+        int error = preallocateBytes > 0 ? LinuxCalls.Preallocate(handle, Math.Min(preallocateBytes, MaxPreallocationBytes)) : 0;
         // If preallocation is unsupported, space is allocated as data is written.
         if (error is not (0 or LinuxCalls.NotSupported or LinuxCalls.NotImplemented or LinuxCalls.InvalidArgument))
         {

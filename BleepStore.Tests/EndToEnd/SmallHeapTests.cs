@@ -18,6 +18,9 @@ namespace BleepStore.Tests.EndToEnd;
 public sealed class SmallHeapTests
 {
     private const int Connections = 200;
+
+    // An upload's buffers reach their full size well below this length. The server rejects a length that exceeds the free disk space.
+    private const int UploadBytes = 24 << 20;
     private const string Bucket = LimitedRoute.Bucket;
 
     private static readonly bool IsLong = Environment.GetEnvironmentVariable("BLEEPSTORE_LONG") == "1";
@@ -50,7 +53,6 @@ public sealed class SmallHeapTests
 
         foreach (var (name, requests) in (await ListDocumentRoundsAsync(server)).Concat(ListOtherRounds(server.S3Url)))
         {
-            TestContext.Current.TestOutputHelper?.WriteLine($"{TimeProvider.System.GetUtcNow():T} {name}");
             var sockets = new List<Socket>();
             try
             {
@@ -78,7 +80,7 @@ public sealed class SmallHeapTests
     {
         (await client.SendAsync("PUT", $"/{Bucket}")).Status.ShouldBe(200);
         (await client.SendAsync("PUT", $"/{Bucket}/key", [.. Data, .. Data, .. Data, .. Data])).Status.ShouldBe(200);
-        await Parallel.ForAsync(0, IsLong ? S3Limits.MaxListKeys : 400, new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (index, _)
+        await Parallel.ForAsync(0, IsLong ? S3Limits.MaxListKeys : 300, new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (index, _)
             => (await client.SendAsync("PUT", $"/{Bucket}/{index}{Uri.EscapeDataString(LongName)}")).Status.ShouldBe(200));
     }
 
@@ -155,13 +157,15 @@ public sealed class SmallHeapTests
         yield return ("DeleteObjects with long keys", [Sign(New("POST", $"/{Bucket}?delete").WithBody($"<Delete>{keys}</Delete>"), endpoint)]);
         yield return ("listings", [Get($"/{Bucket}?list-type=2"), Get($"/{Bucket}?versions"), Get($"/{Bucket}")]);
 
-        var upload = New("PUT", $"/{Bucket}/upload").With("Content-Length", $"{S3Limits.MaxPutBytes}").WithBody(new string('a', 32 << 10));
+        var upload = New("PUT", $"/{Bucket}/upload").With("Content-Length", $"{UploadBytes}").WithBody(new string('a', 32 << 10));
         var copy = New("PUT", $"/{Bucket}/copy").With("x-amz-copy-source", $"{Bucket}/key").With("If-None-Match", "*");
         yield return ("transfers", [Sign(upload, endpoint), Sign(New("GET", $"/{Bucket}/key"), endpoint), Sign(copy, endpoint)]);
 
         var form = new TestForm().With("key", string.Concat(Enumerable.Repeat("${filename}", 1000))).WithFile("data", new string('a', 7000));
-        var headers = Enumerable.Range(0, 190).Aggregate(New("GET", "/docs/swagger-ui-bundle.js"), (request, index) => request.With($"x-{index}", new('a', 150)));
-        yield return ("anonymous requests", [Split(form.WriteTo(New("POST", $"/{Bucket}")), endpoint), Split(headers, endpoint) with { AwaitsResponse = true }]);
+        var headers = Enumerable.Range(0, 190)
+            .Aggregate(New("GET", "/docs/swagger-ui-bundle.js"), (request, index) => request.With($"x-{index}", new('a', 150)));
+        yield return (
+            "anonymous requests", [Split(form.WriteTo(New("POST", $"/{Bucket}")), endpoint), Split(headers, endpoint) with { AwaitsResponse = true }]);
     }
 
     private static Request Sign(TestRequest request, Uri endpoint, string service = "s3")

@@ -24,7 +24,8 @@ public sealed partial class RouteLimitTests
         routes.Count.ShouldBeGreaterThan(100);
         foreach (var route in routes)
         {
-            var row = rows.Find(cells => cells[1].Split(", ").Contains(route.Name)) ?? rows.Find(cells => cells[1].Contains(route.Group, StringComparison.Ordinal));
+            var row = rows.Find(cells => cells[1].Split(", ").Contains(route.Name))
+                ?? rows.Find(cells => cells[1].Contains(route.Group, StringComparison.Ordinal));
             var limit = route.MaxBytes switch { null => "Streamed", >= 1 << 20 and var bytes => $"{bytes >> 20} MiB", var bytes => $"{bytes >> 10} KiB" };
             row.ShouldNotBeNull(route.Name)[2].ShouldStartWith(limit, Case.Sensitive, route.Name);
         }

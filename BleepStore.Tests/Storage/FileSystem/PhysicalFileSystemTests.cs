@@ -46,6 +46,13 @@ public sealed class PhysicalFileSystemTests : IDisposable
     }
 
     [Fact]
+    public void A_large_declared_size_does_not_occupy_the_disk()
+    {
+        using var file = _files.CreateFile(_directory.Join("f"), 4 * PhysicalFileSystem.MaxPreallocationBytes);
+        file.Length.ShouldBe(PhysicalFileSystem.MaxPreallocationBytes);
+    }
+
+    [Fact]
     public void Reserving_more_than_the_disk_has_leaves_nothing()
     {
         long tooMuch = _files.FreeBytes(_directory.Path) + (1L << 36);
