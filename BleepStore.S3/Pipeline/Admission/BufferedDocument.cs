@@ -41,6 +41,7 @@ internal sealed class BufferedDocument(HttpContext context, Stream source, long 
     // Leave room for aws-chunked framing. The reader enforces the exact limit on the decoded body, and reports it with its own error.
     private long MaxRawBytes => maxBytes + (maxBytes / 8) + ChunkBytes;
 
+    /// <summary>Reads from the buffered body. The first call waits for the whole body and for its memory.</summary>
     /// <exception cref="S3Exception">SlowDown: there is no memory for the body.</exception>
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {

@@ -73,6 +73,9 @@ public sealed partial class RouteLimitTests
 
     private static Task<TestServer> StartAsync() => TestServer.StartAsync(options => options.Set("server.compatibility", "minio"));
 
-    [GeneratedRegex(@"([rR]equest|[iI]ncoming)\.(Body|BodyReader|Form|ReadFormAsync|ReadFromJsonAsync)\b|RequestBody\.Open\(")]
+    [GeneratedRegex(
+        @"([rR]equest|[iI]ncoming)\.(Body|BodyReader|Form|ReadFormAsync|ReadFromJsonAsync)\b|RequestBody\.Open\(",
+        RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: 10_000)]
     private static partial Regex BodyAccess();
 }
