@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Collections.Frozen;
 using System.IO.Compression;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Microsoft.Net.Http.Headers;
 using Swashbuckle.AspNetCore.SwaggerUI;
@@ -18,6 +19,11 @@ internal sealed record DocumentationFile(string ContentType, ReadOnlyMemory<byte
 /// </summary>
 internal sealed class ApiDocumentEndpoints(OpenApiDocument document)
 {
+    private const int SliceBytes = 32 << 10;
+
+    // Anyone can request these files, and the largest exceeds 1 MiB, so all requests share one decompressed copy.
+    private static readonly ConditionalWeakTable<DocumentationFile, byte[]> Decompressed = [];
+
     private const string ContentSecurityPolicy =
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none'; "
         + "form-action 'none'; frame-ancestors 'none'";
@@ -60,11 +66,16 @@ internal sealed class ApiDocumentEndpoints(OpenApiDocument document)
         }
         else
         {
-            bytes = Decompress(bytes);
+            bytes = Decompressed.GetValue(file, static key => Decompress(key.Compressed));
         }
 
         context.Response.ContentLength = bytes.Length;
-        await context.Response.BodyWriter.WriteAsync(bytes, context.RequestAborted);
+
+        // Kestrel copies each write, so a client that does not read holds only one slice.
+        for (var offset = 0; offset < bytes.Length; offset += SliceBytes)
+        {
+            await context.Response.BodyWriter.WriteAsync(bytes[offset..Math.Min(bytes.Length, offset + SliceBytes)], context.RequestAborted);
+        }
     }
 
     private static bool AcceptsGzip(string acceptEncoding)
