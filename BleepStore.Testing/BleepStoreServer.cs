@@ -1,19 +1,19 @@
 using Amazon.Runtime;
 using Amazon.S3;
 using BleepStore.Api.Configuration;
+using BleepStore.Api.Hosting;
 using BleepStore.Api.Startup;
 using Microsoft.Extensions.Logging;
-using Server = BleepStore.Api.Hosting.BleepStoreServer;
 
 namespace BleepStore.Testing;
 
 /// <summary>An in-process BleepStore server that listens on a free loopback port. Instances are isolated, so tests can run in parallel.</summary>
 public sealed class BleepStoreServer : IAsyncDisposable
 {
-    private readonly Server _server;
+    private readonly ServerHost _server;
     private readonly Lazy<AmazonS3Client> _client;
 
-    private BleepStoreServer(Server server, BleepStoreServerOptions options)
+    private BleepStoreServer(ServerHost server, BleepStoreServerOptions options)
     {
         _server = server;
         AccessKey = options.AccessKey;
@@ -52,7 +52,7 @@ public sealed class BleepStoreServer : IAsyncDisposable
         };
         try
         {
-            return new(await Server.StartAsync(ConfigurationLoader.Load(options.ToSettings()), environment, cancellationToken), options);
+            return new(await ServerHost.StartAsync(ConfigurationLoader.Load(options.ToSettings()), environment, cancellationToken), options);
         }
         catch (ConfigurationException e)
         {

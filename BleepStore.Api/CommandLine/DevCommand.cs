@@ -44,7 +44,7 @@ internal sealed class DevCommand(CommandBuilder cli)
 
         using var signals = new StopSignals(cancellationToken);
         var secret = ReadSecret(Path.GetFullPath(data));
-        var servers = new List<BleepStoreServer>();
+        var servers = new List<ServerHost>();
         try
         {
             servers.AddRange(await Task.WhenAll(
@@ -71,7 +71,7 @@ internal sealed class DevCommand(CommandBuilder cli)
         }
     }
 
-    private Task<BleepStoreServer> StartAsync(int node, int nodes, string data, int port, string secret, CancellationToken cancellationToken)
+    private Task<ServerHost> StartAsync(int node, int nodes, string data, int port, string secret, CancellationToken cancellationToken)
     {
         var first = port + (node * PortsPerNode);
         var values = new Dictionary<string, string>(cli.Environment, StringComparer.Ordinal)
@@ -92,7 +92,7 @@ internal sealed class DevCommand(CommandBuilder cli)
         }
 
         var options = CommonOptions.Load(file: null, values, new Dictionary<string, SourcedValue>(), cli.Errors);
-        return BleepStoreServer.StartAsync(options, new HostEnvironmentValues { Variables = values }, cancellationToken);
+        return ServerHost.StartAsync(options, new HostEnvironmentValues { Variables = values }, cancellationToken);
     }
 
     // Later runs must use the same cluster secret, so save it in a file. The root key, which encrypts the stored credentials and keys, is

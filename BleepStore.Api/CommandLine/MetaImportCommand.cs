@@ -98,7 +98,7 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
 
         var hasRootKey = File.Exists(options.RootKeyPath) || !string.IsNullOrEmpty(RootKeyFile.FromEnvironment(options, cli.Environment));
         var rootKey = hasRootKey ? RootKeyFile.Open(options, cli.Environment, mayCreate: false) : export.RootKey;
-        var settings = new ImportOptions(parsed.GetValue(_replace), parsed.GetValue(_skipMissing), rootKey);
+        var settings = new MetadataImportOptions(parsed.GetValue(_replace), parsed.GetValue(_skipMissing), rootKey);
         var import = await MetadataImport.PlanAsync(export, workspace, report, settings, metadata, storage, environment.Time.GetUtcNow(), cancellationToken);
         foreach (var line in report.Lines)
         {

@@ -33,7 +33,7 @@ internal static class ServeCommand
             };
             var retry = new StartupRetry(
                 environment.Time, () => environment.CreateLoggers(options));
-            await using var server = await retry.RunAsync(token => BleepStoreServer.StartAsync(options, environment, token), signals.Stop);
+            await using var server = await retry.RunAsync(token => ServerHost.StartAsync(options, environment, token), signals.Stop);
             if (arguments.ReadyFile is { } path)
             {
                 ReadyFile.Write(path, server.S3Url, server.AdminUrl);

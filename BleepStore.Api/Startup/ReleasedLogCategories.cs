@@ -24,9 +24,12 @@ internal sealed class ReleasedLogCategories(LoggerFactory loggers) : ILoggerFact
             return category;
         }
 
-        return type == "ContentWriter" ? "BleepStore.Api.Rules.Content.BlobWriter"
-            : FindReleasedNamespace(type) is { } released ? $"BleepStore.Api.{released}.{type}"
-            : category;
+        return type switch
+        {
+            "ContentWriter" => "BleepStore.Api.Rules.Content.BlobWriter",
+            "ServerHost" => "BleepStore.Api.Server.Hosting.BleepStoreServer",
+            _ => FindReleasedNamespace(type) is { } released ? $"BleepStore.Api.{released}.{type}" : category,
+        };
     }
 
     public ILogger CreateLogger(string categoryName) => loggers.CreateLogger(NameOf(categoryName));
@@ -60,7 +63,7 @@ internal sealed class ReleasedLogCategories(LoggerFactory loggers) : ILoggerFact
         "ClusterMonitor" => "Server.Clustering",
         "DiskReporter" => "Server.Disks",
         "MetadataSnapshots" => "Server.Disks.Snapshots",
-        "BleepStoreServer" or "CertificateRenewal" or "ForwardedHeadersResolver" or "StartupRetry" or "StoreOpener" or "StoreSeeding" => "Server.Hosting",
+        "CertificateRenewal" or "ForwardedHeadersResolver" or "StartupRetry" or "StoreOpener" or "StoreSeeding" => "Server.Hosting",
         "BadRequestEvents" => "Server.Hosting.Http1",
         "StoreGauges" or "UsageGauges" => "Server.Observability.Metrics",
         "ConsoleApi" => "WebConsole",

@@ -122,13 +122,13 @@ public sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore
 
     /// <inheritdoc/>
     public ValueTask<ObjectRecord?> FindObjectAsync(long bucketId, string key, CancellationToken cancellationToken)
-        => ReadAsync(_state.Objects.Find(new RowKey(bucketId, key)), cancellationToken);
+        => ReadAsync(_state.Objects.Find(new MemoryRowKey(bucketId, key)), cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask<ObjectWithBody?> FindObjectWithBodyAsync(long bucketId, string key, CancellationToken cancellationToken)
     {
         var state = _state;
-        return ReadAsync(WithBody(state, state.Objects.Find(new RowKey(bucketId, key))), cancellationToken);
+        return ReadAsync(WithBody(state, state.Objects.Find(new MemoryRowKey(bucketId, key))), cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -147,7 +147,7 @@ public sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore
     {
         var state = _state;
         return ReadAsync(
-            state.Objects.Find(new RowKey(bucketId, key)) is { } current && current.Order == order ? current : state.FindVersion(bucketId, key, order),
+            state.Objects.Find(new MemoryRowKey(bucketId, key)) is { } current && current.Order == order ? current : state.FindVersion(bucketId, key, order),
             cancellationToken);
     }
 
@@ -155,7 +155,7 @@ public sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore
     public ValueTask<ObjectRecord?> FindLatestVersionAsync(long bucketId, string key, CancellationToken cancellationToken)
     {
         var state = _state;
-        return ReadAsync(state.Objects.Find(new RowKey(bucketId, key)) ?? state.FindNewestVersion(bucketId, key), cancellationToken);
+        return ReadAsync(state.Objects.Find(new MemoryRowKey(bucketId, key)) ?? state.FindNewestVersion(bucketId, key), cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -173,7 +173,7 @@ public sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore
 
     /// <inheritdoc/>
     public ValueTask<UploadRecord?> FindUploadAsync(long bucketId, string key, string uploadId, CancellationToken cancellationToken)
-        => ReadAsync<UploadRecord?>(_state.Uploads.Find(new RowKey(bucketId, key, uploadId)).Upload, cancellationToken);
+        => ReadAsync<UploadRecord?>(_state.Uploads.Find(new MemoryRowKey(bucketId, key, uploadId)).Upload, cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask<CompletedUploadRecord?> FindCompletedUploadAsync(string uploadId, CancellationToken cancellationToken)
@@ -187,7 +187,7 @@ public sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore
     public ValueTask<ImmutableArray<UploadRecord>> ListIdleUploadsAsync(DateTimeOffset idleSince, int limit,
         CancellationToken cancellationToken)
         => PageAsync(
-            _state.Uploads.From(new RowKey(long.MinValue, "")).Select(row => row.Value).Where(row => row.LastActivity <= idleSince.UtcTicks)
+            _state.Uploads.From(new MemoryRowKey(long.MinValue, "")).Select(row => row.Value).Where(row => row.LastActivity <= idleSince.UtcTicks)
                 .OrderBy(row => row.LastActivity).Select(row => row.Upload),
             limit,
             cancellationToken);
@@ -332,7 +332,7 @@ public sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     private static ObjectRecord? FindVersion(MemoryState state, long bucketId, string key, string versionId)
-        => state.Objects.Find(new RowKey(bucketId, key)) is { } current && current.VersionId == versionId
+        => state.Objects.Find(new MemoryRowKey(bucketId, key)) is { } current && current.VersionId == versionId
             ? current
             : state.FindVersion(bucketId, key, versionId);
 
@@ -348,7 +348,7 @@ public sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore
     private static ValueTask<ImmutableArray<T>> PageAsync<T>(IEnumerable<T> rows, int limit, CancellationToken cancellationToken)
         => ReadAsync(rows.Take(limit).ToImmutableArray(), cancellationToken);
 
-    private sealed class UploadCursor(OrderedMap<RowKey, (UploadRecord Upload, long LastActivity)> map, long bucketId)
+    private sealed class UploadCursor(OrderedMap<MemoryRowKey, (UploadRecord Upload, long LastActivity)> map, long bucketId)
         : IKeyCursor<UploadRecord>
     {
         private readonly MapCursor<(UploadRecord Upload, long LastActivity)> _rows = new(map, bucketId);

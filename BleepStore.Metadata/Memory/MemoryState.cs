@@ -20,18 +20,18 @@ internal sealed record MemoryState
 
     public OrderedMap<long, BucketUsage> Counters { get; init; } = new(Comparer<long>.Default, None);
 
-    public OrderedMap<RowKey, ObjectRecord> Objects { get; init; } = new(RowKeyOrder.Instance, Bytes);
+    public OrderedMap<MemoryRowKey, ObjectRecord> Objects { get; init; } = new(RowKeyOrder.Instance, Bytes);
 
     /// <summary>Noncurrent versions and delete markers.</summary>
-    public OrderedMap<RowKey, ObjectRecord> Versions { get; init; } = new(RowKeyOrder.Instance, Bytes);
+    public OrderedMap<MemoryRowKey, ObjectRecord> Versions { get; init; } = new(RowKeyOrder.Instance, Bytes);
 
     /// <summary>
     /// Maps a bucket, key and version id to the version's order (its unique write timestamp). The order is needed to look up the version in
     /// <see cref="Versions"/>.
     /// </summary>
-    public OrderedMap<RowKey, long> VersionOrders { get; init; } = new(RowKeyOrder.Instance, None);
+    public OrderedMap<MemoryRowKey, long> VersionOrders { get; init; } = new(RowKeyOrder.Instance, None);
 
-    public OrderedMap<RowKey, (UploadRecord Upload, long LastActivity)> Uploads { get; init; } =
+    public OrderedMap<MemoryRowKey, (UploadRecord Upload, long LastActivity)> Uploads { get; init; } =
         new(RowKeyOrder.Instance, row => 512 + (2L * row.Upload.Key.Length));
 
     public OrderedMap<(string Text, int Number), PartRecord> Parts { get; init; } =
@@ -98,15 +98,15 @@ internal sealed record MemoryState
 
     /// <summary>A noncurrent version or delete marker by its id.</summary>
     public ObjectRecord? FindVersion(long bucketId, string key, string versionId)
-        => VersionOrders.TryFind(new RowKey(bucketId, key, versionId), out var order) ? FindVersion(bucketId, key, order) : null;
+        => VersionOrders.TryFind(new MemoryRowKey(bucketId, key, versionId), out var order) ? FindVersion(bucketId, key, order) : null;
 
     /// <summary>Finds a noncurrent version or delete marker by its order (unique write timestamp).</summary>
-    public ObjectRecord? FindVersion(long bucketId, string key, long order) => Versions.Find(RowKey.OfVersion(bucketId, key, order));
+    public ObjectRecord? FindVersion(long bucketId, string key, long order) => Versions.Find(MemoryRowKey.OfVersion(bucketId, key, order));
 
     /// <summary>The newest noncurrent version or delete marker of a key.</summary>
     public ObjectRecord? FindNewestVersion(long bucketId, string key)
     {
-        var index = Versions.IndexAtOrAfter(new RowKey(bucketId, key));
+        var index = Versions.IndexAtOrAfter(new MemoryRowKey(bucketId, key));
         return index < Versions.Count && Versions[index] is var row && row.Key.BucketId == bucketId && row.Key.Key == key ? row.Value : null;
     }
 

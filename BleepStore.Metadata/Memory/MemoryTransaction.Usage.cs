@@ -17,12 +17,12 @@ internal sealed partial class MemoryTransaction
 
     /// <inheritdoc/>
     public IReadOnlyList<ObjectRecord> ListVersions(long bucketId, string afterKey, long afterOrder, int limit)
-        => [.. RowsAfter(_state.Versions, RowKey.OfVersion(bucketId, afterKey, afterOrder)).Take(limit)];
+        => [.. RowsAfter(_state.Versions, MemoryRowKey.OfVersion(bucketId, afterKey, afterOrder)).Take(limit)];
 
     /// <inheritdoc/>
     public IReadOnlyList<UploadRecord> ListUploads(long bucketId, string afterKey, string afterUploadId, int limit)
-        => [.. RowsAfter(_state.Uploads, new RowKey(bucketId, afterKey, afterUploadId)).Take(limit).Select(row => row.Upload)];
+        => [.. RowsAfter(_state.Uploads, new MemoryRowKey(bucketId, afterKey, afterUploadId)).Take(limit).Select(row => row.Upload)];
 
-    private static IEnumerable<T> RowsAfter<T>(Engines.OrderedMap<RowKey, T> map, RowKey after)
+    private static IEnumerable<T> RowsAfter<T>(Engines.OrderedMap<MemoryRowKey, T> map, MemoryRowKey after)
         => map.From(after).SkipWhile(row => row.Key == after).TakeWhile(row => row.Key.BucketId == after.BucketId).Select(row => row.Value);
 }

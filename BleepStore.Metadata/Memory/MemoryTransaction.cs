@@ -70,15 +70,15 @@ internal sealed partial class MemoryTransaction : IMetadataTransaction
     }
 
     /// <inheritdoc/>
-    public ObjectRecord? FindObject(long bucketId, string key) => _state.Objects.Find(new RowKey(bucketId, key));
+    public ObjectRecord? FindObject(long bucketId, string key) => _state.Objects.Find(new MemoryRowKey(bucketId, key));
 
     /// <inheritdoc/>
     public void PutObject(long bucketId, ObjectRecord record)
-        => _state = _state with { Objects = _state.Objects.With(new RowKey(bucketId, record.Key), record) };
+        => _state = _state with { Objects = _state.Objects.With(new MemoryRowKey(bucketId, record.Key), record) };
 
     /// <inheritdoc/>
     public void DeleteObject(long bucketId, string key)
-        => _state = _state with { Objects = _state.Objects.Without(new RowKey(bucketId, key)) };
+        => _state = _state with { Objects = _state.Objects.Without(new MemoryRowKey(bucketId, key)) };
 
     /// <inheritdoc/>
     public ObjectRecord? FindVersion(long bucketId, string key, string versionId) => _state.FindVersion(bucketId, key, versionId);
@@ -92,34 +92,34 @@ internal sealed partial class MemoryTransaction : IMetadataTransaction
     /// <inheritdoc/>
     public int CountNewerVersions(long bucketId, string key, long order, int limit)
         => Math.Min(
-            limit, _state.Versions.IndexAtOrAfter(RowKey.OfVersion(bucketId, key, order)) - _state.Versions.IndexAtOrAfter(new RowKey(bucketId, key)));
+            limit, _state.Versions.IndexAtOrAfter(MemoryRowKey.OfVersion(bucketId, key, order)) - _state.Versions.IndexAtOrAfter(new MemoryRowKey(bucketId, key)));
 
     /// <inheritdoc/>
     public void PutVersion(long bucketId, ObjectRecord record)
         => _state = _state with
         {
-            Versions = _state.Versions.With(RowKey.OfVersion(bucketId, record.Key, record.Order), record),
-            VersionOrders = _state.VersionOrders.With(new RowKey(bucketId, record.Key, record.VersionId), record.Order),
+            Versions = _state.Versions.With(MemoryRowKey.OfVersion(bucketId, record.Key, record.Order), record),
+            VersionOrders = _state.VersionOrders.With(new MemoryRowKey(bucketId, record.Key, record.VersionId), record.Order),
         };
 
     /// <inheritdoc/>
     public void DeleteVersion(long bucketId, ObjectRecord record)
         => _state = _state with
         {
-            Versions = _state.Versions.Without(RowKey.OfVersion(bucketId, record.Key, record.Order)),
-            VersionOrders = _state.VersionOrders.Without(new RowKey(bucketId, record.Key, record.VersionId)),
+            Versions = _state.Versions.Without(MemoryRowKey.OfVersion(bucketId, record.Key, record.Order)),
+            VersionOrders = _state.VersionOrders.Without(new MemoryRowKey(bucketId, record.Key, record.VersionId)),
         };
 
     /// <inheritdoc/>
     public UploadRecord? FindUpload(long bucketId, string key, string uploadId)
-        => _state.Uploads.Find(new RowKey(bucketId, key, uploadId)).Upload;
+        => _state.Uploads.Find(new MemoryRowKey(bucketId, key, uploadId)).Upload;
 
     /// <inheritdoc/>
     public void PutUpload(UploadRecord upload) => PutUpload(upload, upload.InitiatedAt);
 
     /// <inheritdoc/>
     public void DeleteUpload(UploadRecord upload)
-        => _state = _state with { Uploads = _state.Uploads.Without(new RowKey(upload.BucketId, upload.Key, upload.UploadId)) };
+        => _state = _state with { Uploads = _state.Uploads.Without(new MemoryRowKey(upload.BucketId, upload.Key, upload.UploadId)) };
 
     /// <inheritdoc/>
     public PartRecord? FindPart(string uploadId, int partNumber) => _state.Parts.Find((uploadId, partNumber));
@@ -209,7 +209,7 @@ internal sealed partial class MemoryTransaction : IMetadataTransaction
 
     /// <inheritdoc/>
     public IReadOnlyList<UploadRecord> ListUploads(long bucketId, int limit)
-        => [.. _state.Uploads.From(new RowKey(bucketId, "")).TakeWhile(row => row.Key.BucketId == bucketId).Take(limit)
+        => [.. _state.Uploads.From(new MemoryRowKey(bucketId, "")).TakeWhile(row => row.Key.BucketId == bucketId).Take(limit)
             .Select(row => row.Value.Upload)];
 
     /// <inheritdoc/>
@@ -346,7 +346,7 @@ internal sealed partial class MemoryTransaction : IMetadataTransaction
     private void PutUpload(UploadRecord upload, DateTimeOffset lastActivity)
         => _state = _state with
         {
-            Uploads = _state.Uploads.With(new RowKey(upload.BucketId, upload.Key, upload.UploadId), (upload, lastActivity.UtcTicks)),
+            Uploads = _state.Uploads.With(new MemoryRowKey(upload.BucketId, upload.Key, upload.UploadId), (upload, lastActivity.UtcTicks)),
         };
 
     private void RemoveCompletedUpload(string uploadId)

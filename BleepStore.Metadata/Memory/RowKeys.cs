@@ -12,19 +12,19 @@ namespace BleepStore.Metadata.Memory;
 /// For an upload row, the upload id. For a version row, a string that sorts newer versions first. For an object row, empty.
 /// </param>
 /// <param name="Bound">The kind of seek position. Stored rows always use the default.</param>
-internal readonly record struct RowKey(long BucketId, string Key, string UploadId = "", KeyBoundKind Bound = KeyBoundKind.At)
+internal readonly record struct MemoryRowKey(long BucketId, string Key, string UploadId = "", KeyBoundKind Bound = KeyBoundKind.At)
 {
     /// <summary>Builds a version's row key. Newer versions sort first.</summary>
-    public static RowKey OfVersion(long bucketId, string key, long order)
+    public static MemoryRowKey OfVersion(long bucketId, string key, long order)
         => new(bucketId, key, (long.MaxValue - order).ToString("x16", CultureInfo.InvariantCulture));
 }
 
 /// <summary>Orders rows by bucket, key (as UTF-8 bytes) and upload id.</summary>
-internal sealed class RowKeyOrder : IComparer<RowKey>
+internal sealed class RowKeyOrder : IComparer<MemoryRowKey>
 {
     public static readonly RowKeyOrder Instance = new();
 
-    public int Compare(RowKey x, RowKey y)
+    public int Compare(MemoryRowKey x, MemoryRowKey y)
     {
         if (x.BucketId != y.BucketId)
         {
@@ -90,7 +90,7 @@ internal sealed class NumberTextOrder : IComparer<(long Number, string Text)>
 }
 
 /// <summary>A cursor over one bucket's rows in a map snapshot.</summary>
-internal sealed class MapCursor<TRecord>(OrderedMap<RowKey, TRecord> map, long bucketId) : IKeyCursor<TRecord>
+internal sealed class MapCursor<TRecord>(OrderedMap<MemoryRowKey, TRecord> map, long bucketId) : IKeyCursor<TRecord>
 {
     private int _index;
 
@@ -100,7 +100,7 @@ internal sealed class MapCursor<TRecord>(OrderedMap<RowKey, TRecord> map, long b
 
     public bool Seek(KeyBound bound)
     {
-        var probe = new RowKey(bucketId, bound.Key, bound.UploadId, bound.Kind);
+        var probe = new MemoryRowKey(bucketId, bound.Key, bound.UploadId, bound.Kind);
         _index = map.IndexAtOrAfter(probe);
         if (bound.UploadId.Length > 0 && _index < map.Count && map[_index].Key == probe)
         {
@@ -120,7 +120,7 @@ internal sealed class MapCursor<TRecord>(OrderedMap<RowKey, TRecord> map, long b
 }
 
 /// <summary>A cursor over one bucket's versions and delete markers in a map snapshot.</summary>
-internal sealed class MapVersionCursor(OrderedMap<RowKey, ObjectRecord> map, long bucketId) : IKeyCursor<ObjectRecord>
+internal sealed class MapVersionCursor(OrderedMap<MemoryRowKey, ObjectRecord> map, long bucketId) : IKeyCursor<ObjectRecord>
 {
     private readonly MapCursor<ObjectRecord> _rows = new(map, bucketId);
 
@@ -130,7 +130,7 @@ internal sealed class MapVersionCursor(OrderedMap<RowKey, ObjectRecord> map, lon
 
     public bool Seek(KeyBound bound)
         => _rows.Seek(bound.IsWithinKey
-            ? new KeyBound(KeyBoundKind.At, bound.Key, RowKey.OfVersion(bucketId, bound.Key, bound.BelowOrder).UploadId)
+            ? new KeyBound(KeyBoundKind.At, bound.Key, MemoryRowKey.OfVersion(bucketId, bound.Key, bound.BelowOrder).UploadId)
             : bound);
 
     public bool MoveNext() => _rows.MoveNext();

@@ -84,10 +84,10 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
     /// <summary>Reports or deletes identities that were imported earlier but are no longer in the archive.</summary>
     public async Task PlanDeletionsAsync(bool delete, CancellationToken cancellationToken)
     {
-        foreach (var identity in _local.Where(pair => !_claimed.Contains(pair.Key) && ImportMark.IsImported(pair.Value)).Select(pair => pair.Value))
+        foreach (var identity in _local.Where(pair => !_claimed.Contains(pair.Key) && IamImportMark.IsImported(pair.Value)).Select(pair => pair.Value))
         {
             var subject = SubjectOf(identity);
-            if (!ImportMark.IsUnmodified(identity)
+            if (!IamImportMark.IsUnmodified(identity)
                 || await identities.EnumerateKeysAsync(identity, cancellationToken).AnyAsync(key => !key.IsImported, cancellationToken))
             {
                 plan.Problems.Add($"{subject}: Deleted at the source, but kept because it was changed on this server.");
@@ -147,10 +147,10 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
     // Renaming is safe, because S3 clients do not refer to groups or policies by name.
     private IdentityRecord NewNamedRecord(IdentityKind kind, string name, string? document)
     {
-        var renamed = string.Concat(name.Take(MaxRenamedPrefix).Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')) + "-" + ImportMark.Hash(name)[..12];
+        var renamed = string.Concat(name.Take(MaxRenamedPrefix).Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')) + "-" + IamImportMark.Hash(name)[..12];
         var isAvailable = IamNames.IsName(name, IamLimits.MaxName) && !_claimed.Contains(KeyOf(kind, name)) && !_local.ContainsKey(KeyOf(kind, renamed))
             && (_local.GetValueOrDefault(KeyOf(kind, name)) is not { } local
-                || (local.Name == name && (ImportMark.IsImported(local) || (document is not null && local.Document == document))));
+                || (local.Name == name && (IamImportMark.IsImported(local) || (document is not null && local.Document == document))));
         if (!isAvailable)
         {
             plan.Notes.Add($"{IamConventions.NameOf(kind)} {name}: Renamed to {renamed}, because the name is taken or is not a valid IAM name.");
@@ -178,7 +178,7 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
             : !MinioKeys.IsSecret(user?.SecretKey ?? "") ? $"The secret key must be {MinioKeys.AllowedSecrets}."
             : _claimed.Contains(KeyOf(IdentityKind.User, name)) || (local is not null && local.Name != name)
                 ? "The name differs from another user's name only in case."
-            : local is not null && !ImportMark.IsImported(local) ? "A user with this name exists on this server and was not created by an import."
+            : local is not null && !IamImportMark.IsImported(local) ? "A user with this name exists on this server and was not created by an import."
             : await keys.FindAsync(name, cancellationToken) is { } key && (key.IsAccountRoot || key.AccountId != account || key.PrincipalId != name)
                 ? "The access key belongs to another identity on this server."
             : null;
@@ -191,11 +191,11 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
         {
             plan.Add(phase, SubjectOf(wanted), isNew: true, token => CreateAsync(wanted, token));
         }
-        else if (ImportMark.StateOf(local) == ImportMark.StateOf(wanted))
+        else if (IamImportMark.StateOf(local) == IamImportMark.StateOf(wanted))
         {
             plan.Unchanged++;
         }
-        else if (ImportMark.IsUnmodified(local))
+        else if (IamImportMark.IsUnmodified(local))
         {
             plan.Add(phase, SubjectOf(wanted), isNew: false, token => UpdateAsync(local, wanted, token));
         }
@@ -207,11 +207,11 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
 
     // Create the identity in one command, then attach its policies and add it to its groups in a second command. The second command is
     // needed because it also updates the reference counts of those policies and groups. Each command records the resulting state in an
-    // ImportMark tag, so that the import can resume if it is interrupted between the two.
+    // IamImportMark tag, so that the import can resume if it is interrupted between the two.
     private async ValueTask<IdentityStatus> CreateAsync(IdentityRecord wanted, CancellationToken cancellationToken)
     {
         var bare = wanted with { AttachedPolicies = [], Groups = [] };
-        var status = await identities.CreateAsync(bare with { Tags = ImportMark.For(bare) }, int.MaxValue, cancellationToken);
+        var status = await identities.CreateAsync(bare with { Tags = IamImportMark.For(bare) }, int.MaxValue, cancellationToken);
         return status != IdentityStatus.Done || (wanted.AttachedPolicies.IsEmpty && wanted.Groups.IsEmpty)
             ? status
             : await UpdateAsync(bare, wanted, cancellationToken);
@@ -220,7 +220,7 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
     private ValueTask<IdentityStatus> UpdateAsync(IdentityRecord local, IdentityRecord wanted, CancellationToken cancellationToken)
     {
         IdentityChange change = wanted.Document is { } document
-            ? new ReplacePolicyDocument(document, wanted.SourceDocument, ImportMark.For(wanted))
+            ? new ReplacePolicyDocument(document, wanted.SourceDocument, IamImportMark.For(wanted))
             : new ChangeAccess
             {
                 Attach = IdentityEditor.Attachments(wanted.AttachedPolicies.Except(local.AttachedPolicies, StringComparer.Ordinal)),
@@ -228,7 +228,7 @@ internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys,
                 Join = [.. wanted.Groups.Except(local.Groups, StringComparer.Ordinal)],
                 Leave = [.. local.Groups.Except(wanted.Groups, StringComparer.Ordinal)],
                 IsDisabled = wanted.IsDisabled == local.IsDisabled ? null : wanted.IsDisabled,
-                Tags = ImportMark.For(wanted),
+                Tags = IamImportMark.For(wanted),
             };
         return identities.ChangeAsync(local, change, cancellationToken);
     }

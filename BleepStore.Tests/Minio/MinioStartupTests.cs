@@ -118,7 +118,7 @@ public sealed class MinioStartupTests : IDisposable
         await using var fallback = await StartAsync();
         (await ListAsync(fallback, "203.0.113.7"), await ListAsync(fallback, "127.0.0.1")).ShouldBe(("403 AccessDenied", "200"));
 
-        static async Task<string> ListAsync(BleepStoreServer server, string client)
+        static async Task<string> ListAsync(ServerHost server, string client)
         {
             var request = new TestRequest("GET", "/", server.S3Url.Authority).With("X-Forwarded-For", client);
             new TestSigner("minioadmin", "minioadmin", "us-east-1").SignHeader(request, TimeProvider.System.GetUtcNow());
@@ -186,11 +186,11 @@ public sealed class MinioStartupTests : IDisposable
         MinioStartup.FindWarnings(Load(_directory.Path), _variables).ShouldHaveSingleItem().ShouldContain("bleepstore import");
     }
 
-    private async Task<BleepStoreServer> StartAsync()
+    private async Task<ServerHost> StartAsync()
     {
         (_variables["BLEEPSTORE__STORAGE__MIN_FREE"], _variables["BLEEPSTORE__SERVER__TRUSTED_PROXIES__0"]) = ("0", "127.0.0.1");
         var options = Load(_directory.Path, "--address", "127.0.0.1:0");
-        return await BleepStoreServer.StartAsync(options, new TestServerOptions().ToEnvironment(), TestContext.Current.CancellationToken);
+        return await ServerHost.StartAsync(options, new TestServerOptions().ToEnvironment(), TestContext.Current.CancellationToken);
     }
 
     private BleepStoreOptions Load(params string[] arguments)

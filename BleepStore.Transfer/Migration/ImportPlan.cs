@@ -7,13 +7,13 @@ namespace BleepStore.Transfer.Migration;
 /// <param name="Replace">Whether the export overwrites older rows in the database.</param>
 /// <param name="SkipMissing">Whether entries whose data is missing are left out instead of failing the import.</param>
 /// <param name="RootKey">The target store's root key (its master encryption key), or null if it has none yet.</param>
-internal sealed record ImportOptions(bool Replace, bool SkipMissing, RootKey? RootKey);
+internal sealed record MetadataImportOptions(bool Replace, bool SkipMissing, RootKey? RootKey);
 
 /// <summary>The inputs of import planning, and the rules that apply to every kind of row.</summary>
 /// <param name="State">The state that earlier imports left in the database.</param>
 /// <param name="HasServed">Whether a server has ever used the target database.</param>
 internal sealed record ImportPlan(
-    ExportFile Export, ImportWorkspace Workspace, ImportReport Report, ImportOptions Options, ImportState State, bool HasServed, DateTimeOffset Now)
+    ExportFile Export, ImportWorkspace Workspace, ImportReport Report, MetadataImportOptions Options, ImportState State, bool HasServed, DateTimeOffset Now)
 {
     /// <summary>Returns true if a database row was imported from an earlier export, but the current export no longer contains it.</summary>
     public bool WasDeletedAtSource(RowPair pair, string section, DateTimeOffset createdAt)

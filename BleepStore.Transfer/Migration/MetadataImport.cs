@@ -51,7 +51,7 @@ internal sealed class MetadataImport
         ExportFile export,
         ImportWorkspace workspace,
         ImportReport report,
-        ImportOptions options,
+        MetadataImportOptions options,
         IMetadataStore metadata,
         IObjectStorage? storage,
         DateTimeOffset now,

@@ -13,7 +13,7 @@ internal sealed class PostPolicy
 {
     private static readonly JsonDocumentOptions Json = new() { AllowTrailingCommas = true, MaxDepth = 8 };
 
-    private PostPolicy(DateTimeOffset expiration, ImmutableArray<PolicyCondition> conditions, ContentLengthRange length)
+    private PostPolicy(DateTimeOffset expiration, ImmutableArray<PostPolicyCondition> conditions, ContentLengthRange length)
     {
         Expiration = expiration;
         Conditions = conditions;
@@ -22,7 +22,7 @@ internal sealed class PostPolicy
 
     public DateTimeOffset Expiration { get; }
 
-    public ImmutableArray<PolicyCondition> Conditions { get; }
+    public ImmutableArray<PostPolicyCondition> Conditions { get; }
 
     /// <summary>The allowed file size.</summary>
     public ContentLengthRange Length { get; }
@@ -122,7 +122,7 @@ internal sealed class PostPolicy
         }
 
         var length = ContentLengthRange.Any;
-        var fieldConditions = ImmutableArray.CreateBuilder<PolicyCondition>();
+        var fieldConditions = ImmutableArray.CreateBuilder<PostPolicyCondition>();
         foreach (var element in list.EnumerateArray())
         {
             if (element.ValueKind == JsonValueKind.Object)
@@ -146,7 +146,7 @@ internal sealed class PostPolicy
         => element.ValueKind is not (JsonValueKind.String or JsonValueKind.Number) ? throw InvalidJson()
             : Timestamp.Parse(element.ToString(), TimestampSyntax.Rfc3339) ?? throw new S3Exception(Invalid($"Invalid 'expiration' value: '{element}'"));
 
-    private static PolicyCondition ReadSimple(JsonElement element)
+    private static PostPolicyCondition ReadSimple(JsonElement element)
     {
         var properties = element.EnumerateObject().ToList();
         if (properties.Count != 1)
@@ -155,11 +155,11 @@ internal sealed class PostPolicy
         }
 
         return properties[0].Value.ValueKind == JsonValueKind.String
-            ? new PolicyCondition(properties[0].Name, IsPrefix: false, properties[0].Value.GetString()!)
+            ? new PostPolicyCondition(properties[0].Name, IsPrefix: false, properties[0].Value.GetString()!)
             : throw new S3Exception(Invalid("Invalid Simple-Condition: value must be a string."));
     }
 
-    private static PolicyCondition ReadOperation(JsonElement element)
+    private static PostPolicyCondition ReadOperation(JsonElement element)
     {
         if (element.ValueKind != JsonValueKind.Array)
         {
@@ -191,8 +191,8 @@ internal sealed class PostPolicy
 
         var (field, value) = (items[1].GetString()!, items[2].GetString()!);
         return field.Length > 1 && field[0] == '$'
-            ? new PolicyCondition(field[1..], isPrefix, value) { Text = element.GetRawText() }
-            : new PolicyCondition(field, isPrefix, value) { Text = element.GetRawText(), ReferencesField = false };
+            ? new PostPolicyCondition(field[1..], isPrefix, value) { Text = element.GetRawText() }
+            : new PostPolicyCondition(field, isPrefix, value) { Text = element.GetRawText(), ReferencesField = false };
     }
 
     /// <summary>The error for a condition that does not have exactly two operands.</summary>

@@ -12,10 +12,10 @@ public sealed class LogCategoryTests
     [Fact]
     public void Every_released_category_still_belongs_to_a_type()
     {
-        var categories = typeof(BleepStoreServer).Assembly.GetReferencedAssemblies()
+        var categories = typeof(ServerHost).Assembly.GetReferencedAssemblies()
             .Where(name => name.Name!.StartsWith("BleepStore.", StringComparison.Ordinal))
             .Select(Assembly.Load)
-            .Append(typeof(BleepStoreServer).Assembly)
+            .Append(typeof(ServerHost).Assembly)
             .SelectMany(assembly => assembly.GetTypes())
             .Select(type => ReleasedLogCategories.NameOf(type.FullName!));
 

@@ -52,7 +52,7 @@ public sealed class ExpiredResultTests
         {
             while (await server.ExecuteAsync(new ForgetExpiredResults { Time = later, Limit = 2 }))
             {
-                await server.Clock.DelayAsync(run.Scheduler.UpTo(run.Scenario.Latency));
+                await server.Clock.SleepAsync(run.Scheduler.UpTo(run.Scenario.Latency));
             }
         }
 

@@ -35,7 +35,7 @@ public sealed class HeadMigrationTests
         var migrating = MigrateAsync();
         for (var batch = 2; batch <= 20; batch++)
         {
-            await _clock.DelayAsync(TimeSpan.FromSeconds(6));
+            await _clock.SleepAsync(TimeSpan.FromSeconds(6));
             Database.TryReplaceHead(batch - 1, OldHead(batch)).ShouldBeTrue();
         }
 

@@ -18,7 +18,7 @@ internal sealed class OutboxFollower(SimulationRun run) : IAsyncDisposable
     {
         while (!run.IsOver)
         {
-            await _clock.DelayAsync(run.Scheduler.UpTo(run.Scenario.Duration / 10));
+            await _clock.SleepAsync(run.Scheduler.UpTo(run.Scenario.Duration / 10));
             await SimulationRun.IgnoreFailureAsync(ReadAsync);
         }
     }

@@ -18,7 +18,7 @@ internal sealed class ProcessClock(Scheduler scheduler, TimeSpan skew = default)
 
     public void Kill() => _isKilled = true;
 
-    public Task DelayAsync(TimeSpan delay)
+    public Task SleepAsync(TimeSpan delay)
     {
         var elapsed = new TaskCompletionSource();
         Wake(delay, elapsed.SetResult);

@@ -46,7 +46,7 @@ internal sealed class Scheduler(int seed) : SynchronizationContext
 
     public void Schedule(TimeSpan delay, Action action) => _queue.Enqueue(action, (Now + delay, ++_lastNumber));
 
-    public Task DelayAsync(TimeSpan delay)
+    public Task SleepAsync(TimeSpan delay)
     {
         var elapsed = new TaskCompletionSource();
         Schedule(delay, elapsed.SetResult);

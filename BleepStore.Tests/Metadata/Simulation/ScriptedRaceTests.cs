@@ -20,7 +20,7 @@ public sealed class ScriptedRaceTests
         // The first read reveals the eviction, and the scan that follows it fails.
         first.Connection.FailsScans = true;
         var step = first.Writer.StepAsync([new PendingCommand<int>(new ScanAfterRead { Time = default })], CancellationToken.None);
-        await run.Scheduler.DelayAsync(Moment);
+        await run.Scheduler.SleepAsync(Moment);
         first.Connection.FailsScans = false;
         await step;
 
@@ -37,7 +37,7 @@ public sealed class ScriptedRaceTests
         // The reader stops between reading the lanes and reading the control row.
         var reading = reader.Lanes.BarrierAsync(self: 1, CancellationToken.None);
         reader.Clock.Pause(10 * Moment);
-        await run.Scheduler.DelayAsync(Moment);
+        await run.Scheduler.SleepAsync(Moment);
         await member.ExecuteAsync(new MarkBootSwept { Time = default, Node = 0, Boot = 1 });
         await member.Writer.LeaveAsync(CancellationToken.None);
 
@@ -53,7 +53,7 @@ public sealed class ScriptedRaceTests
         // Another thread of the server learns a new watermark after the database has returned the list.
         var beating = server.ExecuteAsync(new ExchangeHeartbeat { Time = default, Server = new ServerRecord { Boot = boot, Beat = 2 } });
         server.Clock.Pause(2 * Moment);
-        await run.Scheduler.DelayAsync(Moment);
+        await run.Scheduler.SleepAsync(Moment);
         server.Lanes.Publish(before + 1);
 
         (await beating).AsOf.ShouldBe(before);

@@ -19,7 +19,7 @@ internal sealed class ServerLife(SimulationRun run, SimulatedProcess process, Ou
             : await process.ExecuteAsync(new StartBoot { Time = Now(), Node = 0, RootHighestBoot = 0, Server = new ServerRecord { Boot = 0, Beat = 1 } }) as uint?;
         if (boot is { } number)
         {
-            await process.Clock.DelayAsync(_dice.Now < _scenario.WarmUp ? _scenario.WarmUp - _dice.Now : TimeSpan.Zero);
+            await process.Clock.SleepAsync(_dice.Now < _scenario.WarmUp ? _scenario.WarmUp - _dice.Now : TimeSpan.Zero);
             if (outlier?.Pause > TimeSpan.Zero)
             {
                 _dice.Schedule(_dice.UpTo((_scenario.Duration - _scenario.WarmUp) / 2), () => process.Clock.Pause(outlier.Pause));
@@ -46,7 +46,7 @@ internal sealed class ServerLife(SimulationRun run, SimulatedProcess process, Ou
     {
         while (IsRunning)
         {
-            await process.Clock.DelayAsync(_dice.UpTo(maxInterval));
+            await process.Clock.SleepAsync(_dice.UpTo(maxInterval));
             await (IsRunning ? action() : Task.CompletedTask);
         }
     }

@@ -60,14 +60,14 @@ internal sealed class SimulatedConnection(Scheduler scheduler, SimulatedDatabase
             rows.AddRange(database.History[ChoosePosition(first, last)].Scan(rows.Count == 0 ? from : rows[^1].Key.Next(), to).Take(limit - rows.Count));
             return new RowPage(rows, HasMore: rows.Count == limit);
         });
-        await clock.DelayAsync(outlier?.ScanTime ?? TimeSpan.Zero);
+        await clock.SleepAsync(outlier?.ScanTime ?? TimeSpan.Zero);
         return FailsScans ? throw ToException(Fault.Unavailable) : page;
     }
 
     public async ValueTask<bool> TryCommitAsync(RowCommit commit, CancellationToken cancellationToken)
     {
         commit.Changes.Count.ShouldBeLessThanOrEqualTo(Limits.RowsPerCommit);
-        await scheduler.DelayAsync(NextLatency());
+        await scheduler.SleepAsync(NextLatency());
 
         // A database may report a conflict with a request that is still in progress.
         var fault = _lateCommits > 0 && scheduler.Chance(0.5) ? Fault.SpuriousConflict
@@ -87,7 +87,7 @@ internal sealed class SimulatedConnection(Scheduler scheduler, SimulatedDatabase
             });
         }
 
-        await clock.DelayAsync(NextLatency());
+        await clock.SleepAsync(NextLatency());
         return fault is Fault.None or Fault.SpuriousConflict ? isCommitted : throw ToException(fault);
     }
 
@@ -108,23 +108,23 @@ internal sealed class SimulatedConnection(Scheduler scheduler, SimulatedDatabase
     private async ValueTask<T> QueryAsync<T>(Func<int, int, T> read)
     {
         var first = database.Position;
-        await scheduler.DelayAsync(NextLatency());
+        await scheduler.SleepAsync(NextLatency());
         var fault = NextFault(Fault.Unavailable, Fault.LostRequest, Fault.None, Fault.None);
         if (fault != Fault.None)
         {
-            await clock.DelayAsync(NextLatency());
+            await clock.SleepAsync(NextLatency());
             throw ToException(fault);
         }
 
         var result = read(first, database.Position);
         CatchUp();
-        await clock.DelayAsync(NextLatency());
+        await clock.SleepAsync(NextLatency());
         return result;
     }
 
     private async ValueTask<IReadOnlyList<FoundRow>> ReadReplicaAsync(IReadOnlyList<RowKey> keys)
     {
-        await clock.DelayAsync(NextLatency() / 10);
+        await clock.SleepAsync(NextLatency() / 10);
         var maxLag = (scenario.DelayRate > 0 ? DelayFactor : 2) * _latency;
         _replicaPosition = Math.Max(_replicaPosition, database.PositionAt(scheduler.Now - maxLag));
         _replicaPosition = scheduler.Chance(0.3) ? scheduler.Random.Next(_replicaPosition, database.Position + 1) : _replicaPosition;

@@ -73,7 +73,7 @@ internal sealed class SimulationRun
         await Task.WhenAll(activities);
 
         // Let late requests arrive.
-        await Scheduler.DelayAsync(TimeSpan.FromSeconds(5));
+        await Scheduler.SleepAsync(TimeSpan.FromSeconds(5));
         await (outbox?.DrainAsync() ?? Task.CompletedTask);
         Oracle.CompareRows();
         if (LongestWait > Scenario.MaxCommandTime)
@@ -95,7 +95,7 @@ internal sealed class SimulationRun
             if (restarts && Scheduler.Chance(0.15))
             {
                 Scheduler.Start(() => life);
-                await Scheduler.DelayAsync(lifetime);
+                await Scheduler.SleepAsync(lifetime);
                 process.Clock.Kill();
                 Oracle.Count("Killed");
             }
@@ -104,7 +104,7 @@ internal sealed class SimulationRun
                 await life;
             }
 
-            await Scheduler.DelayAsync(Scheduler.UpTo(Scenario.Duration / 4));
+            await Scheduler.SleepAsync(Scheduler.UpTo(Scenario.Duration / 4));
         }
     }
 
@@ -112,7 +112,7 @@ internal sealed class SimulationRun
     {
         while (Scenario.Work.HasFlag(Work.Backups) && !IsOver)
         {
-            await Scheduler.DelayAsync(Scheduler.UpTo(Scenario.Duration / 4));
+            await Scheduler.SleepAsync(Scheduler.UpTo(Scenario.Duration / 4));
             await IgnoreFailureAsync(BackUpAsync);
         }
     }

@@ -13,12 +13,12 @@ public sealed class TestServer : IAsyncDisposable
 {
     private const string EndpointVariable = "BLEEPSTORE_TEST_ENDPOINT";
 
-    private readonly BleepStoreServer? _server;
+    private readonly ServerHost? _server;
     private readonly List<IDisposable> _disposables = [];
     private readonly string? _ownedDirectory;
     private AmazonS3Client? _client;
 
-    private TestServer(BleepStoreServer server, TestServerOptions options, string? ownedDirectory)
+    private TestServer(ServerHost server, TestServerOptions options, string? ownedDirectory)
     {
         _server = server;
         _ownedDirectory = ownedDirectory;
@@ -65,7 +65,7 @@ public sealed class TestServer : IAsyncDisposable
     /// <summary>The server's services.</summary>
     public IServiceProvider Services => Own.Services;
 
-    internal BleepStoreServer Own => _server ?? throw new InvalidOperationException("The server under test is not of this process.");
+    internal ServerHost Own => _server ?? throw new InvalidOperationException("The server under test is not of this process.");
 
     /// <summary>
     /// Starts a dedicated server, or uses the external one from the environment if the test needs no custom options.
@@ -87,7 +87,7 @@ public sealed class TestServer : IAsyncDisposable
         var owned = options is { IsDurable: true, DataDirectory: null } ? Directory.CreateTempSubdirectory("bleepstore-test-").FullName : null;
         try
         {
-            var server = await BleepStoreServer.StartAsync(options.Load(owned), options.ToEnvironment(), TestContext.Current.CancellationToken);
+            var server = await ServerHost.StartAsync(options.Load(owned), options.ToEnvironment(), TestContext.Current.CancellationToken);
             return new TestServer(server, options, owned);
         }
         catch

@@ -6,7 +6,7 @@ namespace BleepStore.S3.Authentication.Forms;
 /// <param name="Field">Name of the field without the dollar sign; case does not matter.</param>
 /// <param name="IsPrefix">True for <c>starts-with</c>, false for <c>eq</c>.</param>
 /// <param name="Value">The required value or prefix.</param>
-internal sealed record PolicyCondition(string Field, bool IsPrefix, string Value)
+internal sealed record PostPolicyCondition(string Field, bool IsPrefix, string Value)
 {
     /// <summary>False if the field name lacks its dollar sign, in which case the condition always fails.</summary>
     public bool ReferencesField { get; init; } = true;

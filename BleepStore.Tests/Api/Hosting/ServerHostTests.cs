@@ -17,7 +17,7 @@ using Microsoft.Extensions.Hosting;
 namespace BleepStore.Tests.Api.Hosting;
 
 /// <summary>Tests the server's listeners: addresses, TLS, headers and graceful shutdown.</summary>
-public sealed class BleepStoreServerTests
+public sealed class ServerHostTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 

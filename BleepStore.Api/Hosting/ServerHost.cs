@@ -18,7 +18,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 namespace BleepStore.Api.Hosting;
 
 /// <summary>A running server: the open store, its listeners and its background services.</summary>
-internal sealed partial class BleepStoreServer : IAsyncDisposable
+internal sealed partial class ServerHost : IAsyncDisposable
 {
     private static readonly TimeSpan IdleStopTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ForcedStopTimeout = TimeSpan.FromMilliseconds(200);
@@ -29,7 +29,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
     private readonly TimeProvider _time;
     private bool _isStopped;
 
-    private BleepStoreServer(
+    private ServerHost(
         WebApplication application, OpenedStore store, BleepStoreOptions options, TimeProvider time, Listeners listeners)
     {
         _application = application;
@@ -55,7 +55,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
     /// <summary>Opens the store and binds the listeners. When the task completes, the server is accepting requests.</summary>
     /// <exception cref="ConfigurationException">A configuration value is invalid.</exception>
     /// <exception cref="StartException">The store or an address cannot be used.</exception>
-    public static async Task<BleepStoreServer> StartAsync(
+    public static async Task<ServerHost> StartAsync(
         BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         RaiseThreadPoolMinimum();
@@ -84,7 +84,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
             application = builder.Build();
             application.Run(application.Services.GetRequiredService<RequestDispatcher>().InvokeAsync);
             await application.StartAsync(cancellationToken);
-            var server = new BleepStoreServer(application, store, options, environment.Time, listeners);
+            var server = new ServerHost(application, store, options, environment.Time, listeners);
             application.Services.GetRequiredService<DrainState>().MarkReady();
             Volatile.Write(ref isStarted, true);
             server.LogStartup(environment.Terminal);
@@ -116,7 +116,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
 
         _isStopped = true;
         var drain = Services.GetRequiredService<DrainState>();
-        var logger = Services.GetRequiredService<ILogger<BleepStoreServer>>();
+        var logger = Services.GetRequiredService<ILogger<ServerHost>>();
         drain.MarkNotReady();
         Log.Stopping(logger, drain.InFlight);
         using var timeout = new CancellationTokenSource();
@@ -196,7 +196,7 @@ internal sealed partial class BleepStoreServer : IAsyncDisposable
 
     private void LogStartup(TextWriter? terminal)
     {
-        var logger = Services.GetRequiredService<ILogger<BleepStoreServer>>();
+        var logger = Services.GetRequiredService<ILogger<ServerHost>>();
         if (terminal is not null && _options.Logging is { Format: LogFormat.Text, Level: <= LogLevel.Information })
         {
             terminal.WriteLine(StartupBanner.ForTerminal(_options, S3Url, AdminUrl));

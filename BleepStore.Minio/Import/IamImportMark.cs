@@ -9,7 +9,7 @@ namespace BleepStore.Minio.Import;
 /// The tag that an import adds to each user, group and policy. The tag holds a hash of the imported state, so that a later import can
 /// detect whether the identity has been changed locally.
 /// </summary>
-internal static class ImportMark
+internal static class IamImportMark
 {
     private const string Key = "bleepstore:minio-import";
 
