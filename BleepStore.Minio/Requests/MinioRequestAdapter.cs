@@ -103,10 +103,12 @@ internal sealed class MinioRequestAdapter(IMetadataStore metadata) : IRequestAda
         if (MinioHeaders.IsSet(request.Incoming, MinioHeaders.ForceDelete))
         {
             var query = new VersionListQuery(key.EndsWith('/') ? key : key + "/", Delimiter: "", KeyMarker: null, VersionIdMarker: null, Limit: 1);
-            if (!(await metadata.ListVersionsAsync(bucket.BucketId, query, cancellationToken)).Versions.IsEmpty)
-            {
-                return key;
-            }
+            var exists = !(await metadata.ListVersionsAsync(bucket.BucketId, query, cancellationToken)).Versions.IsEmpty
+                || await metadata.FindLatestVersionAsync(bucket.BucketId, key, cancellationToken) is not null;
+
+            // Without this check, retrying a forced delete of "/photos" would go on to delete everything under "photos".
+            return exists ? key : throw new S3Exception(S3Errors.InvalidArgument.WithMessage(
+                "Nothing is stored under this key. A forced delete does not remove a leading slash, so send the key without it."));
         }
 
         return await LeadingSlash.ResolveAsync(metadata, bucket, key, cancellationToken);

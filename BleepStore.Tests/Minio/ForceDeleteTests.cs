@@ -1,5 +1,10 @@
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
+using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Servers;
+using Microsoft.Extensions.DependencyInjection;
 using static BleepStore.Tests.Minio.MinioModeFixture;
 
 namespace BleepStore.Tests.Minio;
@@ -9,19 +14,49 @@ public sealed class ForceDeleteTests(MinioModeFixture fixture) : IClassFixture<M
 {
     private static readonly (string, string) Force = ("x-minio-force-delete", "true");
 
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
     private TestServer Minio => fixture.Minio;
 
     [Theory]
     [InlineData("a", false, "a-b ab")]
     [InlineData("a", true, "a-b ab")]
     [InlineData("a/", true, "a a a-b ab")]
-    [InlineData("/a/b", false, "a a-b a/1 ab")]
+    [InlineData("a/b", false, "a a-b a/1 ab")]
     public async Task Deletes_all_versions_of_a_key_and_of_the_keys_below_it(string key, bool isVersioned, string remaining)
     {
         var bucket = await CreateAsync(isVersioned, "a", "a", "a-b", "a/1", "a/b/2", "ab");
         await Minio.SendAsync("DELETE", $"/{bucket}/a/b/2");
         (await Minio.SendAsync("DELETE", $"/{bucket}/{key}", headers: Force)).Status.ShouldBe(204);
         (await ListAsync(bucket)).ShouldBe(remaining);
+    }
+
+    [Fact]
+    public async Task A_key_with_a_leading_slash_never_deletes_the_keys_without_it()
+    {
+        var bucket = await CreateAsync(isVersioned: false, "a", "a/1");
+        (await Minio.SendAsync("DELETE", $"/{bucket}//a", headers: Force)).Outcome.ShouldBe("400 InvalidArgument");
+        (await ListAsync(bucket)).ShouldBe("a a/1");
+    }
+
+    [Fact]
+    public async Task A_Deny_that_an_earlier_release_dropped_from_a_policy_still_protects_the_bucket()
+    {
+        var bucket = await CreateAsync(isVersioned: false, "a");
+        var user = await fixture.CreateUserAsync(Minio, Statement("s3:*", "*"));
+        var identities = Minio.Services.GetRequiredService<IdentityEditor>();
+        var document = $$"""{"Version":"2012-10-17","Statement":[{{Statement("s3:*", "*")}}]}""";
+        (await new QueryClient(Minio, Minio.AccessKey, Minio.SecretKey).IamAsync("CreatePolicy", ("PolicyName", "old"), ("PolicyDocument", document))).Ok();
+        var policy = await identities.FindAsync(Minio.Services.GetRequiredService<RootAccount>().Id, IdentityKind.Policy, "old", Token);
+        var source = document.Replace("]}", "," + Statement("s3:ForceDeleteBucket", "*", "Deny") + "]}", StringComparison.Ordinal);
+        await identities.ChangeAsync(policy!, new ReplacePolicyDocument(document, source, []), Token);
+
+        var denied = await Minio.SendAsync("DELETE", "/" + bucket, "", user.Signer, Force);
+        await identities.ChangeAsync(policy!, new ReplacePolicyDocument(document, SourceDocument: null, []), Token);
+
+        denied.Outcome.ShouldBe("403 AccessDenied");
+        (await ListAsync(bucket)).ShouldBe("a");
+        (await Minio.SendAsync("DELETE", "/" + bucket, "", user.Signer, Force)).Status.ShouldBe(204);
     }
 
     [Fact]
