@@ -51,7 +51,8 @@ internal sealed class RemovedUserKeys(IMetadataStore metadata, TimeProvider time
         // Record the removal last, so that the next startup repeats the work if this one is interrupted.
         if (owners.Count > 0)
         {
-            await MarkAsync(owners, cancellationToken);
+            var revoked = removed.Where(key => key is { Active: false, DisabledBy: not KeyAuthority.None }).Select(key => key.AccessKey).ToHashSet();
+            await MarkAsync(owners, revoked, cancellationToken);
         }
 
         return disabled;
@@ -62,17 +63,18 @@ internal sealed class RemovedUserKeys(IMetadataStore metadata, TimeProvider time
     // An account root's key that an earlier release disabled does not count. It can be a former root key, or an operator has replaced it
     // with a key from the admin API.
     private static bool IsRemoved(CredentialRecord key, HashSet<(string Account, string? User)> configured)
-        => key is { Origin: CredentialOrigin.Configuration, IsStoreRoot: false, DisabledBy: not KeyAuthority.Configuration }
+        => key is { Origin: CredentialOrigin.Configuration, IsStoreRoot: false, DisabledBy: < KeyAuthority.Configuration }
             and not { IsAccountRoot: true, Active: false, DisabledBy: KeyAuthority.None }
             && !configured.Contains(OwnerOf(key));
 
-    private async Task MarkAsync(HashSet<(string Account, string? User)> owners, CancellationToken cancellationToken)
+    private async Task MarkAsync(HashSet<(string Account, string? User)> owners, HashSet<string> revoked, CancellationToken cancellationToken)
     {
         await foreach (var key in metadata.EnumerateCredentialsAsync(cancellationToken))
         {
-            if (key is { Origin: CredentialOrigin.Configuration, Active: false } && owners.Contains(OwnerOf(key)))
+            if (key is { Origin: CredentialOrigin.Configuration, Active: false, DisabledBy: < KeyAuthority.Configuration } && owners.Contains(OwnerOf(key)))
             {
-                await ReplaceAsync(key, key with { DisabledBy = KeyAuthority.Configuration }, cancellationToken);
+                var mark = revoked.Contains(key.AccessKey) ? KeyAuthority.ConfigurationAfterRevocation : KeyAuthority.Configuration;
+                await ReplaceAsync(key, key with { DisabledBy = mark }, cancellationToken);
             }
         }
     }

@@ -93,7 +93,8 @@ internal sealed partial class StoreSeeding(IMetadataStore metadata, RootKey root
             if (isSameSecret && !wanted.IsStoreRoot && present is { Active: false, DisabledBy: not (KeyAuthority.None or KeyAuthority.Configuration) })
             {
                 // The key was disabled through an API, perhaps because its secret leaked. A restart must not undo that.
-                wanted = wanted with { Active = false, DisabledBy = present.DisabledBy };
+                var authority = present.DisabledBy == KeyAuthority.ConfigurationAfterRevocation ? KeyAuthority.Operator : present.DisabledBy;
+                wanted = wanted with { Active = false, DisabledBy = authority };
             }
 
             // Changing an access key's creation time revokes the session tokens that were issued for that key. Session tokens store times

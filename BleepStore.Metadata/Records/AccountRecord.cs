@@ -37,6 +37,9 @@ internal enum KeyAuthority
 
     /// <summary>Marks a configured key whose owner was removed from the configuration, after all of the owner's keys were disabled.</summary>
     Configuration = 4,
+
+    /// <summary>Like <see cref="Configuration"/>, for a key that was already disabled through an API. Restoring its entry does not enable it.</summary>
+    ConfigurationAfterRevocation = 5,
 }
 
 /// <summary>An access key. Its secret is encrypted with the root key (the store's master encryption key) and never stored in plaintext.</summary>

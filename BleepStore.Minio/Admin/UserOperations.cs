@@ -122,6 +122,16 @@ internal sealed class UserOperations(IdentityEditor identities, MinioKeys keys, 
         }
 
         var user = await identities.GetAsync(call, IdentityKind.User, name, cancellationToken);
+        var authority = await authorizer.GetAuthorityAsync(call, "admin:DeleteUser", cancellationToken);
+        foreach (var accessKey in user.AccessKeys)
+        {
+            if (await keys.FindAsync(accessKey, cancellationToken) is { } key && KeyStatus.IsLocked(key, authority))
+            {
+                // The caller could otherwise create the user and the key again, with the same secret.
+                throw AdminErrors.AccessDenied(KeyStatus.DisabledMessage(key));
+            }
+        }
+
         if (await identities.RemoveDependenciesAsync(user, cancellationToken) is { } conflict)
         {
             throw AdminErrors.Conflict(conflict);

@@ -14,14 +14,14 @@ internal static class KeyStatus
 
     /// <summary>Returns the key with a new status. A key that is locked for <paramref name="authority"/> is returned unchanged.</summary>
     public static CredentialRecord WithStatus(this CredentialRecord key, bool active, KeyAuthority authority)
-        => IsLocked(key, authority) || (active ? key.Active : key is { Active: false, DisabledBy: KeyAuthority.Configuration })
+        => IsLocked(key, authority) || (active ? key.Active : key is { Active: false, DisabledBy: >= KeyAuthority.Configuration })
             ? key
             : key with { Active = active, DisabledBy = active ? KeyAuthority.None : authority, IsImported = false };
 
     private static KeyAuthority RequiredToEnable(CredentialRecord key) => key.DisabledBy switch
     {
         KeyAuthority.None => KeyAuthority.Administrator,
-        KeyAuthority.Configuration => KeyAuthority.Operator,
+        >= KeyAuthority.Configuration => KeyAuthority.Operator,
         var authority => authority,
     };
 }

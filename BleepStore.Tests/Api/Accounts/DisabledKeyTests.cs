@@ -60,7 +60,12 @@ public sealed class DisabledKeyTests : IDisposable
         await SetStatusAsync(server, "tenant", "spare", active: false);
         (await ann.SendAsync("POST", "/minio/admin/v3/update-service-account?accessKey=spare", enable)).Status.ShouldBe(403);
         (await ann.SendAsync("DELETE", "/minio/admin/v3/delete-service-account?accessKey=spare")).Status.ShouldBe(403);
+        (await new QueryClient(server, "ann", Secret).IamAsync("DeleteAccessKey", ("UserName", "ann"), ("AccessKeyId", "spare"))).Status.ShouldBe(403);
         (await WorksAsync(server, "spare")).ShouldBeFalse();
+
+        await SetStatusAsync(server, "operator", "spare", active: false);
+        var tenant = new SignedClient(server.Endpoint, "tenant", Secret);
+        (await tenant.SendAsync("DELETE", "/minio/admin/v3/remove-user?accessKey=ann")).Status.ShouldBe(403);
     }
 
     [Fact]
@@ -71,6 +76,13 @@ public sealed class DisabledKeyTests : IDisposable
             await SetStatusAsync(server, "operator", "ann", active: false);
         }
 
+        await using (var server = await StartAsync(WithAnn))
+        {
+            (await WorksAsync(server, "ann")).ShouldBeFalse();
+        }
+
+        // Removing the entry and then rolling the configuration back does not enable the key either.
+        await (await StartAsync(options => options.AddUser("tenant", Secret))).DisposeAsync();
         await using (var server = await StartAsync(WithAnn))
         {
             (await WorksAsync(server, "ann")).ShouldBeFalse();

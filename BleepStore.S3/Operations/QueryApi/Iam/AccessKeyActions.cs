@@ -126,6 +126,12 @@ internal sealed class AccessKeyActions(IMetadataStore metadata, CredentialStore 
     private async ValueTask<QueryResponse> DeleteAsync(QueryRequest request, CancellationToken cancellationToken)
     {
         var credential = await GetKeyAsync(request, cancellationToken);
+        if (request.Incoming.Dialect.IsMinio && KeyStatus.IsLocked(credential, await GetAuthorityAsync(request, credential, cancellationToken)))
+        {
+            // MinIO's API lets the caller choose a key's ID and secret, so the caller could create the same key again.
+            return QueryErrors.AccessDenied.WithMessage(KeyStatus.DisabledMessage(credential));
+        }
+
         return await credentials.DeleteAsync(credential, cancellationToken) is { } conflict
             ? QueryErrors.UnmodifiableEntity.WithMessage(conflict)
             : QueryResponse.Success;
