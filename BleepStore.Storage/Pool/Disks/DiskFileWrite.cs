@@ -28,6 +28,7 @@ internal sealed class DiskFileWrite(DiskSession session, BlobId id, long? length
         try
         {
             await AdmitAsync(length ?? 0, cancellationToken);
+            ReleaseUnsentSpace();
             await RunAsync(Create, cancellationToken);
             while (await content.ReadAsync(_writer!.Space, cancellationToken) is > 0 and var read)
             {
@@ -61,6 +62,17 @@ internal sealed class DiskFileWrite(DiskSession session, BlobId id, long? length
         {
             await session.AdmitAsync(needed - _admitted, cancellationToken);
             _admitted = needed;
+        }
+    }
+
+    // The whole shard must fit when the write starts. But a client can declare any length and then stall, so the write keeps only the space
+    // that it preallocates, and is admitted to the rest as the data arrives.
+    private void ReleaseUnsentSpace()
+    {
+        if (_admitted > PhysicalFileSystem.MaxPreallocationBytes)
+        {
+            session.Space.Settle(_admitted - PhysicalFileSystem.MaxPreallocationBytes);
+            _admitted = PhysicalFileSystem.MaxPreallocationBytes;
         }
     }
 

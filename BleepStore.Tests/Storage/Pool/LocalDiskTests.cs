@@ -1,5 +1,5 @@
+using System.IO.Pipelines;
 using BleepStore.Storage;
-using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Tests.Storage.Pool;
@@ -171,6 +171,26 @@ public sealed class LocalDiskTests : DiskContract
                 return false;
             }
         }
+    }
+
+    [Fact]
+    public async Task A_stalled_write_does_not_hold_the_space_that_it_declared()
+    {
+        const long free = 1L << 30;
+        Rig.FilesOf("d").FreeSpace = () => free;
+        await Rig.Set.ProbeAsync();
+        using var stop = new CancellationTokenSource();
+        Task<string> Stall(long length) => Disk.WriteAsync(NextId(), new Pipe().Reader.AsStream(), length, isRepair: false, stop.Token).AsTask();
+
+        Task[] stalled = [Stall(free - (free / 8))];
+        await TestTimeout.UntilAsync(() => Directory.GetFiles(Rig.PathOf("d/.tmp")).Length == 1);
+        stalled = [.. stalled, Stall(free / 2)];
+        await TestTimeout.UntilAsync(() => stalled[1].IsCompleted || Directory.GetFiles(Rig.PathOf("d/.tmp")).Length == 2);
+
+        stalled[1].IsCompleted.ShouldBeFalse();
+        await Should.ThrowAsync<StorageFullException>(() => Stall(2 * free));
+        await stop.CancelAsync();
+        await Task.WhenAll(stalled).ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
     }
 
     [Fact]
