@@ -78,6 +78,11 @@ internal static class CommandLineApp
 
         var error = parsed.Errors[0].Message;
         var names = parsed.CommandResult.Command.Options.Select(option => option.Name);
+        if (parsed.UnmatchedTokens is [var misplaced, ..] && names.Contains(misplaced))
+        {
+            return $"bleepstore: {misplaced} must come after the command's full name. (bleepstore --help lists the options)";
+        }
+
         return parsed.UnmatchedTokens is [var first, ..] && error.Contains($"'{first}'", StringComparison.Ordinal)
             ? $"bleepstore: {error.TrimEnd('.')}{NearestName.Suggestion(first, names)} (bleepstore --help lists the options)"
             : $"bleepstore: {error} (bleepstore --help lists the options)";

@@ -34,10 +34,12 @@ internal sealed class ConfigCommand(CommandBuilder cli)
             var options = ConfigurationLoader.Load(arguments.File, arguments.Environment, arguments.Flags);
             StoreRequirements.Check(options);
             Listeners.Check(options.Server);
+            RequireDirectory(options.Metadata.Directory);
+            RequireDirectory(options.Storage.Directory);
             return new CheckResult(
                 Valid: true,
                 Errors: [],
-                [.. options.Warnings, .. ServeCommand.FindWarnings(options, arguments.Environment)],
+                [.. options.Warnings, .. ServeCommand.FindWarnings(options, arguments.Environment), .. FindUnknownAccounts(options.Auth)],
                 SettingsView.Of(options).Settings);
         }
         catch (Exception e) when (e is ConfigurationException or StartException)
@@ -45,6 +47,23 @@ internal sealed class ConfigCommand(CommandBuilder cli)
             return new CheckResult(Valid: false, e is ConfigurationException invalid ? [.. invalid.Lines] : [e.Message], Warnings: [], Settings: []);
         }
     }
+
+    // This also catches "config check FILE", which would otherwise take the file for the data directory and check the defaults.
+    private static void RequireDirectory(string? directory)
+    {
+        for (var path = directory; !string.IsNullOrEmpty(path); path = Path.GetDirectoryName(path))
+        {
+            if (File.Exists(path))
+            {
+                throw new ConfigurationException($"{path} is a file, but the store needs a directory there. To check a configuration file, use --config.");
+            }
+        }
+    }
+
+    // Only the store knows the root account's ID, so this cannot be an error.
+    private static IEnumerable<string> FindUnknownAccounts(CredentialOptions auth) => auth.Users
+        .Where(user => user.Account is { } account && account != auth.AccessKey && !auth.Users.Any(other => other.Account is null && other.Id == account))
+        .Select(user => $"{user.Entry}.account = {user.Account} is not in the configuration. The server starts only if it is the ID of the root account.");
 
     // A value such as a policy may contain line breaks.
     private static string ToSingleLine(string text)

@@ -34,7 +34,7 @@ internal static class PublicAclDefault
                 new ChangeIdentity { Time = time.GetUtcNow(), AccountId = rootId, Kind = IdentityKind.AccountRoot, Name = "", Change = change },
                 cancellationToken);
         }
-        catch (MetadataFullException) when (!isNew)
+        catch (MetadataFullException)
         {
             // A full store must still start. Without a decision, it honors public ACLs.
         }

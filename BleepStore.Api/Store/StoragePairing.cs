@@ -48,7 +48,10 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
             throw new StartException(
                 ExitCodes.StoreUnavailable,
                 $"The metadata references objects in the storage backend {other}, but storage.backend is {described}. "
-                + "Change storage.backend back, or use another metadata path to create a new store.");
+                + (storage is { Backend: StorageBackend.Memory } && other == "sqlite"
+                    ? "If the store used storage.memory.persistence: snapshot, set that again. Otherwise, change"
+                    : "Change")
+                + " storage.backend back, or use another metadata path to create a new store.");
         }
 
         // A cluster node may start with empty disks only if a peer can refill them.

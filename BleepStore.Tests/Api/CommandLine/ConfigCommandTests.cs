@@ -53,6 +53,22 @@ public sealed class ConfigCommandTests
         JsonNode.Parse(json.Output)!["errors"]![0]!.GetValue<string>().ShouldContain(error);
     }
 
+    [Fact]
+    public async Task A_configuration_file_in_place_of_the_data_directory_is_rejected()
+    {
+        using var directory = new TemporaryDirectory();
+        await File.WriteAllTextAsync(directory.Join("typo.yaml"), "server: {prot: 1}", TestContext.Current.CancellationToken);
+        await using StringWriter output = new(), errors = new();
+
+        (await CommandLineApp.RunAsync(["config", "check", directory.Join("typo.yaml")], new Dictionary<string, string>(), output, errors)).ShouldBe(2);
+        errors.ToString().ShouldContain("use --config");
+    }
+
+    [Fact]
+    public async Task A_user_of_an_unknown_account_causes_a_warning()
+        => (await CheckAsync("auth: {users: [{access_key: ann, secret_key: hush-secret, account: nobody}]}")).Errors
+            .ShouldContain("auth.users.0.account = nobody is not in the configuration");
+
     private static async Task<(int ExitCode, string Output, string Errors)> CheckAsync(string yaml, params string[] arguments)
     {
         using var directory = new TemporaryDirectory();
