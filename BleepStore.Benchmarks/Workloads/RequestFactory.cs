@@ -81,15 +81,15 @@ internal sealed class RequestFactory(S3Endpoint endpoint, TimeProvider time)
 
     public PreparedRequest AbortUpload(string key, string uploadId) => Presigned("DELETE", endpoint.PathOf(key), [("uploadId", uploadId)], null);
 
-    private PreparedRequest Upload(
-        string path, IReadOnlyList<(string Name, string Value)> parameters, Payload payload, UploadSigning signing) => signing.Form switch
-    {
-        UploadForm.Presigned => Presigned("PUT", path, parameters, payload),
-        UploadForm.Unsigned => Signed(path, parameters, payload, RequestSigner.UnsignedPayload, ChecksumHeader(payload, signing.Checksum)),
-        UploadForm.Sha256 => Signed(path, parameters, payload, payload.Sha256, ChecksumHeader(payload, signing.Checksum)),
-        UploadForm.SignedChunks => new ChunkedUpload(Signer, path, RequestSigner.CanonicalQuery(parameters), payload).Signed(),
-        _ => new ChunkedUpload(Signer, path, RequestSigner.CanonicalQuery(parameters), payload).WithTrailer(signing.Checksum ?? Crc.Crc32),
-    };
+    private PreparedRequest Upload(string path, IReadOnlyList<(string Name, string Value)> parameters, Payload payload, UploadSigning signing)
+        => signing.Form switch
+        {
+            UploadForm.Presigned => Presigned("PUT", path, parameters, payload),
+            UploadForm.Unsigned => Signed(path, parameters, payload, RequestSigner.UnsignedPayload, ChecksumHeader(payload, signing.Checksum)),
+            UploadForm.Sha256 => Signed(path, parameters, payload, payload.Sha256, ChecksumHeader(payload, signing.Checksum)),
+            UploadForm.SignedChunks => new ChunkedUpload(Signer, path, RequestSigner.CanonicalQuery(parameters), payload).Signed(),
+            _ => new ChunkedUpload(Signer, path, RequestSigner.CanonicalQuery(parameters), payload).WithTrailer(signing.Checksum ?? Crc.Crc32),
+        };
 
     private PreparedRequest Presigned(
         string method,

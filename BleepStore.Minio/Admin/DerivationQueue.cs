@@ -16,6 +16,7 @@ internal sealed class DerivationQueue
     private readonly FairQueue<Tenant> _accounts = new(slots: 1);
     private readonly Dictionary<Tenant, Account> _waiting = [];
 
+    /// <summary>Runs a key derivation when it is the client's turn.</summary>
     /// <exception cref="MinioAdminException">SlowDown: the client has too many derivations in the queue.</exception>
     public async Task<byte[]> RunAsync(Client client, bool isLarge, Func<Task<byte[]>> derive, CancellationToken cancellationToken)
     {

@@ -124,7 +124,7 @@ internal sealed partial class S3ResponseWriter(RequestAdmission admission, TimeP
 
         // The document's pooled buffers are released before the flush so that a slow client does not hold them. The same goes for the
         // memory that was reserved to parse the request.
-        exchange.Document?.Dispose();
+        await (exchange.Document?.DisposeAsync() ?? ValueTask.CompletedTask);
         using var unsent = admission.HoldForClient(context, exchange.Caller, exchange.BytesSent);
         await context.Response.BodyWriter.FlushAsync(context.RequestAborted);
     }

@@ -1,5 +1,4 @@
 using BleepStore.Cluster;
-using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Coding;
 using BleepStore.Storage.Pool.Status;
 

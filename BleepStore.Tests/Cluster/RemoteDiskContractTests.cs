@@ -2,7 +2,6 @@ using BleepStore.Cluster;
 using BleepStore.Cluster.Disks;
 using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
-using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Tests.Storage.Pool;
 using BleepStore.Tests.Support.Processes;

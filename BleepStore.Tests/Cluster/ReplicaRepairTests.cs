@@ -3,7 +3,6 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
-using BleepStore.Storage.Pool.Coding;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Repair;
 using BleepStore.Storage.Pool.Status;

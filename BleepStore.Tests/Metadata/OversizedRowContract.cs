@@ -1,6 +1,5 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
-using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Lanes;
 using BleepStore.Metadata.Shared.Rows;
 using BleepStore.S3.Requests;

@@ -7,6 +7,7 @@ namespace BleepStore.S3.Pipeline.Admission;
 /// <param name="Name">The user or role, which is the same for all of its keys and sessions. For an unauthenticated caller, the network address.</param>
 internal readonly record struct Client(Tenant Tenant, string Name)
 {
+    /// <summary>Identifies the sender of a request.</summary>
     /// <param name="caller">Null until the signature is verified. Anyone can claim an access key, so such a request belongs to no account.</param>
     public static Client Of(Caller? caller, HttpContext context) => caller is Caller.Account account
         ? Of(account)

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using BleepStore.Metadata.Cosmos;
 using BleepStore.Metadata.Shared;
-using BleepStore.Metadata.Shared.Lanes;
 using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Tests.Metadata.Partitioned;

@@ -6,7 +6,6 @@ using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Layout;
-using BleepStore.Storage.Pool.Repair;
 
 namespace BleepStore.Tests.Metadata.Pool;
 

@@ -8,7 +8,6 @@ using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Layout;
-using BleepStore.Storage.Pool.Repair;
 
 namespace BleepStore.Tests.Metadata.Pool;
 

@@ -1,6 +1,5 @@
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Engines;
-using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Lanes;
 
 namespace BleepStore.Tests.Metadata.Simulation;

@@ -1,6 +1,5 @@
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
-using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Rows;
 
 namespace BleepStore.Tests.Metadata.Simulation;

@@ -1,6 +1,5 @@
 using BleepStore.Events.Delivery;
 using BleepStore.Metadata.Records;
-using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Rules.Quotas;
 using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Servers;

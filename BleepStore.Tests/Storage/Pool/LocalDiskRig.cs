@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using BleepStore.Storage.FileSystem;
-using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Tests.Storage.Pool;

@@ -1,7 +1,6 @@
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
-using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Status;
 

@@ -1,4 +1,3 @@
-using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Tests.Storage.Pool;

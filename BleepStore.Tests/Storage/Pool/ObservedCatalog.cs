@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
-using BleepStore.Storage.Pool.Repair;
 
 namespace BleepStore.Tests.Storage.Pool;
 

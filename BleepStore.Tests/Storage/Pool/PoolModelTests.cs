@@ -1,6 +1,5 @@
 using System.Globalization;
 using BleepStore.Storage;
-using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Coding;
 using BleepStore.Storage.Pool.Repair;
 using BleepStore.Storage.Pool.Status;

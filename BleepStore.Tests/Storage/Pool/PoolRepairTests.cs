@@ -2,7 +2,6 @@ using System.Diagnostics;
 using BleepStore.Cluster.Disks;
 using BleepStore.Storage;
 using BleepStore.Storage.Local;
-using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Coding;
 using BleepStore.Storage.Pool.Status;
 

@@ -5,7 +5,6 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
-using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Coding;
 using BleepStore.Storage.Pool.Disks;

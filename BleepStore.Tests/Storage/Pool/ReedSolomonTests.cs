@@ -1,6 +1,5 @@
 using System.Numerics;
 using System.Runtime.InteropServices;
-using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Coding;
 
 namespace BleepStore.Tests.Storage.Pool;

@@ -1,5 +1,4 @@
 using BleepStore.Storage;
-using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Layout;
 
 namespace BleepStore.Tests.Storage.Pool;

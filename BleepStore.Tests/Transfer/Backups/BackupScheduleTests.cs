@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using BleepStore.Common;
 using BleepStore.Tests.Maintenance.Integrity;
 using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Backups;
