@@ -125,7 +125,8 @@ public sealed class DisabledKeyTests : IDisposable
         }
 
         await using var restored = await StartAsync(WithAnn);
-        (await WorksAsync(restored, "ann"), await WorksAsync(restored, "tenant"), await WorksAsync(restored, "spare")).ShouldBe((true, true, false));
+        (await WorksAsync(restored, "ann"), await WorksAsync(restored, "tenant"), await WorksAsync(restored, "spare"))
+            .ShouldBe((removed != "disabled user", true, false));
 
         void Without(TestServerOptions options) => _ = removed switch
         {
