@@ -26,7 +26,7 @@ public sealed class PolicyLimitTests(MinioModeFixture fixture) : IClassFixture<M
     [Theory]
     [InlineData(1000, false, "larger than 32768 bytes")]
     [InlineData(100, false, "more than 131072 characters")]
-    [InlineData(200, true, "larger than 8192 bytes")]
+    [InlineData(1000, true, "larger than 32768 bytes")]
     [InlineData(30, true, "more than 32768 characters")]
     public void A_policy_is_limited_before_and_after_translation(int statements, bool isKey, string message)
         => Should.Throw<PolicyException>(

@@ -12,5 +12,5 @@ internal sealed record MinioPolicyLimits(int MaxSourceBytes, int MaxTranslatedCh
     public static readonly MinioPolicyLimits Default = new(32 * 1024, 128 * 1024);
 
     /// <summary>For the policy of a service account, which a user without any permissions can store.</summary>
-    public static readonly MinioPolicyLimits AccessKey = new(8 * 1024, 32 * 1024);
+    public static readonly MinioPolicyLimits AccessKey = new(32 * 1024, 32 * 1024);
 }
