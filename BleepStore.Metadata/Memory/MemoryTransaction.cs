@@ -92,7 +92,8 @@ internal sealed partial class MemoryTransaction : IMetadataTransaction
     /// <inheritdoc/>
     public int CountNewerVersions(long bucketId, string key, long order, int limit)
         => Math.Min(
-            limit, _state.Versions.IndexAtOrAfter(MemoryRowKey.OfVersion(bucketId, key, order)) - _state.Versions.IndexAtOrAfter(new MemoryRowKey(bucketId, key)));
+            limit,
+            _state.Versions.IndexAtOrAfter(MemoryRowKey.OfVersion(bucketId, key, order)) - _state.Versions.IndexAtOrAfter(new MemoryRowKey(bucketId, key)));
 
     /// <inheritdoc/>
     public void PutVersion(long bucketId, ObjectRecord record)

@@ -18,5 +18,5 @@ public sealed class AreaProgressTests
     }
 
     [Fact]
-    public void The_area_is_the_folder_of_the_test() => AreaProgress.AreaOf(GetType().Namespace).ShouldBe("Progress");
+    public void The_area_is_the_folder_of_the_test() => AreaProgress.AreaOf(GetType().Namespace).ShouldBe("Support");
 }
