@@ -73,6 +73,18 @@ requirements=(
     "test -f /usr/include/zlib.h|zlib1g-dev"
     "echo '#include <stdio.h>' | gcc -E - | grep -q printf|libc6-dev"
 )
+# Only the release checks run containers, the Windows build and real file systems with injected faults.
+[[ " $* " == *" --release "* ]] && requirements+=(
+    "command -v podman|podman"
+    "command -v runc || test -x /usr/sbin/runc|runc"
+    "command -v mmdebstrap|mmdebstrap"
+    "command -v docker-registry|docker-registry"
+    "command -v ip|iproute2"
+    "command -v zip|zip"
+    "test -x /usr/lib/wine/wine64|wine64"
+    "test -x /usr/sbin/mkfs.xfs|xfsprogs"
+    "test -x /usr/sbin/dmsetup|dmsetup"
+)
 
 missing_packages() {
     local requirement
@@ -96,7 +108,7 @@ install_packages() {
     echo "Installing ${packages[*]}"
     # The tests start their own servers, so keep these from running as services. Undo this with systemctl unmask.
     for package in "${packages[@]}"; do
-        [[ $package == *-server || $package == nginx || $package == prometheus || $package == postgresql || $package == pgbouncer ]] && as_root systemctl mask "$package" > /dev/null 2>&1
+        [[ $package == *-server || $package == nginx || $package == prometheus || $package == postgresql || $package == pgbouncer || $package == docker-registry ]] && as_root systemctl mask "$package" > /dev/null 2>&1
         [[ $package == etcd-server ]] && as_root systemctl mask etcd > /dev/null 2>&1
         [[ $package == rabbitmq-server ]] && as_root systemctl mask epmd.service epmd.socket > /dev/null 2>&1
     done
