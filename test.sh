@@ -31,7 +31,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")" || exit 1
 configuration=${CONFIGURATION:-Release}
 # Debian lacks these programs. Its mc package is Midnight Commander.
 conda_packages=(minio-client=2025.08.13.08.35.41 minio-server=2025.01.20.14.49.07 kubernetes-helm=4.2.0 kubernetes-server=1.34.3)
-conda_packages+=(opentofu=1.11.5 terraform-provider-aws=6.46.0)
+conda_packages+=(opentofu=1.11.5 terraform-provider-aws=6.46.0 actionlint=1.7.12 shellcheck=0.11.0)
+[[ " $* " == *" --release "* ]] && conda_packages+=(docker-compose=2.40.1)
 conda_root=$PWD/BleepStore.Tests/bin/tools
 for package in "${conda_packages[@]}"; do
     export PATH=$conda_root/${package/=/-}/bin:$PATH
@@ -81,6 +82,8 @@ requirements=(
     "command -v docker-registry|docker-registry"
     "command -v ip|iproute2"
     "command -v zip|zip"
+    "test -x /usr/lib/cni/bridge|containernetworking-plugins"
+    "test -x /usr/sbin/iptables|iptables"
     "test -x /usr/lib/wine/wine64|wine64"
     "test -x /usr/sbin/mkfs.xfs|xfsprogs"
     "test -x /usr/sbin/dmsetup|dmsetup"
@@ -191,7 +194,8 @@ arguments=(-noLogo -xml "$results")
 limit=()
 [[ ${CI:-} == true && " $* " != *" --release "* ]] && command -v timeout > /dev/null && limit=(timeout --signal=KILL 50m)
 echo "Testing${*:+ ($*)}"
-"${limit[@]}" "BleepStore.Tests/bin/$configuration/net10.0/BleepStore.Tests" "${arguments[@]}" "$@"
+# The bash of macOS treats an empty array as unset.
+${limit[@]+"${limit[@]}"} "BleepStore.Tests/bin/$configuration/net10.0/BleepStore.Tests" "${arguments[@]}" "$@"
 exit_code=$?
 [[ $exit_code == 137 ]] && echo "The test runner was killed because it timed out or ran out of memory."
 

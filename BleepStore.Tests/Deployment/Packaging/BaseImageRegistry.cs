@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Tests.Deployment.Packaging;
 
 /// <summary>
-/// A pull-only registry with one single-file image, for building images where the usual base image cannot be pulled.
+/// A pull-only registry with one single-layer image, for building images where the usual base image cannot be pulled.
 /// </summary>
 internal sealed class BaseImageRegistry : IAsyncDisposable
 {
@@ -22,14 +22,14 @@ internal sealed class BaseImageRegistry : IAsyncDisposable
     private readonly WebApplication _application;
     private readonly Dictionary<string, (string Type, byte[] Content)> _files = new(StringComparer.Ordinal);
 
-    private BaseImageRegistry()
+    private BaseImageRegistry(byte[] layer)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         _application = builder.Build();
         _application.Run(AnswerAsync);
-        Fill();
+        Fill(layer);
     }
 
     /// <summary>The host and port that prefix an image name.</summary>
@@ -38,9 +38,10 @@ internal sealed class BaseImageRegistry : IAsyncDisposable
     /// <summary>The image, for <c>ContainerBaseImage</c>.</summary>
     public string Image => $"{Authority}/base:1";
 
-    public static async Task<BaseImageRegistry> StartAsync()
+    /// <param name="layer">The image's file system as a tar file. The default has a single file, and cannot run.</param>
+    public static async Task<BaseImageRegistry> StartAsync(byte[]? layer = null)
     {
-        var registry = new BaseImageRegistry();
+        var registry = new BaseImageRegistry(layer ?? CreateLayer());
         await registry._application.StartAsync(TestContext.Current.CancellationToken);
         return registry;
     }
@@ -60,9 +61,8 @@ internal sealed class BaseImageRegistry : IAsyncDisposable
         return tar.ToArray();
     }
 
-    private void Fill()
+    private void Fill(byte[] layer)
     {
-        var layer = CreateLayer();
         using var compressed = new MemoryStream();
         using (var gzip = new GZipStream(compressed, CompressionLevel.Fastest, leaveOpen: true))
         {
@@ -74,8 +74,9 @@ internal sealed class BaseImageRegistry : IAsyncDisposable
         {
             architecture,
             os = "linux",
-            config = new { Env = new[] { "PATH=/usr/bin", "ASPNETCORE_HTTP_PORTS=8080" } },
+            config = new { Env = new[] { "PATH=/usr/bin", "ASPNETCORE_HTTP_PORTS=8080", "DOTNET_RUNNING_IN_CONTAINER=true" } },
             rootfs = new { type = "layers", diff_ids = new[] { DigestOf(layer) } },
+            history = new[] { new { comment = "base" } },
         });
         var manifest = JsonSerializer.SerializeToUtf8Bytes(new
         {

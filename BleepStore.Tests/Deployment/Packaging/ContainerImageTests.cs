@@ -1,6 +1,6 @@
 using System.Formats.Tar;
-using System.IO.Compression;
-using System.Text.Json;
+using System.Text;
+using BleepStore.Tests.Support.Repository;
 
 namespace BleepStore.Tests.Deployment.Packaging;
 
@@ -23,12 +23,8 @@ public sealed class ContainerImageTests
                 $"-p:EtcdPath={etcd}");
         }
 
-        var files = ReadTar(File.OpenRead(archive));
-        using var index = JsonDocument.Parse(files["manifest.json"].Content);
-        var image = index.RootElement[0];
+        var (image, config, own) = ImageArchive.Read(archive);
         image.GetProperty("RepoTags").EnumerateArray().Select(tag => tag.GetString()).ShouldContain("bleepstore:latest");
-        using var document = JsonDocument.Parse(files[image.GetProperty("Config").GetString()!].Content);
-        var config = document.RootElement.GetProperty("config");
         config.GetProperty("User").GetString().ShouldBe($"{User}");
         config.GetProperty("WorkingDir").GetString().ShouldBe("/app/");
         config.GetProperty("ExposedPorts").EnumerateObject().Select(port => port.Name).ShouldBe(["9000/tcp", "9001/tcp"], ignoreOrder: true);
@@ -36,9 +32,7 @@ public sealed class ContainerImageTests
         config.GetProperty("Env").EnumerateArray().Select(variable => variable.GetString()).ShouldContain("ASPNETCORE_HTTP_PORTS=9000");
         config.GetProperty("Labels").GetProperty("org.opencontainers.image.licenses").GetString().ShouldBe("Apache-2.0");
 
-        var layers = image.GetProperty("Layers").EnumerateArray().Select(layer => files[layer.GetString()!].Content).ToArray();
-        layers.Length.ShouldBe(2);
-        var own = ReadTar(new GZipStream(new MemoryStream(layers[1]), CompressionMode.Decompress));
+        image.GetProperty("Layers").GetArrayLength().ShouldBe(2);
         own["app/data"].Type.ShouldBe(TarEntryType.Directory);
         own["app/data"].Owner.ShouldBe(User);
         own["app/bleepstore"].Mode.HasFlag(UnixFileMode.OtherExecute).ShouldBeTrue();
@@ -46,17 +40,27 @@ public sealed class ContainerImageTests
         own.Keys.Where(name => name.Contains("/win-", StringComparison.Ordinal) || name.StartsWith("app/data/", StringComparison.Ordinal)).ShouldBeEmpty();
     }
 
-    private static Dictionary<string, (TarEntryType Type, int Owner, UnixFileMode Mode, byte[] Content)> ReadTar(Stream stream)
+    [Fact]
+    [Release]
+    public async Task An_image_built_on_an_Arm_Mac_has_a_command_for_Arm_Linux()
     {
-        var entries = new Dictionary<string, (TarEntryType, int, UnixFileMode, byte[])>(StringComparer.Ordinal);
-        using var reader = new TarReader(stream);
-        while (reader.GetNextEntry() is { } entry)
-        {
-            using var content = new MemoryStream();
-            entry.DataStream?.CopyTo(content);
-            entries[entry.Name.TrimEnd('/')] = (entry.EntryType, entry.Uid, entry.Mode, content.ToArray());
-        }
+        const int ElfMachineOffset = 18, ElfMachineArm64 = 183;
+        using var home = new TemporaryDirectory();
+        await using var registry = await BaseImageRegistry.StartAsync();
 
-        return entries;
+        // A Debug build skips ReadyToRun, whose compiler for macOS cannot run here.
+        await ReleaseBuild.RunAsync(
+            home.Path,
+            [("DOTNET_CONTAINER_INSECURE_REGISTRIES", registry.Authority)],
+            "dotnet", "publish", RepositoryFiles.Absolute("BleepStore.Api"), "-t:PublishContainer", "--configuration", "Debug", "--artifacts-path", home.Join("artifacts"),
+            "-p:NETCoreSdkRuntimeIdentifier=osx-arm64", "-p:NETCoreSdkPortableRuntimeIdentifier=osx-arm64",
+            $"-p:ContainerBaseImage={registry.Image}", $"-p:ContainerArchiveOutputPath={home.Join("image.tar")}");
+
+        var files = ImageArchive.Read(home.Join("image.tar")).Files;
+        foreach (var name in (string[])["app/bleepstore", "app/libe_sqlite3.so"])
+        {
+            Encoding.ASCII.GetString(files[name].Content, 1, 3).ShouldBe("ELF");
+            ((int)files[name].Content[ElfMachineOffset]).ShouldBe(ElfMachineArm64);
+        }
     }
 }

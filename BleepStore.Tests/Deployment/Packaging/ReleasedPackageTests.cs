@@ -1,4 +1,3 @@
-using System.Collections;
 using System.Net;
 using System.Xml.Linq;
 using BleepStore.S3.Wire.Protocol;
@@ -8,9 +7,9 @@ using BleepStore.Tests.Support.Repository;
 
 namespace BleepStore.Tests.Deployment.Packaging;
 
-/// <summary>Builds what a release publishes, and uses it outside the checkout.</summary>
+/// <summary>Uses the released packages and the native binary outside the checkout.</summary>
 [Release]
-public sealed class ReleasedPackageTests(ReleasedPackageTests.Packages packages) : IClassFixture<ReleasedPackageTests.Packages>
+public sealed class ReleasedPackageTests(ReleaseBuild release)
 {
     private const string RoundTrip = """
         await client.PutBucketAsync("photos");
@@ -60,17 +59,7 @@ public sealed class ReleasedPackageTests(ReleasedPackageTests.Packages packages)
         (await client.SendAsync("GET", "/photos/a", [], Token)).Expect(HttpStatusCode.OK).Body.ShouldBe(SeededBytes.Create(300_000, seed: 1));
     }
 
-    // Unlike DotnetCommand, this keeps the user's NuGet sources and package folder, because it restores third-party packages.
-    private static async Task<string> RunSdkAsync(string directory, params string[] arguments)
-    {
-        var environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().ToDictionary(entry => (string)entry.Key, entry => (string)entry.Value!);
-        environment.Remove("CI");
-        environment["MSBUILDDISABLENODEREUSE"] = "1";
-        environment["AWS_EC2_METADATA_DISABLED"] = "true";
-        environment["AWS_REGION"] = "us-east-1";
-        var command = new ToolCommand("dotnet", arguments) { WorkingDirectory = directory, Environment = environment, Timeout = TimeSpan.FromMinutes(30) };
-        return (await ToolProcess.RunSuccessfullyAsync(command, CancellationToken.None)).StandardOutput;
-    }
+    private static Task<string> RunSdkAsync(string directory, params string[] arguments) => ReleaseBuild.RunAsync(directory, [], "dotnet", arguments);
 
     private async Task RunProgramAsync(string sdk, string package, string createClient)
     {
@@ -88,8 +77,8 @@ public sealed class ReleasedPackageTests(ReleasedPackageTests.Packages packages)
                 <TargetFramework>net10.0</TargetFramework>
                 <ImplicitUsings>enable</ImplicitUsings>
                 <NoWarn>ASPIRE010;NU1900</NoWarn>
-                <RestoreAdditionalProjectSources>{packages.Source}</RestoreAdditionalProjectSources>
-                <RestorePackagesPath>{packages.Cache}</RestorePackagesPath>
+                <RestoreAdditionalProjectSources>{await release.GetDirectoryAsync()}</RestoreAdditionalProjectSources>
+                <RestorePackagesPath>{release.PackageCache}</RestorePackagesPath>
               </PropertyGroup>
               <ItemGroup>
                 <PackageReference Include="{package}" Version="{BuildInformation.Version}" />
@@ -101,24 +90,5 @@ public sealed class ReleasedPackageTests(ReleasedPackageTests.Packages packages)
         await File.WriteAllTextAsync(project.Join("Program.cs"), createClient + "\n" + RoundTrip, Token);
 
         (await RunSdkAsync(project.Path, "run", "--", package)).ShouldContain("hello from " + package);
-    }
-
-    /// <summary>The packages of this build, in a local NuGet source.</summary>
-    public sealed class Packages : IAsyncLifetime
-    {
-        private readonly TemporaryDirectory _directory = new();
-
-        public string Source => _directory.Join("source");
-
-        public string Cache => _directory.Join("cache");
-
-        public async ValueTask InitializeAsync() => await RunSdkAsync(
-            _directory.Path, "pack", RepositoryFiles.Absolute("BleepStore.sln"), "--no-build", "--configuration", RepositoryPaths.Configuration, "--output", Source);
-
-        public ValueTask DisposeAsync()
-        {
-            _directory.Dispose();
-            return ValueTask.CompletedTask;
-        }
     }
 }

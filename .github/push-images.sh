@@ -1,0 +1,19 @@
+#!/usr/bin/env bash
+# Pushes the images that release.sh built, each as one tag for all of its architectures. A version that is not a prerelease is also tagged "latest".
+#   .github/push-images.sh DIRECTORY VERSION REGISTRY
+set -euo pipefail
+
+directory=${1:?Pass the output directory of release.sh} version=${2:?Pass the version} registry=${3:?Pass the registry}
+tags=("$version")
+[[ $version == *-* ]] || tags+=(latest)
+
+for name in bleepstore bleepstore-minio; do
+    list=$(podman manifest create "localhost/$name-release:$$")
+    for archive in "$directory/$name-image-$version"-linux-*.tar; do
+        podman manifest add "$list" "docker-archive:$archive"
+    done
+    for tag in "${tags[@]}"; do
+        podman manifest push --quiet --all "$list" "docker://$registry/$name:$tag"
+    done
+    podman manifest rm "$list"
+done

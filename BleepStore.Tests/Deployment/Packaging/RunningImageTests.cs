@@ -1,0 +1,182 @@
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Repository;
+
+namespace BleepStore.Tests.Deployment.Packaging;
+
+/// <summary>Runs the released images under podman, in each way that the documentation describes.</summary>
+[Release]
+public sealed class RunningImageTests(ReleaseBuild release, PodmanHost host) : IClassFixture<PodmanHost>, IAsyncLifetime
+{
+    private const string Published = "http://127.0.0.1:9000";
+    private const string ComposeCredentials = "admin:secret-of-this-test";
+    private const string ComposeContainer = "bleepstore-bleepstore-1";
+
+    // Sends an upload slowly until the server has received SIGTERM and stopped reporting ready, and then sends the rest.
+    private const string UploadDuringShutdown = """
+        container=$1 && shift
+        {
+            sent=0
+            until [[ -e stopping ]]; do printf '%1000s' && sent=$((sent + 1000)) && sleep 0.1; done
+            printf "%$((3000000 - sent))s"
+        } | "$@" --verbose --upload-file - -H 'Content-Length: 3000000' -H 'Transfer-Encoding:' --expect100-timeout 100 2> upload.log &
+        until grep -qs '^< HTTP/1.1' upload.log; do sleep 0.1; done
+        podman kill --signal TERM "$container"
+        while curl --silent --fail http://127.0.0.1:9000/readyz; do sleep 0.1; done
+        touch stopping
+        wait $! || { cat upload.log && exit 1; }
+        """;
+
+    // Too large to be stored in the metadata or in a pack file.
+    private static readonly string Content = Convert.ToHexString(SeededBytes.Create(300_000, seed: 1));
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync()
+    {
+        await host.StartAsync();
+        await File.WriteAllTextAsync(Path.Join(host.Directory, "content"), Content, Token);
+    }
+
+    public async ValueTask DisposeAsync() => await host.ResetAsync();
+
+    [Fact]
+    public async Task The_Compose_file_keeps_its_data_through_SIGTERM_a_new_container_and_SIGKILL()
+    {
+        await File.WriteAllTextAsync(Path.Join(host.Directory, "compose.env"), "BLEEPSTORE_SECRET_KEY=secret-of-this-test\n", Token);
+        string[] compose = ["docker-compose", "--file", RepositoryFiles.Absolute("deploy/compose.yaml"), "--env-file", "compose.env"];
+        await UpAsync(compose, ComposeContainer);
+        await host.RunAsync([.. compose, "exec", "bleepstore", "bleepstore", "bucket", "create", "photos"]);
+        await PutAsync(ComposeCredentials, Published + "/photos/a");
+        (await host.RunAsync("curl", "--fail", "--location", "http://127.0.0.1:9001/")).ShouldContain("BleepStore");
+        await ShouldBeConfinedAsync(ComposeContainer);
+
+        await host.RunAsync(["bash", "-ec", UploadDuringShutdown, "bash", ComposeContainer, .. Curl(ComposeCredentials, Published + "/photos/late")]);
+        (await host.RunAsync("podman", "wait", ComposeContainer)).ShouldBe("0");
+        await host.RunAsync([.. compose, "down"]);
+        await UpAsync(compose, ComposeContainer);
+        (await host.RunAsync([.. Curl(ComposeCredentials, Published + "/photos/late"), "--head"])).ShouldContain("Content-Length: 3000000");
+
+        await PutAsync(ComposeCredentials, Published + "/photos/b");
+        await host.RunAsync([.. compose, "kill"]);
+        (await host.RunAsync("podman", "wait", ComposeContainer)).ShouldBe("137");
+        await UpAsync(compose, ComposeContainer);
+        await ShouldReadAsync(ComposeCredentials, Published + "/photos/a");
+        await ShouldReadAsync(ComposeCredentials, Published + "/photos/b");
+
+        await host.RunAsync([.. compose, "stop"]);
+        await host.RunAsync([.. compose, "run", "--rm", "bleepstore", "fsck", "--deep"]);
+    }
+
+    [Fact]
+    public async Task The_pod_of_the_chart_passes_its_probes_and_keeps_its_data_when_it_is_replaced()
+    {
+        var chart = await ChartContainers.RenderAsync(host, await release.GetChartAsync(), "single");
+        await chart.StartAsync(0);
+        await chart.WaitForProbesAsync(0);
+        await ShouldBeConfinedAsync(ChartContainers.NameOf(0));
+        await host.RunAsync("podman", "exec", ChartContainers.NameOf(0), "bleepstore", "bucket", "create", "photos");
+        await PutAsync(chart.Credentials, chart.UrlOf(0) + "/photos/a");
+
+        await StopAsync(ChartContainers.NameOf(0));
+        await chart.StartAsync(0);
+        await chart.WaitForProbesAsync(0);
+
+        await ShouldReadAsync(chart.Credentials, chart.UrlOf(0) + "/photos/a");
+    }
+
+    [Fact]
+    public async Task Three_pods_form_a_cluster_with_the_included_etcd_and_serve_while_one_is_down()
+    {
+        var chart = await ChartContainers.RenderAsync(host, await release.GetChartAsync(), "cluster");
+        for (var pod = 0; pod < 3; pod++)
+            await chart.StartAsync(pod);
+        for (var pod = 0; pod < 3; pod++)
+            await chart.WaitForProbesAsync(pod);
+        await host.RunAsync("podman", "exec", ChartContainers.NameOf(0), "bleepstore", "bucket", "create", "photos");
+        await PutAsync(chart.Credentials, chart.UrlOf(0) + "/photos/a");
+
+        await StopAsync(ChartContainers.NameOf(0));
+        await PutAsync(chart.Credentials, chart.UrlOf(1) + "/photos/b");
+        await ShouldReadAsync(chart.Credentials, chart.UrlOf(2) + "/photos/a");
+
+        await chart.StartAsync(0);
+        await chart.WaitForProbesAsync(0);
+        await host.RunAsync("podman", "exec", ChartContainers.NameOf(0), "bleepstore", "cluster", "status", "--wait");
+        await host.RunAsync("podman", "kill", ChartContainers.NameOf(1));
+        await ShouldReadAsync(chart.Credentials, chart.UrlOf(0) + "/photos/a");
+        await ShouldReadAsync(chart.Credentials, chart.UrlOf(0) + "/photos/b");
+    }
+
+    [Fact]
+    public async Task The_MinIO_image_runs_the_documented_Compose_file_and_serves_mc()
+    {
+        TestRequirement.Program("mc", "conda-forge's minio-client");
+        var page = await File.ReadAllTextAsync(RepositoryFiles.Absolute("docs/minio.md"), Token);
+        await File.WriteAllTextAsync(Path.Join(host.Directory, "minio.yaml"), page.Split("## Compose")[1].Split("```yaml")[1].Split("```")[0], Token);
+        string[] compose = ["docker-compose", "--file", "minio.yaml", "--project-name", "moved"];
+        await UpAsync(compose, "moved-minio-1");
+        await host.RunAsync([.. compose, "exec", "minio", "curl", "-f", "http://localhost:9000/minio/health/live"]);
+        await host.RunAsync([.. compose, "exec", "minio", "bleepstore", "bucket", "create", "photos"]);
+        (await host.RunAsync("curl", "--fail", "--location", "http://127.0.0.1:9001/")).ShouldContain("BleepStore");
+        await host.RunAsync("mc", "alias", "set", "moved", Published, "admin", "change-this-secret");
+        await host.RunAsync("mc", "cp", "content", "moved/photos/a");
+
+        await StopAsync("moved-minio-1");
+        await host.RunAsync([.. compose, "down"]);
+        await UpAsync(compose, "moved-minio-1");
+
+        (await host.RunAsync("mc", "cat", "moved/photos/a")).ShouldBe(Content);
+    }
+
+    [Fact]
+    public async Task The_images_that_the_release_workflow_pushes_can_be_pulled_and_run()
+    {
+        TestRequirement.Program("docker-registry", "Debian's docker-registry");
+        var configuration = $"{{version: 0.1, storage: {{filesystem: {{rootdirectory: registry}}}}, http: {{addr: '{PodmanHost.Registry}'}}}}";
+        await File.WriteAllTextAsync(Path.Join(host.Directory, "registry.yaml"), configuration, Token);
+        await host.RunAsync("bash", "-c", "docker-registry serve registry.yaml > registry.log 2>&1 &");
+        await host.UntilAsync("", "curl", "--fail", $"http://{PodmanHost.Registry}/v2/");
+
+        await host.RunAsync(RepositoryFiles.Absolute(".github/push-images.sh"), await release.GetDirectoryAsync(), BuildInformation.Version, PodmanHost.Registry);
+
+        foreach (var name in (string[])["bleepstore", "bleepstore-minio"])
+        {
+            var image = $"{PodmanHost.Registry}/{name}:{BuildInformation.Version}";
+            (await host.RunAsync("podman", "run", "--rm", "--pull=always", "--network=none", image, "--version")).ShouldContain(BuildInformation.Version);
+        }
+    }
+
+    // A cluster responds with 503 while it elects a leader, and S3 clients retry that.
+    private static string[] Curl(string credentials, string url) =>
+    [
+        "curl", "--silent", "--show-error", "--fail", "--retry", "6", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", credentials,
+        "--header", "x-amz-content-sha256: UNSIGNED-PAYLOAD", url,
+    ];
+
+    private Task<string> PutAsync(string credentials, string url) => host.RunAsync([.. Curl(credentials, url), "--upload-file", "content"]);
+
+    private async Task ShouldReadAsync(string credentials, string url) => (await host.RunAsync(Curl(credentials, url))).ShouldBe(Content);
+
+    // Podman schedules health checks with systemd, so run the container's check here instead of passing --wait.
+    private async Task UpAsync(string[] compose, string container)
+    {
+        await host.RunAsync([.. compose, "up", "--detach", "--pull", "never"]);
+        await host.UntilAsync(container, "podman", "healthcheck", "run", container);
+    }
+
+    private async Task StopAsync(string container)
+    {
+        await host.RunAsync("podman", "stop", "--time", "100", container);
+        (await host.InspectAsync(container, "{{.State.ExitCode}}")).ShouldBe("0");
+    }
+
+    private async Task ShouldBeConfinedAsync(string container)
+    {
+        var process = await host.RunAsync("podman", "exec", container, "cat", "/proc/1/status", "/proc/1/mounts");
+        process.ShouldContain("Uid:\t1654\t");
+        process.ShouldContain("CapBnd:\t0000000000000000");
+        process.ShouldContain("NoNewPrivs:\t1");
+        process.ShouldContain(" / overlay ro,");
+    }
+}

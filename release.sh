@@ -1,0 +1,111 @@
+#!/usr/bin/env bash
+# Builds everything that a release publishes: NuGet packages, archives, images, the Helm chart and checksums. Uploads nothing.
+#   ./release.sh [OPTIONS] DIRECTORY    Write the files to DIRECTORY, which must be empty or absent.
+# Options:
+#   --runtimes 'linux-x64 win-x64'      Build only these archives and images. The default is linux-x64 linux-arm64 osx-arm64 win-x64.
+#   --registry ghcr.io/OWNER            Make the chart pull its image from this registry.
+#   --base-image IMAGE                  Build the images on another ASP.NET Core base image.
+# Environment variables:
+#   BLEEPSTORE_RELEASE_CACHE=DIRECTORY  Keep intermediate files there, so that the next run is incremental.
+#   ETCD_RELEASES=URL                   Download the images' etcd from a mirror.
+# Requires the .NET SDK, helm, curl, openssl and zip. See docs/releasing.md.
+set -euo pipefail
+
+fail() {
+    echo "$1" >&2
+    exit 1
+}
+
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+supported="linux-x64 linux-arm64 osx-arm64 win-x64"
+runtimes=$supported registry='' base_image='' cache=${BLEEPSTORE_RELEASE_CACHE:-} output=''
+while [[ $# -gt 0 ]]; do
+    case $1 in
+        -h | --help) sed -n '2,/^set /s/^# //p' "${BASH_SOURCE[0]}" && exit 0 ;;
+        --runtimes) runtimes=${2:?--runtimes needs a value} && shift ;;
+        --registry) registry=${2:?--registry needs a value} && shift ;;
+        --base-image) base_image=${2:?--base-image needs a value} && shift ;;
+        -*) fail "Unknown option $1. Run $0 --help." ;;
+        *) [[ -z $output ]] || fail "Pass only one output directory."; output=$1 ;;
+    esac
+    shift
+done
+
+[[ -n $output ]] || fail "Pass the output directory. Run $0 --help."
+[[ ! -e $output || -z $(ls -A "$output") ]] || fail "$output is not empty. Pass an empty directory, so that no old file is released."
+for runtime in $runtimes; do
+    [[ " $supported " == *" $runtime "* ]] || fail "Unknown runtime $runtime. Choose from: $supported."
+done
+for program in dotnet helm curl openssl zip; do
+    command -v "$program" > /dev/null || fail "$program was not found. Install it, and add it to PATH."
+done
+
+stage=$(mktemp -d)
+trap 'rm -rf "$stage"' EXIT
+mkdir -p "$output" "${cache:=$stage/cache}"
+output=$(cd "$output" && pwd)
+cache=$(cd "$cache" && pwd)
+cd "$root"
+version=$(sed -n 's|.*<Version>\(.*\)</Version>.*|\1|p' Directory.Build.props)
+
+# The build leaves the checkout's bin and obj directories alone, and skips the analyzers, which test.sh runs.
+# All runtimes share the libraries' IL. One MSBuild node suffices, and keeps two packages from publishing the server at the same time.
+sdk() {
+    dotnet "$@" --configuration Release --artifacts-path "$cache" -p:RunAnalyzers=false -maxCpuCount:1 -nodeReuse:false --verbosity quiet --nologo
+}
+
+etcd_architecture() {
+    if [[ $1 == linux-x64 ]]; then echo amd64; else echo arm64; fi
+}
+
+build_chart() {
+    cp -R deploy/helm/bleepstore "$stage/chart"
+    sed "s|^  repository: bleepstore\$|  repository: ${registry:+$registry/}bleepstore|" deploy/helm/bleepstore/values.yaml > "$stage/chart/values.yaml"
+    helm package "$stage/chart" --version "$version" --app-version "$version" --destination "$output" > /dev/null
+}
+
+# build_archive RUNTIME
+build_archive() {
+    local name=bleepstore-$version-$1
+    sdk publish BleepStore.Api --runtime "$1" --self-contained -p:PublishReadyToRun=true "-p:PublishDir=$stage/$name/"
+    cp LICENSE "$stage/$name/"
+    if [[ $1 == win-* ]]; then
+        (cd "$stage" && zip -qr "$output/$name.zip" "$name")
+    else
+        # Do not record the builder's user, to whom tar would give the files when root extracts them.
+        tar -czf "$output/$name.tar.gz" --owner=0 --group=0 --numeric-owner -C "$stage" "$name"
+    fi
+    rm -r "${stage:?}/$name"
+}
+
+# build_image RUNTIME NAME [PROPERTY]: reuses the ReadyToRun code of the runtime's archive.
+build_image() {
+    sdk publish BleepStore.Api --runtime "$1" --no-self-contained -p:PublishReadyToRun=true "-p:PublishDir=$stage/image/" -t:PublishContainer \
+        "-p:EtcdPath=$stage/etcd-$1/etcd" "-p:ContainerArchiveOutputPath=$output/$2-image-$version-$1.tar" \
+        ${base_image:+"-p:ContainerBaseImage=$base_image"} "${@:3}"
+    rm -r "$stage/image"
+}
+
+# Download first, because that step is the most likely to fail.
+for runtime in $runtimes; do
+    [[ $runtime != linux-* ]] || deploy/fetch-etcd.sh "$(etcd_architecture "$runtime")" "$stage/etcd-$runtime"
+done
+
+echo "Building the chart and the NuGet packages of BleepStore $version"
+build_chart
+sdk pack BleepStore.sln "-p:PackageOutputPath=$output/"
+
+for runtime in $runtimes; do
+    echo "Building the $runtime archive"
+    build_archive "$runtime"
+    if [[ $runtime == linux-* ]]; then
+        echo "Building the $runtime images"
+        build_image "$runtime" bleepstore
+        build_image "$runtime" bleepstore-minio -p:MinioImage=true
+    fi
+done
+
+# The checksums are written last, so a directory that has them is complete.
+(cd "$output" && openssl dgst -sha256 -r -- *) | sed 's/ \*/  /' > "$stage/SHA256SUMS"
+mv "$stage/SHA256SUMS" "$output/"
+echo "Wrote the release to $output"
