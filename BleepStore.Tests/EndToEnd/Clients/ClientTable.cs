@@ -8,8 +8,9 @@ internal static class ClientTable
     public static IReadOnlyList<Client> Clients { get; } =
     [
         new("aws", "/usr/bin/aws --version", "awscli (Debian)", """
-            s3() { /usr/bin/aws --endpoint-url "$ENDPOINT" s3 "$@"; }
-            api() { /usr/bin/aws --endpoint-url "$ENDPOINT" --output text s3api "$@"; }
+            aws() { /usr/bin/python3 "$SCRIPTS/aws_preloaded.py" "$HOME/aws.sock" "$@"; }
+            s3() { aws --endpoint-url "$ENDPOINT" s3 "$@"; }
+            api() { aws --endpoint-url "$ENDPOINT" --output text s3api "$@"; }
             """),
         new("s3cmd", "s3cmd --version", "s3cmd", """
             printf '%s\n' '[default]' "access_key = $AWS_ACCESS_KEY_ID" "secret_key = $AWS_SECRET_ACCESS_KEY" \
