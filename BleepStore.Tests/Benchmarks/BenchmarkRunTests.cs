@@ -13,6 +13,7 @@ public sealed class BenchmarkRunTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Release]
     public async Task The_short_run_of_all_performance_targets_has_no_errors()
     {
         using var directory = new TemporaryDirectory();
@@ -48,6 +49,7 @@ public sealed class BenchmarkRunTests
     }
 
     [Fact]
+    [Release]
     public async Task A_scale_scenario_runs_against_real_servers_and_prints_its_targets()
     {
         if (!Directory.Exists("/usr/lib/postgresql"))

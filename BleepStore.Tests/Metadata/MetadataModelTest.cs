@@ -23,7 +23,7 @@ public sealed class MetadataModelTest
     [InlineData("local")]
     public async Task Random_commands_have_the_same_effect_on_an_engine_as_on_the_model(string engine)
     {
-        var runs = int.Parse(Environment.GetEnvironmentVariable("BLEEPSTORE_MODEL_RUNS") ?? "12", CultureInfo.InvariantCulture);
+        var runs = RunLength.Of(usual: 4, release: 12, "BLEEPSTORE_MODEL_RUNS");
         foreach (var seed in Enumerable.Range(Seeds.Of("BLEEPSTORE_MODEL_SEED", 20261126), runs))
         {
             TestContext.Current.TestOutputHelper?.WriteLine(string.Create(CultureInfo.InvariantCulture, $"BLEEPSTORE_MODEL_SEED={seed}"));

@@ -25,7 +25,7 @@ public sealed class ReplicatedRowsModelTests : IAsyncDisposable
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Environment.GetEnvironmentVariable("BLEEPSTORE_LONG") == "1" ? 1000 : 12)];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Environment.GetEnvironmentVariable("BLEEPSTORE_LONG") == "1" ? 1000 : RunLength.Of(usual: 5, release: 12))];
 
     public async ValueTask DisposeAsync()
     {

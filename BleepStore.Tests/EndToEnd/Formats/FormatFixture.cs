@@ -76,11 +76,11 @@ internal sealed class FormatFixture : IDisposable
         ["BLEEPSTORE__LIMITS__UPLOAD_LEASE"] = "0",
     };
 
-    /// <summary>Verifies the store before, during and after its first two starts with this release.</summary>
+    /// <summary>Verifies the store before, during and after its first start with this release. <c>--release</c> adds a second start.</summary>
     public async Task VerifyUpgradeAsync(Dictionary<string, string?> settings)
     {
         await RunAsync(settings, "fsck", "--deep");
-        for (var start = 0; start < 2; start++)
+        for (var start = 0; start < RunLength.Of(usual: 1, release: 2); start++)
         {
             await using var server = await ServerProcess.StartAsync(new ServerProcessOptions { Environment = settings }, Token);
             await VerifyAsync(server);

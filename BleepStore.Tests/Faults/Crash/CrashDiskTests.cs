@@ -11,7 +11,6 @@ namespace BleepStore.Tests.Faults.Crash;
 public sealed class CrashDiskTests(CrashDiskTests.FirstRecording first, ITestOutputHelper output) : IClassFixture<CrashDiskTests.FirstRecording>
 {
     private const int DisksPerRecording = 1000;
-    private const int DisksPerRecovery = 40;
     private const int DisksPerLook = 25;
     private const int DisksPerMutant = 500;
 
@@ -88,7 +87,7 @@ public sealed class CrashDiskTests(CrashDiskTests.FirstRecording first, ITestOut
     [Fact]
     public async Task After_a_power_loss_all_acknowledged_data_is_intact_and_nothing_leaks()
     {
-        var disks = int.Parse(Environment.GetEnvironmentVariable("BLEEPSTORE_CRASH_DISKS") ?? "300", CultureInfo.InvariantCulture);
+        var disks = RunLength.Of(usual: 100, release: 300, "BLEEPSTORE_CRASH_DISKS");
         output.WriteLine($"seed {Seed}, {disks} disks");
         await CheckAsync(first.Bench, Math.Min(DisksPerRecording, disks));
         for (var done = DisksPerRecording; done < disks; done += DisksPerRecording)
@@ -102,7 +101,7 @@ public sealed class CrashDiskTests(CrashDiskTests.FirstRecording first, ITestOut
     [InlineData(1)]
     [InlineData(2)]
     public async Task Recovery_survives_a_second_power_loss(int number)
-        => (await first.Bench.FindFaultOfRecoveryAsync(number, DisksPerRecovery, Token)).ShouldBeNull();
+        => (await first.Bench.FindFaultOfRecoveryAsync(number, RunLength.Of(usual: 15, release: 40), Token)).ShouldBeNull();
 
     [Theory]
     [MemberData(nameof(MutantNames))]

@@ -27,7 +27,7 @@ public sealed class KillTests(ITestOutputHelper output)
     public async Task A_killed_server_keeps_every_acknowledged_object_intact_and_leaks_no_blob()
     {
         var token = TestContext.Current.CancellationToken;
-        var kills = int.Parse(Environment.GetEnvironmentVariable("BLEEPSTORE_KILLS") ?? "25", CultureInfo.InvariantCulture);
+        var kills = RunLength.Of(usual: 8, release: 25, "BLEEPSTORE_KILLS");
         var seed = int.Parse(Environment.GetEnvironmentVariable("BLEEPSTORE_SEED") ?? "20261120", CultureInfo.InvariantCulture);
         output.WriteLine($"seed {seed}, {kills} kills");
         var random = new Random(seed);
@@ -35,10 +35,11 @@ public sealed class KillTests(ITestOutputHelper output)
         using var client = new CrashClient { Endpoint = server.S3Url };
         await client.CreateBucketAsync(token);
         var workers = Enumerable.Range(0, Workers).Select(number => new CrashWorker(number, client, random.Next())).ToList();
-        var (acknowledged, atPoints, beforeReady) = (0, 0, 0);
+        var (acknowledged, atPoints, beforeReady, pointsUsed) = (0, 0, 0, 0);
         for (var round = 0; round < kills; round++)
         {
-            var point = random.Next(2) == 0 ? null : PointOf(round, random);
+            // The first round lasts until its crash point, which proves that crash points work.
+            var point = round == 0 ? "commit.after:24" : round % 4 == 3 ? null : PointOf(pointsUsed++, random);
             await EndAsync(server, token);
             if (!await TryStartAsync(server, point, token))
             {
@@ -52,7 +53,7 @@ public sealed class KillTests(ITestOutputHelper output)
                 await VerifyAsync(worker, server, token);
             }
 
-            var left = random.Next(10, 60);
+            var left = round == 0 ? 1000 : random.Next(10, 60);
             var run = Task.WhenAll(workers.Select(worker => worker.RunAsync(
                 () =>
                 {
@@ -88,14 +89,13 @@ public sealed class KillTests(ITestOutputHelper output)
 
         output.WriteLine($"{acknowledged} acknowledged; {atPoints} kills at points, {beforeReady} before ready; {blobs} blobs left, {swept} swept at the end");
         acknowledged.ShouldBeGreaterThan(kills);
-
-        // Timing decides which rounds reach their crash point. About 20% do, and none would if crash points were broken.
         atPoints.ShouldBeGreaterThan(0);
     }
 
-    private static string PointOf(int round, Random random)
+    private static string PointOf(int number, Random random)
     {
-        var (name, passes) = Points[round % Points.Length];
+        // The step is coprime to the number of points, so a short run samples the whole list and a long run visits every point.
+        var (name, passes) = Points[number * 7 % Points.Length];
         return string.Create(CultureInfo.InvariantCulture, $"{name}:{random.Next(1, passes + 1)}");
     }
 

@@ -22,7 +22,7 @@ public sealed class PoolCrashTests(PoolCrashTests.Recorded recorded, ITestOutput
     [Fact]
     public async Task After_a_power_loss_every_acknowledged_object_and_every_recorded_shard_is_intact()
     {
-        var losses = int.Parse(Environment.GetEnvironmentVariable("BLEEPSTORE_CRASH_DISKS") ?? "20", CultureInfo.InvariantCulture);
+        var losses = RunLength.Of(usual: 8, release: 20, "BLEEPSTORE_CRASH_DISKS");
         output.WriteLine($"seed {Seed}, {losses} losses; {recorded.Bench.Describe()}");
         recorded.Bench.Recording.Trace.ShouldContain(record => record.Operation == TraceOperation.SyncFail);
 

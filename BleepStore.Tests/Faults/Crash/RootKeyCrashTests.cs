@@ -31,7 +31,7 @@ public sealed class RootKeyCrashTests(RootKeyCrashTests.RotationsRecording rotat
     [Fact]
     public async Task Every_secret_is_readable_after_a_power_loss_during_a_rotation()
     {
-        var disks = int.Parse(Environment.GetEnvironmentVariable("BLEEPSTORE_CRASH_DISKS") ?? "120", CultureInfo.InvariantCulture);
+        var disks = RunLength.Of(usual: 50, release: 120, "BLEEPSTORE_CRASH_DISKS");
         output.WriteLine($"seed {Seed}, {disks} disks, {rotations.Bench.Recording.History.Secrets.Count} secrets; {rotations.Bench.Describe()}");
         var fault = await rotations.Bench.FindFaultAsync(rotations.Bench.Recording.Trace, from: 0, disks, Token);
         (fault is null ? "" : rotations.Bench.Keep(fault)).ShouldBeEmpty();

@@ -10,7 +10,7 @@ namespace BleepStore.Tests.Faults.Crash;
 /// </summary>
 public sealed class SharedKillTests(ITestOutputHelper output)
 {
-    private static readonly int Rounds = Environment.GetEnvironmentVariable("BLEEPSTORE_LONG") == "1" ? 60 : 4;
+    private static readonly int Rounds = Environment.GetEnvironmentVariable("BLEEPSTORE_LONG") == "1" ? 60 : 3;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 

@@ -11,13 +11,13 @@ namespace BleepStore.Tests.Faults.Crash;
 public sealed class VersionKillTests(ITestOutputHelper output)
 {
     private const int Workers = 4;
-    private static readonly string[] Points = ["commit.before", "commit.after", "collect.deleted", "commit.after"];
+    private static readonly string[] Points = ["commit.before", "commit.after", "collect.deleted"];
 
     [Fact]
     public async Task A_killed_server_keeps_every_acknowledged_version_and_no_deleted_one()
     {
         var token = TestContext.Current.CancellationToken;
-        var kills = int.Parse(Environment.GetEnvironmentVariable("BLEEPSTORE_KILLS") ?? "12", CultureInfo.InvariantCulture);
+        var kills = RunLength.Of(usual: 6, release: 12, "BLEEPSTORE_KILLS");
         var seed = int.Parse(Environment.GetEnvironmentVariable("BLEEPSTORE_SEED") ?? "20261125", CultureInfo.InvariantCulture);
         var random = new Random(seed);
         await using var server = await ServerProcess.StartAsync(new ServerProcessOptions(), token);
@@ -49,10 +49,13 @@ public sealed class VersionKillTests(ITestOutputHelper output)
             }
 
             // No requests are in flight after verification, so the server can be restarted with a crash point.
-            var point = string.Create(CultureInfo.InvariantCulture, $"{Points[round % Points.Length]}:{random.Next(5, 30)}");
-            await server.KillAsync(token);
-            await RestartAsync(server, round % 2 == 0 ? point : null, token);
-            client.Endpoint = server.S3Url;
+            if (round % 2 == 0 && round + 1 < kills)
+            {
+                var point = string.Create(CultureInfo.InvariantCulture, $"{Points[round / 2 % Points.Length]}:{random.Next(5, 30)}");
+                await server.KillAsync(token);
+                await RestartAsync(server, point, token);
+                client.Endpoint = server.S3Url;
+            }
         }
 
         await server.KillAsync(token);

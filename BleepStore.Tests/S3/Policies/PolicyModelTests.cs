@@ -35,7 +35,8 @@ public sealed class PolicyModelTests
         var random = new Random(seed);
         TestContext.Current.TestOutputHelper?.WriteLine(string.Create(CultureInfo.InvariantCulture, $"seed {seed}"));
         var seen = new Dictionary<PolicyDecision, int>();
-        for (var round = 0; round < 20_000; round++)
+        var rounds = RunLength.Of(usual: 6000, release: 20_000);
+        for (var round = 0; round < rounds; round++)
         {
             var json = JsonSerializer.Serialize(new Dictionary<string, object>
             {
@@ -51,7 +52,7 @@ public sealed class PolicyModelTests
 
         // The test proves nothing unless the decisions vary.
         seen.Keys.Order().ShouldBe([PolicyDecision.None, PolicyDecision.AllowAccount, PolicyDecision.Allow, PolicyDecision.Deny]);
-        seen.Values.Min().ShouldBeGreaterThan(200);
+        seen.Values.Min().ShouldBeGreaterThan(rounds / 100);
     }
 
     private static Dictionary<string, object> RandomStatement(Random random)
