@@ -2,6 +2,7 @@ using System.Globalization;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Disks;
 using BleepStore.S3.Wire.Protocol;
+using BleepStore.Storage.Pool.Repair;
 using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Api.CommandLine;
@@ -45,12 +46,25 @@ internal static class DiskTable
 
     public static string Describe(RepairView repair)
         => $"{Tally(repair.Queued)} queued, {Tally(repair.UnderReplicated)} under-replicated, "
-            + $"{Tally(repair.Unreadable)} unreadable{(repair.IsCounting ? " (still counting)" : "")}";
+            + $"{Tally(repair.Unreadable)} unreadable{(repair.IsCounting ? " (still counting)" : "")}{(repair.Progress is { } progress ? Describe(progress) : "")}";
 
     public static string Time(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
 
     /// <summary>Escapes control characters in a path or message, so that the terminal does not interpret them.</summary>
     public static string Escape(string line) => line.Any(char.IsControl) ? LogText.Escape(line, MaxLineLength) : line;
+
+    private static string Describe(RepairEstimate progress)
+    {
+        var total = progress.DoneBlobs + progress.RemainingBlobs;
+        var left = progress.RemainingSeconds switch
+        {
+            null => "",
+            < 120 and { } seconds => $", about {RedundancyText.Count(seconds, "second")} left",
+            < 7200 and { } seconds => $", about {RedundancyText.Count(seconds / 60, "minute")} left",
+            { } seconds => $", about {RedundancyText.Count(seconds / 3600, "hour")} left",
+        };
+        return string.Create(CultureInfo.InvariantCulture, $"; {100 * progress.DoneBlobs / Math.Max(1, total)}% done{left}");
+    }
 
     private static string StateOf(DiskView disk) => disk switch
     {

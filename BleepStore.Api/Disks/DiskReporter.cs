@@ -52,7 +52,10 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
             status.Code.ToString(),
             [.. disks.OrderBy(disk => disk.Node, StringComparer.Ordinal).ThenBy(disk => disk.Path, StringComparer.Ordinal)],
             DescribeRedundancy(status),
-            new RepairView(status.UnderReplicated, status.Unreadable, status.Lost, status.Queued, status.IsSurveying, status.RepairedShards),
+            new RepairView(status.UnderReplicated, status.Unreadable, status.Lost, status.Queued, status.IsSurveying, status.RepairedShards)
+            {
+                Progress = status.Progress,
+            },
             snapshots?.Latest is { } latest
                 ? new(latest.Info.Time, latest.Bytes, [.. latest.Disks.Select(id => id.ToString())], (long)snapshots.Interval.TotalSeconds)
                 : null,

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using BleepStore.Storage.Pool.Repair;
 using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Api.Disks;
@@ -49,7 +50,11 @@ internal sealed record RedundancyView(string ObjectData, string Metadata, Failur
 
 /// <summary>Counts of the blobs that have missing shards or are waiting to be moved.</summary>
 /// <param name="IsCounting">True while the blobs are still being counted. Until counting finishes, the counts may be too low.</param>
-internal sealed record RepairView(BlobTally UnderReplicated, BlobTally Unreadable, BlobTally Lost, BlobTally Queued, bool IsCounting, long RepairedShards);
+internal sealed record RepairView(BlobTally UnderReplicated, BlobTally Unreadable, BlobTally Lost, BlobTally Queued, bool IsCounting, long RepairedShards)
+{
+    /// <summary>Null if this server is not running a repair.</summary>
+    public RepairEstimate? Progress { get; init; }
+}
 
 /// <summary>The latest metadata snapshot.</summary>
 /// <param name="Disks">The IDs of the disks that hold a copy.</param>

@@ -9,7 +9,7 @@ namespace BleepStore.Benchmarks.CommandLine;
 /// <summary><c>peers</c>: compares throughput with MinIO and Garage.</summary>
 internal sealed class PeersCommand : Command
 {
-    private readonly Argument<string> _mode = new("mode") { Description = "One node or three nodes per store" };
+    private readonly Argument<string> _mode = new("mode") { Description = "single: one node. pool: one node with six disks, without Garage. cluster: three nodes" };
     private readonly Option<FileInfo> _server = new("--server") { HelpName = "FILE", Description = "Server executable (default: the one from this build)" };
     private readonly Option<FileInfo> _minio = new("--minio") { HelpName = "FILE", Description = "MinIO executable (default: minio on PATH)" };
     private readonly Option<FileInfo> _garage = new("--garage") { HelpName = "FILE", Description = "Garage executable (default: garage on PATH)" };
@@ -29,7 +29,7 @@ internal sealed class PeersCommand : Command
     public PeersCommand()
         : base("peers", "Start BleepStore, MinIO and Garage with their data in TMPDIR, and compare their throughput. Exits 1 if a request fails.")
     {
-        Arguments.Add(_mode.AcceptOnlyFromAmong("single", "cluster"));
+        Arguments.Add(_mode.AcceptOnlyFromAmong("single", "pool", "cluster"));
         Option[] options =
             [_server.AcceptExistingOnly(), _minio.AcceptExistingOnly(), _garage.AcceptExistingOnly(), _code, _only, _seconds, _jitSeconds, _rounds];
         foreach (var option in options)
@@ -48,7 +48,7 @@ internal sealed class PeersCommand : Command
             throw new LoadException($"Unknown load '{unknown}'. See --help for the available loads.");
         }
 
-        var (nodes, code) = (parsed.GetValue(_mode) == "single" ? 1 : 3, parsed.GetValue(_code));
+        var (nodes, hasPool, code) = (parsed.GetValue(_mode) == "cluster" ? 3 : 1, parsed.GetValue(_mode) == "pool", parsed.GetValue(_code));
         if (nodes > 1)
         {
             if (!PrivateNetwork.IsInside)
@@ -68,19 +68,23 @@ internal sealed class PeersCommand : Command
         var program = parsed.GetValue(_server)?.FullName ?? Path.Combine(AppContext.BaseDirectory, "bleepstore");
         await using var peers = new PeerDeployment(nodes);
         await using var deployment = new Deployment(program);
-        var minio = await peers.StartMinioAsync(parsed.GetValue(_minio)?.FullName ?? "minio", cancellationToken);
-        var garage = await peers.StartGarageAsync(parsed.GetValue(_garage)?.FullName ?? "garage", cancellationToken);
+        var minio = await peers.StartMinioAsync(parsed.GetValue(_minio)?.FullName ?? "minio", hasPool, cancellationToken);
+
+        // Garage has no parity within a node.
+        ComparedStore[] others = hasPool ? [minio] : [minio, await peers.StartGarageAsync(parsed.GetValue(_garage)?.FullName ?? "garage", cancellationToken)];
         var own = new ComparedStore(
             "BleepStore",
             (await ExternalCommand.RunAsync(program, ["--version"], cancellationToken)).Split(' ')[^1] + (code is null ? "" : $" ({code})"),
-            nodes == 1 ? [await deployment.StartSingleAsync(cancellationToken)] : await deployment.StartClusterAsync(nodes, cancellationToken, code));
+            hasPool ? [await deployment.StartPoolAsync(storesAllInPool: false, cancellationToken)]
+                : nodes == 1 ? [await deployment.StartSingleAsync(cancellationToken)]
+                : await deployment.StartClusterAsync(nodes, cancellationToken, code));
         var comparison = new PeerComparison(
-            [own, minio, garage],
+            [own, .. others],
             TimeSpan.FromSeconds(parsed.GetValue(_seconds)),
             TimeSpan.FromSeconds(parsed.GetValue(_jitSeconds)),
             parsed.GetValue(_rounds),
             output);
         var rows = PeerRow.All.Where(row => only.Length == 0 || only.Contains(row.Name, StringComparer.Ordinal));
-        return await comparison.RunAsync(rows, cancellationToken) ? 0 : 1;
+        return await comparison.RunAsync(rows, row => hasPool ? row.PoolTarget : nodes == 1 ? row.SingleTarget : row.ClusterTarget, cancellationToken) ? 0 : 1;
     }
 }

@@ -12,7 +12,7 @@ internal sealed class PeerComparison(IReadOnlyList<ComparedStore> stores, TimeSp
     private readonly ProgressLine _progress = new(output);
 
     /// <summary>Measures the rows. Returns false if a request failed.</summary>
-    public async Task<bool> RunAsync(IEnumerable<PeerRow> rows, CancellationToken cancellationToken)
+    public async Task<bool> RunAsync(IEnumerable<PeerRow> rows, Func<PeerRow, double?> targetOf, CancellationToken cancellationToken)
     {
         await output.WriteLineAsync(string.Join(", ", stores.Select(store => $"{store.Name} {store.Version}")));
         await output.WriteLineAsync(
@@ -30,8 +30,7 @@ internal sealed class PeerComparison(IReadOnlyList<ComparedStore> stores, TimeSp
                 .Where(pair => pair.Second.Errors > 0)
                 .Select(pair => $"FAILED  {pair.First.Name}, {row.Title}: {pair.Second.FirstError}"));
             _progress.Clear();
-            await output.WriteLineAsync(
-                Format(isWarm ? row.Title : row.Title + " (JIT still running)", results, stores[0].Nodes.Count == 1 ? row.SingleTarget : row.ClusterTarget));
+            await output.WriteLineAsync(Format(isWarm ? row.Title : row.Title + " (JIT still running)", results, targetOf(row)));
         }
 
         await output.WriteAsync(string.Concat(errors.Select(error => error + "\n")));

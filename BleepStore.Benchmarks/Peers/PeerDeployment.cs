@@ -28,7 +28,8 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(2) };
 
     /// <summary>Starts MinIO with one drive per node. Three nodes use 2+1 erasure coding, and must run in a <see cref="PrivateNetwork"/>.</summary>
-    public async Task<ComparedStore> StartMinioAsync(string program, CancellationToken cancellationToken)
+    /// <param name="hasPool">True to give a single node the drives and the parity of <see cref="Deployment.StartPoolAsync"/>.</param>
+    public async Task<ComparedStore> StartMinioAsync(string program, bool hasPool, CancellationToken cancellationToken)
     {
         var version = MinioVersion().Match(await ExternalCommand.RunAsync(program, ["--version"], cancellationToken)).Value;
         var ports = Enumerable.Range(FreePorts.Find(nodes), nodes).ToArray();
@@ -45,6 +46,12 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
             ["MINIO_CI_CD"] = "on",
             ["HOME"] = _directory,
         };
+        if (hasPool)
+        {
+            drives = [.. Enumerable.Range(1, Deployment.PoolDisks).Select(number => Text($"{_directory}/minio-drive{number}"))];
+            variables["MINIO_STORAGE_CLASS_STANDARD"] = Text($"EC:{Deployment.PoolParity}");
+        }
+
         var servers = ports
             .Select(port => Launch(program, ["server", "--quiet", "--address", Text($"{host}:{port}"), .. drives], variables, host, port))
             .ToArray();

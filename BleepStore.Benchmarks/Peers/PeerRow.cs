@@ -16,7 +16,7 @@ internal sealed record PeerRow(string Name, string Title, double? SingleTarget, 
 
     public static IReadOnlyList<PeerRow> All { get; } =
     [
-        Put("put-1k", "PUT 1 KiB", 6, 4, KiB, keys: 20_000),
+        Put("put-1k", "PUT 1 KiB", 6, 4, KiB, keys: 20_000) with { PoolTarget = 3 },
         Put("put-64k", "PUT 64 KiB", 3, 2, 64 * KiB, keys: 1000),
         Put("put-1m", "PUT 1 MiB", 1.3, 1.2, MiB, keys: 64),
         Put("put-16m", "PUT 16 MiB", 1.2, 1.2, 16 * MiB, keys: 16) with { DurationFactor = 3 },
@@ -36,6 +36,9 @@ internal sealed record PeerRow(string Name, string Title, double? SingleTarget, 
     /// Multiplies the duration of a round. Slow requests need longer rounds, because only completed requests are counted.
     /// </summary>
     public int DurationFactor { get; private init; } = 1;
+
+    /// <summary>The target for one node with six disks.</summary>
+    public double PoolTarget { get; private init; } = 1;
 
     private bool IsWrite { get; init; }
 

@@ -24,6 +24,9 @@ internal sealed record ScaleServer(ChildServer Process, S3Endpoint Endpoint)
 /// <param name="delay">The time added to each round trip to PostgreSQL.</param>
 internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsyncDisposable
 {
+    public const int PoolDisks = 6;
+    public const int PoolParity = 2;
+
     private const string AccessKey = "bleepstore";
     private const string SecretKey = "bleepstore-secret";
     private const string AdminToken = "scale-benchmark-token";
@@ -100,6 +103,22 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
         return server;
     }
 
+    /// <summary>Starts a single node with six disks and the code 4+2. The disks are directories on one file system.</summary>
+    /// <param name="storesAllInPool">True to store even the smallest objects as shards, and to rebuild them without a rate limit.</param>
+    public async Task<ScaleServer> StartPoolAsync(bool storesAllInPool, CancellationToken cancellationToken)
+    {
+        var disks = Enumerable.Range(1, PoolDisks).Select(number => Path.Combine(_directory, FormattableString.Invariant($"disk{number}"))).ToArray();
+        var code = FormattableString.Invariant($"{PoolDisks - PoolParity}+{PoolParity}");
+        object storage = storesAllInPool ? new { disks, code, inline_threshold = "0", repair_rate = "0" } : new { disks, code };
+        var server = await StartAsync(tested, new { storage }, cancellationToken);
+        server.CreateBucket();
+        return server;
+    }
+
+    /// <summary>Returns a client for a server's admin API.</summary>
+    public static HttpClient CreateAdminClient(ScaleServer server)
+        => new() { BaseAddress = server.Process.AdminUrl, DefaultRequestHeaders = { Authorization = new("Bearer", AdminToken) } };
+
     /// <summary>Starts a cluster that stores its data on local disks.</summary>
     /// <param name="code">The <c>storage.code</c>, or null for the default.</param>
     public async Task<ScaleServer[]> StartClusterAsync(int count, CancellationToken cancellationToken, string? code = null)
@@ -120,7 +139,7 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
     /// <summary>Gives the bucket a quota that the benchmark cannot reach.</summary>
     public static async Task SetQuotaAsync(ScaleServer server, CancellationToken cancellationToken)
     {
-        using var http = new HttpClient { DefaultRequestHeaders = { Authorization = new("Bearer", AdminToken) } };
+        using var http = CreateAdminClient(server);
         using var response = await http.PutAsJsonAsync(
             new Uri(server.Process.AdminUrl!, $"/admin/buckets/{Bucket}/quota"), new { max_bytes = 1L << 40, max_objects = 100_000_000 }, cancellationToken);
         if (!response.IsSuccessStatusCode)

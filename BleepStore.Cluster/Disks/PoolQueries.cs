@@ -23,7 +23,7 @@ internal static class PoolQueries
         try
         {
             var current = await pool.RefreshStatusAsync(limit.Token).AsTask().WaitAsync(limit.Token);
-            return current.Queued.Blobs <= PoolObjectStorage.MaxRecountedBlobs ? current : current with { Nodes = [] };
+            return PoolObjectStorage.IsRecounted(current) ? current : current with { Nodes = [] };
         }
         catch (Exception e) when (e is IOException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
         {

@@ -52,6 +52,8 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
         }
     }
 
+    public async ValueTask<long> EstimateBytesAsync(CancellationToken cancellationToken) => (await metadata.CountAllAsync(cancellationToken)).Bytes;
+
     public async ValueTask<CatalogEntry> FindAsync(BlobId blob, CancellationToken cancellationToken)
     {
         ReadConsistency.IsLocal = false;

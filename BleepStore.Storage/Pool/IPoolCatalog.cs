@@ -36,6 +36,9 @@ internal interface IPoolCatalog
     /// <summary>Records the generations that a node has seen. A recorded generation never decreases.</summary>
     ValueTask RecordGenerationsAsync(string node, IReadOnlyDictionary<DiskId, long> generations, CancellationToken cancellationToken);
 
+    /// <summary>Returns the approximate total length of all blobs, without listing them.</summary>
+    ValueTask<long> EstimateBytesAsync(CancellationToken cancellationToken);
+
     ValueTask<CatalogEntry> FindAsync(BlobId blob, CancellationToken cancellationToken);
 
     /// <summary>

@@ -25,6 +25,8 @@ internal sealed class PoolContext(IDiskSet disks, IPoolCatalog catalog, PoolOpti
 
     public ILogger Logger => logger;
 
+    public RepairProgress Progress { get; } = new(time);
+
     public ReleaseClock ReleaseClock { get; } = new(time);
 
     /// <summary>

@@ -14,11 +14,10 @@ namespace BleepStore.Storage.Pool;
 /// </summary>
 internal sealed class PoolObjectStorage : IObjectStorage
 {
-    /// <summary>
-    /// <see cref="RefreshStatusAsync"/> counts the repair queue again only if the queue holds at most this many blobs. A longer queue is
-    /// counted only in the background.
-    /// </summary>
-    public const int MaxRecountedBlobs = 100_000;
+    private const int MaxRecountedBlobs = 100_000;
+
+    // A waiting command polls every second. Recounting a longer queue that often would take CPU time from the running repair.
+    private const int MaxRecountedBlobsDuringRepair = 5_000;
 
     private readonly PoolWriter _writer;
     private readonly PoolReader _reader;
@@ -97,6 +96,9 @@ internal sealed class PoolObjectStorage : IObjectStorage
         }
     }
 
+    /// <summary>Returns true if <see cref="RefreshStatusAsync"/> recounts a queue of this length. A longer one is counted in the background.</summary>
+    public static bool IsRecounted(PoolStatus status) => status.Queued.Blobs <= (status.Progress is null ? MaxRecountedBlobs : MaxRecountedBlobsDuringRepair);
+
     /// <summary>Registers new disks and recounts the repair queue.</summary>
     public async ValueTask<PoolStatus> RefreshStatusAsync(CancellationToken cancellationToken)
     {
@@ -107,7 +109,7 @@ internal sealed class PoolObjectStorage : IObjectStorage
             await Damage.FlushAsync(cancellationToken);
         }
 
-        if (Status.Queued.Blobs <= MaxRecountedBlobs)
+        if (IsRecounted(Status))
         {
             await Census.CountQueueAsync(cancellationToken);
         }

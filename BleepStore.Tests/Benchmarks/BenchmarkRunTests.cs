@@ -77,6 +77,16 @@ public sealed class BenchmarkRunTests
     }
 
     [Fact]
+    [Release]
+    public async Task The_rebuild_benchmark_rebuilds_real_shards_in_both_stores()
+    {
+        var result = await ToolProcess.RunAsync(Command("rebuild", "--small", "20", "--large", "60", "--size", "300KiB"), Token);
+
+        result.ExitCode.ShouldBe(0, result.Describe());
+        result.StandardOutput.ShouldContain("| Shards rebuilt | 20 | 60 |");
+    }
+
+    [Fact]
     public async Task The_peer_comparison_names_a_missing_program()
     {
         using var directory = new TemporaryDirectory();

@@ -120,7 +120,7 @@ internal sealed class Pack
         using var file = Lease();
         if (file?.Header is not null)
         {
-            return TableOf(file);
+            return file.Table ?? LoadWithoutCaching(file);
         }
 
         if (!IsActive && file?.File.Length == 0)
@@ -167,7 +167,7 @@ internal sealed class Pack
     }
 
     /// <summary>
-    /// Stops appending to the pack and saves its table (index) to a file. The pack can then be closed. Deletes the pack if it has no live
+    /// Stops appending to the pack and moves its table (index) to a file. The pack can then be closed. Deletes the pack if it has no live
     /// blobs.
     /// </summary>
     public void Seal()
@@ -178,6 +178,7 @@ internal sealed class Pack
             var file = _current!;
             PackTableFile.Save(_directory.FileSystem, TablePath, file.Header!.Value.Id, file.Table!);
             Usage = file.Table!.Measure(_directory.CanPunch);
+            file.Table = null;
             RemoveIfEmpty();
         }
 
@@ -276,6 +277,18 @@ internal sealed class Pack
     /// </summary>
     public long? Locate(PackFile file, long originalOffset) =>
         !file.Header!.Value.IsCompacted ? originalOffset : TableOf(file).Find(originalOffset) is var (_, entry) ? entry.Offset : null;
+
+    // Listings and space measurements visit every pack once. Keeping their tables would make memory grow with the number of blobs.
+    private PackTable LoadWithoutCaching(PackFile file)
+    {
+        lock (ChangeLock)
+        {
+            var cached = file.Table;
+            var table = TableOf(file);
+            file.Table = cached;
+            return table;
+        }
+    }
 
     private PackFile Open(IStorageFile file)
     {

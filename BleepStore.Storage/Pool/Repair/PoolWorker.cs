@@ -115,7 +115,7 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
         }
     }
 
-    /// <summary>Repeats a task. It runs again soon if it made progress or if the state of a disk has changed.</summary>
+    /// <summary>Repeats a task. It runs again soon if it made progress, if the state of a disk has changed, or if a repair has ended.</summary>
     private async Task RepeatAsync(string name, TimeSpan interval, Func<CancellationToken, ValueTask<bool>> task, CancellationToken cancellationToken)
     {
         var time = _context.Time;
@@ -123,7 +123,7 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
         var previous = TimeSpan.Zero;
         while (true)
         {
-            var (started, fingerprint, pause) = (time.GetTimestamp(), _context.Layout.Fingerprint, interval);
+            var (started, fingerprint, pause) = (time.GetTimestamp(), Fingerprint(), interval);
             try
             {
                 var hasProgress = await task(cancellationToken);
@@ -147,8 +147,11 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
             {
                 await Task.Delay(Tick, time, cancellationToken);
             }
-            while (time.GetElapsedTime(ended) < pause && _context.Layout.Fingerprint == fingerprint);
+            while (time.GetElapsedTime(ended) < pause && Fingerprint() == fingerprint);
         }
+
+        // A scan of a long repair queue earns a pause of minutes, which must not delay the end of a drain or rebuild.
+        (int, int) Fingerprint() => (_context.Layout.Fingerprint, _context.Progress.Completions);
     }
 
     [LoggerMessage(4897, LogLevel.Warning, "Background {Name} failed and will be retried")]

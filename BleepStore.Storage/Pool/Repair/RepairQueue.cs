@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using BleepStore.Storage.Pool.Layout;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Storage.Pool.Repair;
@@ -32,10 +33,10 @@ internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repaire
         }
 
         var isOverflowing = _failures.Count >= MaxRememberedFailures;
-        var priorities = await pool.ListRepairsAsync(cancellationToken).Select(PriorityOf).Distinct().Order().ToListAsync(cancellationToken);
+        var priorities = await ListPrioritiesAsync(layout, PriorityOf, cancellationToken);
         var maxDuration = MaxPassDuration + (10 * pool.Time.GetElapsedTime(started));
         var repaired = 0;
-        foreach (var priority in priorities.OfType<int>())
+        foreach (var priority in priorities)
         {
             var due = pool.ListRepairsAsync(cancellationToken).Where(blob => PriorityOf(blob) == priority)
                 .TakeWhile(_ => mayContinue() && pool.Layout.Fingerprint == _fingerprint && pool.Time.GetElapsedTime(started) < maxDuration);
@@ -44,6 +45,7 @@ internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repaire
                 if (await TryRepairAsync(blob.Id, token))
                 {
                     Interlocked.Increment(ref repaired);
+                    pool.Progress.OnRepaired(blob);
                 }
             });
         }
@@ -68,6 +70,26 @@ internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repaire
             var margin = layout.MarginOf(placement);
             return hasFailed || (margin < 0 && isOverflowing) ? int.MaxValue : Math.Max(0, margin);
         }
+    }
+
+    private async ValueTask<SortedSet<int>> ListPrioritiesAsync(PoolLayout layout, Func<StoredBlob, int?> priorityOf, CancellationToken cancellationToken)
+    {
+        var (priorities, due) = (new SortedSet<int>(), default(RepairProgress.Work));
+        await foreach (var blob in pool.ListRepairsAsync(cancellationToken))
+        {
+            if (priorityOf(blob) is { } priority)
+            {
+                priorities.Add(priority);
+                due = due.Add(blob);
+            }
+        }
+
+        if (layout.Map.IsSurveyed && pool.Layout.Map.IsSurveyed)
+        {
+            pool.Progress.OnCounted(due);
+        }
+
+        return priorities;
     }
 
     private async ValueTask<bool> TryRepairAsync(BlobId id, CancellationToken cancellationToken)

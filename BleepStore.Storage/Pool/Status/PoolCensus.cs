@@ -34,6 +34,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
                 Queued = queued.All,
                 IsSurveying = queued.SurveyedEpoch != layout.Map.Epoch || (isOutage && offline is null),
                 RepairedShards = repairer.ShardsWritten,
+                Progress = pool.Progress.Estimate,
                 Nodes = _nodes?.Describe(layout) ?? [],
             };
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using BleepStore.Storage.Pool.Coding;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Repair;
 
 namespace BleepStore.Storage.Pool.Status;
 
@@ -57,6 +58,9 @@ internal sealed record PoolStatus(ErasureCode Code, FailureTolerance Tolerance, 
 
     /// <summary>The number of shards that this process has rebuilt or moved.</summary>
     public long RepairedShards { get; init; }
+
+    /// <summary>The progress of the repair that this process is running, or null if it runs none.</summary>
+    public RepairEstimate? Progress { get; init; }
 
     /// <summary>The counts of missing and damaged shards, by node ID. A node that has not been counted yet is absent.</summary>
     public ImmutableDictionary<string, NodeShards> Nodes { get; init; } = [];

@@ -29,6 +29,12 @@ internal sealed class PoolSurvey(PoolContext pool)
         }
 
         BlobId? cursor = BlobId.TryParse(layout.Map.SurveyCursor, out var saved) ? saved : null;
+        if (!pool.Progress.IsSurveying(layout.Map.Epoch))
+        {
+            // A survey that another process began has checked an unknown part of the store.
+            pool.Progress.BeginSurvey(layout.Map.Epoch, cursor is null ? await pool.Catalog.EstimateBytesAsync(cancellationToken) : null);
+        }
+
         do
         {
             (var blobs, cursor) = await pool.Catalog.ListBlobsAsync(cursor, BlobScans.PageSize, cancellationToken);
@@ -41,6 +47,11 @@ internal sealed class PoolSurvey(PoolContext pool)
                 ? map
                 : map with { SurveyCursor = cursor?.ToString(), SurveyedEpoch = cursor is null ? map.Epoch : map.SurveyedEpoch },
             cancellationToken);
+        if (cursor is null)
+        {
+            pool.Progress.EndSurvey();
+        }
+
         return true;
     }
 
@@ -49,11 +60,11 @@ internal sealed class PoolSurvey(PoolContext pool)
     private async ValueTask CheckAsync(PoolLayout layout, StoredBlob blob, CancellationToken cancellationToken)
     {
         var placement = layout.PlacementOf(blob);
-        if (blob.Backend != Placement.BackendName)
-        {
-            placement = await LocateAsync(layout, blob, placement, cancellationToken);
-        }
-        else if (placement.Epoch == 0 || layout.IsSatisfiedBy(placement, blob.Length))
+        var isLegacy = blob.Backend != Placement.BackendName;
+        placement = isLegacy ? await LocateAsync(layout, blob, placement, cancellationToken) : placement;
+        var isSatisfied = layout.IsSatisfiedBy(placement, blob.Length);
+        pool.Progress.OnSurveyed(blob, needsRepair: !isSatisfied);
+        if (!isLegacy && (placement.Epoch == 0 || isSatisfied))
         {
             return;
         }

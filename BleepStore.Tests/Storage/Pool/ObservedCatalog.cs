@@ -24,6 +24,8 @@ internal sealed class ObservedCatalog(IPoolCatalog inner) : IPoolCatalog
     public ValueTask RecordGenerationsAsync(string node, IReadOnlyDictionary<DiskId, long> generations, CancellationToken cancellationToken)
         => inner.RecordGenerationsAsync(node, generations, cancellationToken);
 
+    public ValueTask<long> EstimateBytesAsync(CancellationToken cancellationToken) => inner.EstimateBytesAsync(cancellationToken);
+
     public ValueTask<CatalogEntry> FindAsync(BlobId blob, CancellationToken cancellationToken)
     {
         Interlocked.Increment(ref _rowsRead);

@@ -98,6 +98,11 @@ function actions(disk, location, send, act) {
   ];
 }
 
+function progress({ done_blobs: done, remaining_blobs: remaining, remaining_seconds: seconds }) {
+  const share = `${Math.floor((100 * done) / (done + remaining))}% done`;
+  return seconds ? `${share}, about ${count(Math.ceil(seconds / 60), 'minute')} left` : share;
+}
+
 function repair(counts) {
   const tally = ({ blobs, bytes: size }, look) => (blobs === 0 ? 'None' : badge(`${count(blobs, 'blob')}, ${bytes(size)}`, look));
   return group(
@@ -106,6 +111,7 @@ function repair(counts) {
       ['Queued', tally(counts.queued)],
       ['Under-replicated', tally(counts.under_replicated, 'bad')],
       ['Unreadable', tally(counts.unreadable, 'bad')],
+      ['Progress', counts.progress ? progress(counts.progress) : undefined],
       ['Counts', counts.is_counting ? 'Still counting. The numbers may be too low.' : undefined],
       ['Shards repaired or moved since startup', number(counts.repaired_shards)],
     ]),

@@ -40,6 +40,23 @@ public sealed class PackCompactionTests
     }
 
     [Fact]
+    public async Task Measuring_and_listing_packs_keeps_no_index_in_memory()
+    {
+        await using var store = new LocalStore(packs: Options with { UpkeepFreeBytes = long.MaxValue });
+        var (_, live, _) = await MostlyDeadAsync(store);
+        await store.RestartAsync();
+
+        await store.Packs.Compactor.PassAsync(Token);
+        (await store.Packs.ListAsync(Token).ToListAsync(Token)).ShouldContain(live[0]);
+
+        foreach (var pack in store.Packs.Directory.All())
+        {
+            using var file = pack.Lease().ShouldNotBeNull();
+            (pack.Usage is null, file.Table).ShouldBe((false, null));
+        }
+    }
+
+    [Fact]
     public async Task A_compacted_pack_is_compacted_again_and_deleted_with_its_last_blob()
     {
         await using var store = new LocalStore(packs: Options);
