@@ -106,18 +106,23 @@ internal static partial class LinuxCalls
     }
 
     /// <summary>Returns a file's inode number and allocated size, or null if they are unavailable.</summary>
-    public static unsafe (ulong Inode, long Allocated)? Measure(string path)
+    public static (ulong Inode, long Allocated)? Measure(string path) => Stat(path) is var (_, inode, allocated) ? (inode, allocated) : null;
+
+    /// <summary>Returns the numbers that distinguish a file from its copies, or null if they are unavailable.</summary>
+    public static (ulong Device, ulong Inode)? Identify(string path) => Stat(path) is var (device, inode, _) ? (device, inode) : null;
+
+    private static unsafe (ulong Device, ulong Inode, long Allocated)? Stat(string path)
     {
         if (!OperatingSystem.IsLinux())
         {
             return null;
         }
 
-        // struct statx is 256 bytes on every architecture, with stx_ino at offset 32 and stx_blocks at offset 48.
+        // struct statx is 256 bytes on every architecture, with stx_ino at offset 32, stx_blocks at 48 and the device numbers at 136.
         var fields = stackalloc ulong[32];
         try
         {
-            return StatXCore(CurrentDirectory, path, DoNotFollowLinks, BasicFields, fields) == 0 ? (fields[4], (long)fields[6] * BlockSize) : null;
+            return StatXCore(CurrentDirectory, path, DoNotFollowLinks, BasicFields, fields) == 0 ? (fields[17], fields[4], (long)fields[6] * BlockSize) : null;
         }
         catch (EntryPointNotFoundException)
         {

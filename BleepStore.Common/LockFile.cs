@@ -15,7 +15,9 @@ internal sealed class LockFile : IDisposable
     /// <param name="holder">The ID of the process that already holds the lock, if known.</param>
     public static LockFile? TryAcquire(string path, out int? holder)
     {
-        var acquired = OperatingSystem.IsLinux() ? TryFlock(path, out holder) : TryOpenExclusively(path, out holder);
+        var acquired = OperatingSystem.IsLinux()
+            ? TryFlock(path, LinuxCalls.ReadWrite | LinuxCalls.Create, out holder)
+            : TryOpenExclusively(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, out holder);
         try
         {
             acquired?.WriteHolder();
@@ -28,6 +30,10 @@ internal sealed class LockFile : IDisposable
         }
     }
 
+    /// <summary>Takes the lock of an existing file without writing to it. Returns null if the lock is already held.</summary>
+    public static LockFile? TryAcquireReadOnly(string path, out int? holder)
+        => OperatingSystem.IsLinux() ? TryFlock(path, LinuxCalls.ReadOnly, out holder) : TryOpenExclusively(path, FileMode.Open, FileAccess.Read, out holder);
+
     public void Dispose()
     {
         // Unlock explicitly: a forked child shares the descriptor, and would hold the lock until it calls exec.
@@ -39,10 +45,10 @@ internal sealed class LockFile : IDisposable
         _handle.Dispose();
     }
 
-    private static LockFile? TryFlock(string path, out int? holder)
+    private static LockFile? TryFlock(string path, int flags, out int? holder)
     {
         holder = null;
-        var handle = LinuxCalls.Open(path, LinuxCalls.ReadWrite | LinuxCalls.Create | LinuxCalls.NoFollow, out var error);
+        var handle = LinuxCalls.Open(path, flags | LinuxCalls.NoFollow, out var error);
         error = error == 0 ? LinuxCalls.Lock(handle) : error;
         if (error == 0)
         {
@@ -56,14 +62,13 @@ internal sealed class LockFile : IDisposable
         }
     }
 
-    private static LockFile? TryOpenExclusively(string path, out int? holder)
+    private static LockFile? TryOpenExclusively(string path, FileMode mode, FileAccess access, out int? holder)
     {
         holder = null;
         try
         {
             // On Unix, only FileShare.None takes an exclusive lock. That lock also stops other .NET processes from reading the holder's ID from the file.
-            return new LockFile(
-                File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, OperatingSystem.IsWindows() ? FileShare.Read : FileShare.None));
+            return new LockFile(File.OpenHandle(path, mode, access, OperatingSystem.IsWindows() ? FileShare.Read : FileShare.None));
         }
         catch (IOException) when (File.Exists(path))
         {

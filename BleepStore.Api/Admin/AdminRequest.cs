@@ -28,6 +28,14 @@ internal sealed class AdminRequest(IncomingRequest incoming, PayloadMode payload
     /// <summary>A query parameter, null when absent.</summary>
     public string? Query(string name) => incoming.Query[name];
 
+    /// <summary>Returns the value of a Boolean query parameter, which is false if the parameter is absent.</summary>
+    public bool Flag(string name) => Query(name) switch
+    {
+        null or "false" => false,
+        "true" or "" => true,
+        _ => throw new AdminException(AdminResponse.BadRequest($"{name} must be true or false.")),
+    };
+
     /// <summary>Reads the body as one JSON object, rejecting unknown properties, duplicates and trailing data.</summary>
     /// <exception cref="AdminException">The body is invalid or too large.</exception>
     public async ValueTask<T> ReadJsonAsync<T>(CancellationToken cancellationToken)

@@ -22,7 +22,8 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
 
     public IEnumerable<AdminRoute> Routes =>
     [
-        new("GET", ListPath, async (_, token) => AdminResponse.Ok(await reporter.ReadAsync(token))),
+        new("GET", ListPath, async (request, token)
+            => AdminResponse.Ok(await (request.Flag("verify") ? reporter.VerifyAsync(token) : reporter.ReadAsync(token)))),
         Change("", AddAsync),
         Change("/replace", ReplaceAsync),
         Change("/drain", DrainAsync),
@@ -102,7 +103,7 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         var name = (await request.ReadJsonAsync<DiskRequest>(cancellationToken)).Disk;
 
         // Probe the disks now. If the drive was swapped within the last second, the old disk may still be reported as online.
-        await store.Disks!.RefreshAsync(cancellationToken);
+        await store.Disks!.RefreshAsync(testsWrites: false, cancellationToken);
         var disks = (await reporter.ReadAsync(cancellationToken)).Disks;
 
         // The name may be the ID of a disk that was already replaced. That ID disappears from the disk list once the shards have been
@@ -116,6 +117,12 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         if (old.Node != LocalNode)
         {
             return AdminResponse.Conflict($"{old.Location} is on another node. Send this request to the admin API of node {old.Node}.");
+        }
+
+        if (!old.Online && Array.Find(disks, disk => disk.Online && disk.Location == old.Location) is { } occupant)
+        {
+            return AdminResponse.Conflict($"{old.Path} now holds disk {occupant.Id}, so the paths of the disks have changed. "
+                + "Run 'bleepstore disk replace' with the path at which the new drive is mounted.");
         }
 
         if (FindReplacement(old.Path) is { } replacement)

@@ -27,7 +27,7 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
             return ValueTask.FromResult(AdminResponse.BadRequest("rate must be a number of bytes per second, such as 50MiB, or 0 for unlimited."));
         }
 
-        var started = checks.TryStartScrub(rate, Flag(request, "checksums"), Flag(request, "restart"));
+        var started = checks.TryStartScrub(rate, request.Flag("checksums"), request.Flag("restart"));
         return ValueTask.FromResult(started is null ? AdminResponse.Conflict("A scrub is already running.") : AdminResponse.Accepted(ViewScrub()));
     }
 
@@ -46,13 +46,6 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
         await checks.Fsck.StopAsync();
         return AdminResponse.Ok(View(checks.Fsck.Run));
     }
-
-    private static bool Flag(AdminRequest request, string name) => request.Query(name) switch
-    {
-        null or "false" => false,
-        "true" or "" => true,
-        _ => throw new AdminException(AdminResponse.BadRequest($"{name} must be true or false.")),
-    };
 
     private ScrubView ViewScrub() => new(View(checks.Scrub.Run), checks.ScrubbedUpTo?.ToString(), checks.LastScrubbed);
 

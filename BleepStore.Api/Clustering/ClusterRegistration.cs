@@ -19,7 +19,6 @@ internal static class ClusterRegistration
         if (node is { Pool: { } pool, Replicas: { } replicas })
         {
             services.AddSingleton(replicas);
-            services.AddHostedService<InventoryWorker>();
             services.AddSingleton<IHealthCondition, ReplicasCondition>();
             services.AddSingleton<IHealthCondition>(new LostBlobsCondition(pool));
         }

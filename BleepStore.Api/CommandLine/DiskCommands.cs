@@ -18,12 +18,15 @@ internal sealed class DiskCommands(CommandBuilder cli)
     // enough, because the server updates the disk states shortly after the queue. The next poll may show that the work is done.
     private const int MaxStuckPolls = 10;
 
+    // --check repeats its query this often while the only problem is that the server has not finished checking the objects.
+    private const int MaxUnconfirmedPolls = 20;
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     private readonly Argument<string> _disk = new("DISK") { Description = "Disk ID, path or node:path" };
     private readonly Argument<string> _path = new("PATH") { Description = "An empty directory on the server, usually a mount point" };
     private readonly Option<bool> _json = new("--json") { Description = "Print the result as JSON" };
-    private readonly Option<bool> _check = new("--check") { Description = "Exit with code 1 if there is a problem" };
+    private readonly Option<bool> _check = new("--check") { Description = "Verify the disks, and exit with code 1 if there is a problem" };
     private readonly Option<bool> _cancel = new("--cancel") { Description = "Stop the drain and use the disk again" };
     private readonly Option<bool> _wait = new("--wait") { Description = "Show progress until the data has been moved or rebuilt" };
     private readonly Option<string?> _timeout = new("--timeout")
@@ -56,9 +59,9 @@ internal sealed class DiskCommands(CommandBuilder cli)
     // Make a relative path absolute only if the server runs on this machine. A local directory means nothing to a remote server.
     private static string ToServerPath(AdminClient client, string name) => client.Server.IsLoopback && Directory.Exists(name) ? Path.GetFullPath(name) : name;
 
-    private static async Task<(DisksView View, string Json)> QueryAsync(AdminClient client, CancellationToken cancellationToken)
+    private static async Task<(DisksView View, string Json)> QueryAsync(AdminClient client, bool verifies, CancellationToken cancellationToken)
     {
-        var response = await client.SendAsync("GET", DiskRoutes.ListPath, body: null, cancellationToken);
+        var response = await client.SendAsync("GET", DiskRoutes.ListPath + (verifies ? "?verify=true" : ""), body: null, cancellationToken);
         return (JsonSerializer.Deserialize(response, DiskClientJson.Default.DisksView)!, response);
     }
 
@@ -73,9 +76,16 @@ internal sealed class DiskCommands(CommandBuilder cli)
 
     private async Task<int> ListAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
-        var (view, json) = await QueryAsync(client, cancellationToken);
+        var verifies = parsed.GetValue(_check);
+        var (view, json) = await QueryAsync(client, verifies, cancellationToken);
+        for (var poll = 0; verifies && view.Problems is [PoolStatus.Unconfirmed] && poll < MaxUnconfirmedPolls; poll++)
+        {
+            await Task.Delay(PollInterval, cancellationToken);
+            (view, json) = await QueryAsync(client, verifies, cancellationToken);
+        }
+
         await cli.PrintAsync(parsed.GetValue(_json) ? json : DiskTable.Format(view));
-        return parsed.GetValue(_check) && view.Problems.Length > 0 ? ExitCodes.Failure : ExitCodes.Success;
+        return verifies && view.Problems.Length > 0 ? ExitCodes.Failure : ExitCodes.Success;
     }
 
     private async Task<int> AddAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
@@ -96,7 +106,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
         var disk = await ChangeAsync(parsed.GetValue(_cancel) ? "activate" : "drain", parsed, client, cancellationToken);
         if (parsed.GetValue(_wait))
         {
-            await WaitAsync(client, timeout, IsDrained, cancellationToken);
+            await WaitAsync(client, timeout, needsRedundancy: false, IsDrained, cancellationToken);
         }
 
         return await PrintAsync(parsed, disk, $"Disk {disk.Id} ({disk.Location}) " + (
@@ -109,7 +119,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
             // An offline disk is no longer listed once it is drained.
             disk = Array.Find(view.Disks, other => other.Id == disk.Id) ?? disk with { State = DiskReporter.NameOf(DiskState.Drained), SafeToRemove = true };
             return disk.State is "draining" or "drained"
-                ? disk.SafeToRemove
+                ? disk.SafeToRemove && !view.Problems.Contains(PoolStatus.Unconfirmed, StringComparer.Ordinal)
                 : throw new StartException(ExitCodes.Failure, $"The drain of disk {disk.Id} was canceled.");
         }
     }
@@ -127,7 +137,8 @@ internal sealed class DiskCommands(CommandBuilder cli)
         await WaitAsync(
             client,
             timeout,
-            view => view.Repair is { IsCounting: false, Queued.Blobs: 0 }
+            needsRedundancy: true,
+            view => view.Repair is { IsCounting: false, Queued.Blobs: 0, UnderReplicated.Blobs: 0 }
                 && !Array.Exists(view.Disks, other => other is { State: "draining", Online: false }),
             cancellationToken);
         return await PrintAsync(parsed, disk, $"{describe(disk)} The repair is complete.");
@@ -151,12 +162,15 @@ internal sealed class DiskCommands(CommandBuilder cli)
 
     private TimeSpan ReadTimeout(ParseResult parsed) => ClusterStatusCommand.ParseTimeout(parsed.GetValue(_timeout), parsed.GetValue(_wait));
 
-    /// <summary>Polls the disk list until <paramref name="isDone"/> returns true. Polling continues if the server restarts.</summary>
-    private async Task WaitAsync(AdminClient client, TimeSpan timeout, Func<DisksView, bool> isDone, CancellationToken cancellationToken)
+    /// <summary>
+    /// Polls the disk list until <paramref name="isDone"/> returns true, and has the server verify the disks before it returns.
+    /// Polling continues if the server restarts.
+    /// </summary>
+    private async Task WaitAsync(AdminClient client, TimeSpan timeout, bool needsRedundancy, Func<DisksView, bool> isDone, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(timeout);
-        var (reported, stuckPolls) = (Array.Empty<string>(), 0);
+        var (reported, stuckPolls, isLost) = (Array.Empty<string>(), 0, false);
         try
         {
             for (; stuckPolls < MaxStuckPolls; await Task.Delay(PollInterval, limit.Token))
@@ -164,14 +178,18 @@ internal sealed class DiskCommands(CommandBuilder cli)
                 string[] lines;
                 try
                 {
-                    var (view, _) = await QueryAsync(client, limit.Token);
-                    if (isDone(view))
+                    var (view, _) = await QueryAsync(client, verifies: false, limit.Token);
+                    var repair = view.Repair ?? throw new StartException(ExitCodes.Failure, "The server no longer has a disk pool.");
+                    if (isDone(view) && isDone((await QueryAsync(client, verifies: true, limit.Token)).View))
                     {
                         return;
                     }
 
-                    stuckPolls = view.Repair is { IsCounting: false, Lost.Blobs: > 0 } repair && repair.Queued.Blobs <= repair.Lost.Blobs ? stuckPolls + 1 : 0;
-                    lines = [.. view.Problems, DiskTable.Describe(view.Repair!)];
+                    // Blobs that are under-replicated but not queued have a shard on another offline disk, which no repair changes.
+                    var isStuck = !repair.IsCounting && repair.Queued.Blobs <= repair.Lost.Blobs
+                        && (repair.Lost.Blobs > 0 || (needsRedundancy && repair.UnderReplicated.Blobs > 0));
+                    (stuckPolls, isLost) = (isStuck ? stuckPolls + 1 : 0, repair.Lost.Blobs > 0);
+                    lines = [.. view.Problems, DiskTable.Describe(repair)];
                 }
                 catch (Exception e) when (e is HttpRequestException
                     or StartException { InnerException: HttpRequestException { StatusCode: null or >= HttpStatusCode.InternalServerError } })
@@ -195,9 +213,11 @@ internal sealed class DiskCommands(CommandBuilder cli)
                     ExitCodes.Failure, $"The work did not finish within {Durations.Format(timeout)}. The server continues in the background.", e);
         }
 
-        throw new StartException(
-            ExitCodes.DamageFound,
-            "The remaining blobs have too few intact shards to be rebuilt. Delete the affected objects, or upload them again.");
+        throw isLost
+            ? new StartException(
+                ExitCodes.DamageFound, "The remaining blobs have too few intact shards to be rebuilt. Delete the affected objects, or upload them again.")
+            : new StartException(
+                ExitCodes.Failure, "The repair queue is empty, but objects still have shards on an offline disk. Mount or replace that disk.");
     }
 }
 

@@ -15,12 +15,17 @@ internal static class DiskTable
     public static string Format(DisksView view)
     {
         var hasZones = Array.Exists(view.Disks, disk => disk.Zone is not null);
+        var hasErrors = Array.Exists(view.Disks, disk => disk.ReadErrors is not null);
         string[][] rows =
         [
-            ["ID", "STATE", "SIZE", "AVAILABLE", .. hasZones ? ["ZONE"] : Array.Empty<string>(), "PATH"],
+            [
+                "ID", "STATE", "SIZE", "AVAILABLE", .. hasErrors ? ["READ", "WRITE", "CKSUM"] : Array.Empty<string>(),
+                .. hasZones ? ["ZONE"] : Array.Empty<string>(), "PATH",
+            ],
             .. view.Disks.Select(string[] (disk) =>
             [
                 disk.Id ?? "-", StateOf(disk), Size(disk.CapacityBytes), Size(disk.AvailableBytes),
+                .. hasErrors ? [Number(disk.ReadErrors), Number(disk.WriteErrors), Number(disk.ChecksumErrors)] : Array.Empty<string>(),
                 .. hasZones ? [disk.Zone ?? "-"] : Array.Empty<string>(), disk.Location,
             ]),
         ];
@@ -34,6 +39,11 @@ internal static class DiskTable
         if (view.MetadataSnapshot is { } snapshot)
         {
             lines.Add($"Snapshot:    {Time(snapshot.Time)}, {Size(snapshot.Bytes)}, on {string.Join(", ", snapshot.Disks)}");
+        }
+
+        if (view.ShardsCheckedAt is { } checkedAt)
+        {
+            lines.Add($"Checked:     {Time(checkedAt)}");
         }
 
         if (view.Repair is { } repair)
@@ -71,9 +81,12 @@ internal static class DiskTable
         { SafeToRemove: true } => "drained, safe to remove",
         { State: "active", Online: false } => "offline",
         { State: "draining", Online: false } => "draining, offline",
-        { State: "active", AvailableBytes: 0 } => "full",
+        { State: "active", ReadOnly: true } => "read-only",
+        { State: "active" } and ({ Full: true } or { AvailableBytes: 0 }) => "full",
         _ => disk.State,
     };
+
+    private static string Number(long? count) => count?.ToString(CultureInfo.InvariantCulture) ?? "-";
 
     private static string Size(long? bytes) => bytes is { } known ? ByteSizes.Describe(known) : "-";
 

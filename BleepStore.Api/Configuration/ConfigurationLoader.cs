@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Api.Configuration;
 
@@ -63,18 +64,19 @@ internal static class ConfigurationLoader
         var folder = new DataDirectory(settings, environment);
         var cluster = ClusterOptions.Read(settings, folder);
         StorageOptions storage;
+        MetadataOptions metadata;
         var options = new BleepStoreOptions
         {
             Server = ServerOptions.Read(settings),
             Auth = CredentialOptions.Read(settings),
             Cluster = cluster,
-            Metadata = MetadataOptions.Read(settings, folder, environment, cluster),
+            Metadata = metadata = MetadataOptions.Read(settings, folder, environment, cluster),
             Storage = storage = StorageOptions.Read(settings, folder),
             Encryption = EncryptionOptions.Read(settings),
             Limits = LimitsOptions.Read(settings),
             Lifecycle = LifecycleOptions.Read(settings),
             Queue = QueueOptions.Read(settings, environment),
-            Scrub = ScrubSection.Read(settings, hasReplicas: (cluster is not null && !storage.IsRemote) || storage.Disks.Length > 1),
+            Scrub = ScrubSection.Read(settings, hasPool: (cluster is not null && !storage.IsRemote) || HasPool(storage, metadata)),
             Backup = BackupSection.Read(settings),
             Observability = ObservabilityOptions.Read(settings),
             Logging = LoggingOptions.Read(settings),
@@ -92,4 +94,8 @@ internal static class ConfigurationLoader
             ? options with { Effective = settings.Effective, Warnings = warnings, KeyWarnings = settings.Warnings }
             : throw new ConfigurationException([.. settings.Errors, .. warnings]);
     }
+
+    // A server keeps using the disks that it has recorded, even if the configuration lists none.
+    private static bool HasPool(StorageOptions storage, MetadataOptions metadata) => storage.Backend == StorageBackend.Local
+        && (!storage.Disks.IsEmpty || File.Exists(Path.Join(Path.GetDirectoryName(metadata.SqlitePath), KnownDisks.FileName)));
 }

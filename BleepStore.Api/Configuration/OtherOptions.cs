@@ -74,15 +74,15 @@ internal static class ScrubSection
 {
     private const long DefaultRate = 20L << 20;
 
-    private static readonly TimeSpan ReplicaInterval = TimeSpan.FromDays(30);
+    private static readonly TimeSpan PoolInterval = TimeSpan.FromDays(30);
 
     /// <summary>
-    /// Reads the section. A scrub checks stored data for corruption. By default, scrubs are scheduled only if the store has redundant data,
-    /// which a scrub needs for repairs.
+    /// Reads the section. A scrub checks stored data for corruption. By default, scrubs are scheduled only if the store has a disk pool,
+    /// because other storage has no redundant data for repairs.
     /// </summary>
-    public static ScrubOptions Read(SettingReader settings, bool hasReplicas) => new()
+    public static ScrubOptions Read(SettingReader settings, bool hasPool) => new()
     {
-        Interval = settings.Read("scrub.interval", hasReplicas ? ReplicaInterval : TimeSpan.Zero, SettingTypes.Duration),
+        Interval = settings.Read("scrub.interval", hasPool ? PoolInterval : TimeSpan.Zero, SettingTypes.Duration),
         Rate = settings.Read("scrub.rate", DefaultRate, SettingTypes.Size(0, long.MaxValue)),
     };
 }

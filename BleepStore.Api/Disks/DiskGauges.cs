@@ -21,6 +21,11 @@ internal sealed class DiskGauges : IGaugeSet
     {
         (_meter, _pool) = (instruments.Meter, store.Pool!);
         AddPerDisk("bleepstore_disk_online", "1 if the disk is online.", status => status.IsOnline ? 1 : 0);
+        AddPerDisk("bleepstore_disk_read_only", "1 if the disk serves reads but rejects writes.", status => status.IsOnline && !status.IsWritable ? 1 : 0);
+        _meter.CreateObservableCounter(
+            "bleepstore_disk_errors_total",
+            () => _pool.Status.Disks.SelectMany(MeasureErrors),
+            description: "Read, write and checksum errors of the disk since its node started.");
         AddPerDisk("bleepstore_disk_capacity_bytes", "Size of the disk's file system.", status => status.IsOnline ? status.TotalBytes : null);
         AddPerDisk(
             "bleepstore_disk_available_bytes",
@@ -50,6 +55,13 @@ internal sealed class DiskGauges : IGaugeSet
 
     private static KeyValuePair<string, object?>[] LabelsOf(DiskReport disk)
         => [new("disk", disk.Id.ToString()), new("location", disk.Status.Node.Length == 0 ? disk.Status.Path : $"{disk.Status.Node}:{disk.Status.Path}")];
+
+    private static Measurement<long>[] MeasureErrors(DiskReport disk) =>
+    [
+        new(disk.Status.Errors.Read, [.. LabelsOf(disk), new("type", "read")]),
+        new(disk.Status.Errors.Write, [.. LabelsOf(disk), new("type", "write")]),
+        new(disk.Status.Errors.Checksum, [.. LabelsOf(disk), new("type", "checksum")]),
+    ];
 
     private void AddPerDisk(string name, string description, Func<DiskStatus, long?> read) => _meter.CreateObservableGauge(
         name,

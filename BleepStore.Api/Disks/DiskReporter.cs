@@ -15,6 +15,27 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
 {
     public static string NameOf(DiskState state) => state.ToString().ToLowerInvariant();
 
+    /// <summary>Tests the disks and compares their shards with the metadata, and then describes them.</summary>
+    public async ValueTask<DisksView> VerifyAsync(CancellationToken cancellationToken)
+    {
+        var problems = new List<string>();
+        if (store is { Pool: { } pool, Disks: { } disks })
+        {
+            try
+            {
+                problems.AddRange((await disks.RefreshAsync(testsWrites: true, cancellationToken)).Select(path => $"{path} does not respond."));
+                await (problems.Count == 0 ? pool.Inventory.RecheckAsync(cancellationToken) : Task.CompletedTask);
+            }
+            catch (IOException e)
+            {
+                problems.Add($"The shards could not be checked: {e.Message}");
+            }
+        }
+
+        var view = await ReadAsync(cancellationToken);
+        return problems.Count == 0 ? view : view with { Problems = [.. problems, .. view.Problems], Repair = view.Repair! with { IsCounting = true } };
+    }
+
     public async ValueTask<DisksView> ReadAsync(CancellationToken cancellationToken)
     {
         var problems = await FindMetadataProblemAsync(cancellationToken) is { } unhealthy ? new List<string> { unhealthy } : [];
@@ -30,15 +51,16 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
                 [.. problems.Append(only.Problem).OfType<string>()]);
         }
 
-        PoolStatus status;
+        // If another node finishes its check during the recount, the recount may have missed what that node found.
+        var status = pool.Status;
         try
         {
-            status = await pool.RefreshStatusAsync(cancellationToken);
+            status = await pool.RefreshStatusAsync(cancellationToken) is var current && status.IsChecking ? current with { IsChecking = true } : current;
         }
         catch (IOException e)
         {
             // Report the last known state of the disks. Operators need it most when the metadata is failing too.
-            status = pool.Status;
+            status = pool.Status with { IsChecking = true };
             problems.Add($"The counts may be outdated, because the metadata is unavailable: {e.Message}");
         }
 
@@ -48,11 +70,12 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
             .ToList();
         DiskView[] disks =
             [.. status.Disks.Select(Describe), .. unusable.Select(directory => Describe(id: null, "unusable", directory, isSafeToRemove: false))];
+        var isCounting = status.IsSurveying || status.IsChecking;
         return new DisksView(
             status.Code.ToString(),
             [.. disks.OrderBy(disk => disk.Node, StringComparer.Ordinal).ThenBy(disk => disk.Path, StringComparer.Ordinal)],
             DescribeRedundancy(status),
-            new RepairView(status.UnderReplicated, status.Unreadable, status.Lost, status.Queued, status.IsSurveying, status.RepairedShards)
+            new RepairView(status.UnderReplicated, status.Unreadable, status.Lost, status.Queued, isCounting, status.RepairedShards)
             {
                 Progress = status.Progress,
             },
@@ -61,10 +84,13 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
                 : null,
             [
                 .. problems,
-                .. status.Problems,
+                .. isCounting && status.Problems.IsEmpty ? [PoolStatus.Unconfirmed] : status.Problems,
                 .. unusable.Select(directory => $"{directory.Path} is not used: {directory.Problem}"),
                 .. FindSnapshotProblems(status),
-            ]);
+            ])
+        {
+            ShardsCheckedAt = pool.Inventory.SearchedAt,
+        };
     }
 
     public RedundancyView DescribeRedundancy(PoolStatus? status)
@@ -89,7 +115,7 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
                 : options.Storage.Backend == StorageBackend.Memory ? "It is kept in memory and is lost when the server stops."
                 : $"It has one copy, in {options.Storage.Location}, and does not survive the loss of that disk without a backup.",
             inline > 0 ? $"{metadata} Objects of up to {ByteSizes.Describe(inline)} are stored in the metadata." : metadata,
-            status?.Tolerance);
+            status?.CurrentTolerance);
     }
 
     private static DiskView Describe(string? id, string state, DiskStatus status, bool isSafeToRemove) => new(
@@ -100,10 +126,17 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
         status.Device.Length == 0 ? null : status.Device,
         state,
         status.IsOnline,
-        status.Problem,
+        status.Problem ?? status.WriteProblem,
         status.IsOnline ? status.TotalBytes : null,
         status.IsOnline ? Math.Max(0, status.AvailableBytes) : null,
-        isSafeToRemove);
+        isSafeToRemove)
+    {
+        ReadOnly = status is { IsOnline: true, IsWritable: false },
+        Full = status.IsFull,
+        ReadErrors = id is null ? null : status.Errors.Read,
+        WriteErrors = id is null ? null : status.Errors.Write,
+        ChecksumErrors = id is null ? null : status.Errors.Checksum,
+    };
 
     private DiskView Describe(DiskReport disk) => Describe(
         disk.Id.ToString(),

@@ -22,7 +22,9 @@ internal sealed class DisksCondition(PoolObjectStorage pool, LocalDiskSet? local
         (long Count, string Noun)[] counts =
         [
             (members.Count(disk => !disk.Status.IsOnline), "offline disk"),
-            (members.Count(disk => disk.Status is { IsOnline: true, AvailableBytes: <= 0 }), "full disk"),
+            (members.Count(disk => disk.Status.IsFull), "full disk"),
+            (members.Count(disk => disk.Status is { IsOnline: true, IsWritable: false }), "read-only disk"),
+            (members.Count(disk => disk.Status is { IsOnline: true, IsUnchecked: true }), "unchecked disk"),
             (unusable, "unusable disk"),
             (status.UnderReplicated.Blobs, "under-replicated blob"),
             (status.Unreadable.Blobs, "unreadable blob"),

@@ -9,7 +9,11 @@ namespace BleepStore.Api.Disks;
 /// <param name="Repair">Null if the store has no pool.</param>
 /// <param name="MetadataSnapshot">Null if this server takes no snapshots or has not finished one yet.</param>
 internal sealed record DisksView(
-    string? Code, DiskView[] Disks, RedundancyView Redundancy, RepairView? Repair, MetadataSnapshotView? MetadataSnapshot, string[] Problems);
+    string? Code, DiskView[] Disks, RedundancyView Redundancy, RepairView? Repair, MetadataSnapshotView? MetadataSnapshot, string[] Problems)
+{
+    /// <summary>When this node last began a complete comparison of its disks with the metadata. Null if it has no pool or has not finished one.</summary>
+    public DateTimeOffset? ShardsCheckedAt { get; init; }
+}
 
 /// <summary>
 /// One entry in the disk list. It describes a disk of the pool or a configured directory that is not usable. If the store has no pool, a
@@ -18,7 +22,7 @@ internal sealed record DisksView(
 /// <param name="Id">Null if the directory is not a disk of a pool.</param>
 /// <param name="Node">Null outside a cluster.</param>
 /// <param name="State"><c>active</c>, <c>draining</c>, <c>drained</c>, <c>failed</c> or <c>unusable</c>.</param>
-/// <param name="Problem">The reason why the disk is offline, or null.</param>
+/// <param name="Problem">The reason why the disk is offline or read-only, or null.</param>
 /// <param name="AvailableBytes">The free space. In a pool, it excludes <c>storage.min_free</c>.</param>
 /// <param name="SafeToRemove">True if the disk is drained and the latest metadata snapshot, if any, refers to no data on it.</param>
 internal sealed record DiskView(
@@ -34,6 +38,19 @@ internal sealed record DiskView(
     long? AvailableBytes,
     bool SafeToRemove)
 {
+    /// <summary>True if the disk serves reads but rejects writes. <see cref="Problem"/> gives the reason.</summary>
+    public bool ReadOnly { get; init; }
+
+    /// <summary>True if the disk has too little space for ordinary uploads.</summary>
+    public bool Full { get; init; }
+
+    /// <summary>Failed reads since the disk's node started. The three error counts are null if the entry is not a disk of a pool.</summary>
+    public long? ReadErrors { get; init; }
+
+    public long? WriteErrors { get; init; }
+
+    public long? ChecksumErrors { get; init; }
+
     /// <summary>A warning for the operator, or null. It is set only in the response to a request that changes the disk.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Warning { get; init; }
@@ -44,7 +61,7 @@ internal sealed record DiskView(
 
 /// <summary>The failures that the store survives.</summary>
 /// <param name="Survives">
-/// How many disks, devices, nodes or zones can fail without loss of object data. Null if the store has no pool.
+/// How many disks, devices, nodes or zones can fail now without loss of object data. Null if the store has no pool.
 /// </param>
 internal sealed record RedundancyView(string ObjectData, string Metadata, FailureTolerance? Survives);
 

@@ -10,10 +10,11 @@ internal static class RedundancyText
 
     public static string OfPool(PoolStatus status, bool isCluster)
     {
-        var (code, survives) = (status.Code, status.Tolerance);
+        var (code, survives) = (status.Code, status.CurrentTolerance);
         var members = status.Disks.Where(disk => disk.State is DiskState.Active or DiskState.Failed).ToList();
         var name = code.Data > 1 ? $"Erasure code {code}" : $"Code {code} ({Count(code.Width, "replica")})";
-        List<string> sentences = [$"{name} on {Count(members.Count, "disk")} {Survives(survives.Disks, "disk")}."];
+        List<string> sentences =
+            [$"{name} on {Count(members.Count, "disk")} {Survives(survives.Disks, "disk")}{(survives == status.Tolerance ? "" : " at the moment")}."];
         if (survives.Devices < survives.Disks)
         {
             sentences.Add($"Some disks share a device, so the data {Survives(survives.Devices, "device")}.");
@@ -39,6 +40,10 @@ internal static class RedundancyText
         if (status.UnderReplicated.Blobs > 0)
         {
             sentences.Add("Under-replicated objects survive fewer failures until they are repaired.");
+        }
+        else if (status.IsChecking || status.IsSurveying)
+        {
+            sentences.Add("This is not yet confirmed for the existing objects.");
         }
 
         return string.Join(' ', sentences);

@@ -65,7 +65,8 @@ internal sealed class DiskLocations(BleepStoreOptions options)
 
     /// <summary>
     /// Returns the directories in <c>storage.disks</c>, or <see cref="SingleDirectory"/> if that setting is empty. The single directory is
-    /// omitted if it has been drained (emptied for removal), or if the node has recorded its disks and that directory is not among them.
+    /// omitted if it has been drained (emptied for removal), or if the node has recorded its disks and that directory is not among them and
+    /// holds none of them.
     /// </summary>
     public ImmutableArray<string> FindConfigured(ImmutableArray<KnownDisk> remembered, ImmutableHashSet<DiskId> drained)
     {
@@ -74,7 +75,20 @@ internal sealed class DiskLocations(BleepStoreOptions options)
             return options.Storage.Disks;
         }
 
-        var isUsed = remembered.IsEmpty || (remembered.FirstOrDefault(disk => disk.Path == SingleDirectory) is { } known && !drained.Contains(known.Id));
-        return isUsed ? [SingleDirectory] : [];
+        var known = remembered.FirstOrDefault(disk => disk.Path == SingleDirectory) ?? FindMovedDisk(remembered);
+        return remembered.IsEmpty || (known is not null && !drained.Contains(known.Id)) ? [SingleDirectory] : [];
+    }
+
+    private KnownDisk? FindMovedDisk(ImmutableArray<KnownDisk> remembered)
+    {
+        try
+        {
+            var id = DiskIdentity.Read(new PhysicalFileSystem(), SingleDirectory)?.Id;
+            return remembered.FirstOrDefault(disk => disk.Id == id);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
+        {
+            return null;
+        }
     }
 }

@@ -51,7 +51,11 @@ internal sealed partial class StoreStartup
             var store = await startup.BootAsync(metadata, storage, rootKey, cancellationToken);
             await startup.FinishPendingChangesAsync(store, cancellationToken);
             await new StoreSeeding(metadata, rootKey, options, environment).SeedAsync(cancellationToken);
-            await RenewOwnershipAsync(ownership, cancellationToken);
+            if (store.Disks?.Disks.Any(disk => disk.Status.IsWritable) != false)
+            {
+                await RenewOwnershipAsync(ownership, cancellationToken);
+            }
+
             var ignoresPublicAcls = await PublicAclDefault.IsIgnoreAsync(metadata, options, cancellationToken);
             return store with { Ownership = ownership, IgnoresPublicAclsByDefault = ignoresPublicAcls };
         }

@@ -10,8 +10,6 @@ internal sealed class NodeReplicas(ClusterDisks disks, PoolObjectStorage pool)
 
     public PoolObjectStorage Pool { get; } = pool;
 
-    public ShardInventory Inventory { get; } = new(disks.Self.Id, pool);
-
     public RepairCounter Repairs => _disks.Repairs;
 
     /// <summary>
@@ -27,7 +25,7 @@ internal sealed class NodeReplicas(ClusterDisks disks, PoolObjectStorage pool)
     {
         // The inventory updates the counts in Pool.Status first and clears IsPending afterward. Read them in the opposite order, so that
         // the counts are complete whenever IsPending was false.
-        var isSearching = Inventory.IsPending;
+        var isSearching = Pool.Inventory.IsPending;
         var status = Pool.Status;
         var own = status.Nodes.GetValueOrDefault(_disks.Self.Id);
         return new ClusterReplicaHealth

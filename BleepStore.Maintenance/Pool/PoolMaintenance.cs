@@ -13,7 +13,9 @@ internal sealed partial class PoolMaintenance(
     PoolObjectStorage pool, LocalDiskSet disks, Heartbeat heartbeat, StorageOwnership ownership, ILogger<PoolMaintenance> logger)
     : BackgroundService
 {
-    public override Task StartAsync(CancellationToken cancellationToken)
+    private static readonly TimeSpan StartupCheckLimit = TimeSpan.FromSeconds(2);
+
+    public override async Task StartAsync(CancellationToken cancellationToken)
     {
         // Skip the directories of offline disks, because the pool logs those disks itself.
         foreach (var directory in disks.Unusable.Where(directory => !disks.Disks.Any(disk => !disk.Status.IsOnline && disk.Status.Path == directory.Path)))
@@ -26,11 +28,24 @@ internal sealed partial class PoolMaintenance(
             Log.Unconfigured(logger, path);
         }
 
-        return base.StartAsync(cancellationToken);
+        await TryCheckDisksAsync(cancellationToken);
+        await base.StartAsync(cancellationToken);
     }
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken)
         => new PoolWorker(pool, () => heartbeat.IsLeader, ownership.VerifyAsync).RunAsync(stoppingToken);
+
+    // A small pool is checked before the server accepts requests, so that a restart does not make it degraded for a moment. The worker
+    // repeats a check that fails or takes too long.
+    private async Task TryCheckDisksAsync(CancellationToken cancellationToken)
+    {
+        if (pool.Context.DiskSet.Nodes.Length == 1)
+        {
+            using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            limit.CancelAfter(StartupCheckLimit);
+            await pool.Inventory.CheckAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
 
     private static partial class Log
     {

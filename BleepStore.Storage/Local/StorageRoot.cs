@@ -97,13 +97,13 @@ public sealed class StorageRoot : IDisposable
         }
     }
 
-    /// <summary>Opens and locks an existing directory in read-only mode. Only the lock file is written, and the root cannot be claimed.</summary>
+    /// <summary>Opens and locks an existing directory in read-only mode. At most the lock file is written, and the root cannot be claimed.</summary>
     /// <exception cref="StoreLockedException">Another process has locked the directory.</exception>
     /// <exception cref="InvalidDataException"><c>store.json</c> is corrupt, or a subdirectory is a symbolic link.</exception>
     public static StorageRoot Inspect(IFileSystem fileSystem, string path)
     {
         string absolute = System.IO.Path.TrimEndingDirectorySeparator(System.IO.Path.GetFullPath(path));
-        var root = new StorageRoot(fileSystem, absolute, fileSystem.Lock(System.IO.Path.Join(absolute, LockFileName))) { IsReadOnly = true };
+        var root = new StorageRoot(fileSystem, absolute, LockForReading(fileSystem, System.IO.Path.Join(absolute, LockFileName))) { IsReadOnly = true };
         try
         {
             root._identity = root.ReadIdentity();
@@ -201,6 +201,19 @@ public sealed class StorageRoot : IDisposable
         }
 
         return names;
+    }
+
+    // A read-only or failing file system cannot record the lock's holder, but can still lock the file.
+    private static IDisposable LockForReading(IFileSystem fileSystem, string path)
+    {
+        try
+        {
+            return fileSystem.Lock(path);
+        }
+        catch (Exception e) when (e is UnauthorizedAccessException or (IOException and not StoreLockedException) && File.Exists(path))
+        {
+            return LockFile.TryAcquireReadOnly(path, out var holder) ?? throw new StoreLockedException(path, holder);
+        }
     }
 
     private void Recover()

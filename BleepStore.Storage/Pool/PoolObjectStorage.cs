@@ -28,7 +28,8 @@ internal sealed class PoolObjectStorage : IObjectStorage
         Damage = new DamageReports(context);
         Repairer = new BlobRepairer(context);
         Supervisor = new DiskSupervisor(context);
-        Census = new PoolCensus(context, Supervisor, Repairer);
+        Inventory = new ShardInventory(this);
+        Census = new PoolCensus(context, Supervisor, Repairer, Inventory);
         Admin = new PoolAdministration(context);
         (_writer, _reader) = (new PoolWriter(context), new PoolReader(context, Damage));
     }
@@ -63,6 +64,8 @@ internal sealed class PoolObjectStorage : IObjectStorage
     public BlobRepairer Repairer { get; }
 
     public DiskSupervisor Supervisor { get; }
+
+    public ShardInventory Inventory { get; }
 
     public PoolCensus Census { get; }
 

@@ -105,8 +105,9 @@ public sealed class ReplicaRepairTests : IAsyncDisposable
         var replicas = new NodeReplicas(restarted.Disks, restarted.Pool);
         replicas.Describe().IsRepairing.ShouldBeTrue();
 
-        await replicas.Inventory.CheckAsync(Token);
-        (replicas.Inventory.IsPending, replicas.Describe().IsRepairing, restarted.Pool.Status.UnderReplicated).ShouldBe((false, true, new BlobTally(1, Length)));
+        await restarted.Pool.Inventory.CheckAsync(Token);
+        (restarted.Pool.Inventory.IsPending, replicas.Describe().IsRepairing, restarted.Pool.Status.UnderReplicated)
+            .ShouldBe((false, true, new BlobTally(1, Length)));
 
         await RepairAsync(async () => (await restarted.Pool.RefreshStatusAsync(Token)).Queued.Blobs == 0);
         (await CountIntactAsync(), replicas.Describe().IsRepairing, replicas.Repairs.Added).ShouldBe((3, false, 1));
@@ -115,10 +116,10 @@ public sealed class ReplicaRepairTests : IAsyncDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task All_blobs_are_searched_after_a_restart_only_if_the_disk_was_rolled_back(bool isRolledBack)
+    public async Task A_restarted_node_waits_for_a_slow_search_only_if_the_disk_was_rolled_back(bool isRolledBack)
     {
         await StartAsync();
-        await new ShardInventory("n2", _nodes[2].Pool).CheckAsync(Token);
+        await _nodes[2].Pool.Inventory.CheckAsync(Token);
         await RecordOnPeerAsync(above: 0);
         var (path, later) = (Path.Join(_nodes.DirectoryOf(2), DiskGeneration.FileName), new BlobId(0, 1, 2));
         var snapshot = await File.ReadAllTextAsync(path, Token);
@@ -134,17 +135,19 @@ public sealed class ReplicaRepairTests : IAsyncDisposable
         await (await _nodes.StartAsync(2)).Local.ProbeAsync();
         await _nodes.StopAsync(2);
         var pool = (await _nodes.StartAsync(2)).Pool;
-        var inventory = new ShardInventory("n2", pool) { SampleSize = 1 };
+        var inventory = new ShardInventory(pool) { SampleSize = 1, WaitLimit = TimeSpan.Zero };
         await inventory.CheckAsync(Token);
 
         (inventory.IsPending, pool.Status.Queued.Blobs).ShouldBe((false, isRolledBack ? 1 : 0));
+        await inventory.RunPassAsync(Token);
+        (await pool.RefreshStatusAsync(Token)).Queued.Blobs.ShouldBe(1);
         await RecordOnPeerAsync(above: (await pool.Context.Catalog.ReadGenerationsAsync(Token))[_nodes[2].Local.Disks[0].Id]);
 
         Task RecordOnPeerAsync(long above) => TestTimeout.UntilAsync(async () =>
         {
             await _nodes[2].Local.ProbeAsync();
             await _nodes[0].Disks.OnAnnouncementAsync("n2");
-            await new ShardInventory("n0", _nodes[0].Pool).RecordGenerationsAsync(Token);
+            await _nodes[0].Pool.Inventory.RecordGenerationsAsync(Token);
             return (await _nodes[0].Pool.Context.Catalog.ReadGenerationsAsync(Token)).GetValueOrDefault(_nodes[2].Local.Disks[0].Id) > above;
         });
     }

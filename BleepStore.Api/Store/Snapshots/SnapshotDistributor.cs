@@ -19,7 +19,8 @@ internal sealed partial class SnapshotDistributor(string metadataDevice, TimePro
     private readonly ConcurrentDictionary<string, Task> _calls = new(StringComparer.Ordinal);
 
     /// <summary>Returns the disks that can receive a snapshot.</summary>
-    public static List<DiskReport> FindUsable(PoolStatus status) => [.. status.Disks.Where(disk => disk is { State: DiskState.Active, Status.IsOnline: true })];
+    public static List<DiskReport> FindUsable(PoolStatus status)
+        => [.. status.Disks.Where(disk => disk is { State: DiskState.Active, Status.IsWritable: true })];
 
     /// <summary>
     /// Returns the number of snapshot copies to write. The target is one more than the number of parity shards, so that the snapshot

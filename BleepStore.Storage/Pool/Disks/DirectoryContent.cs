@@ -14,6 +14,9 @@ internal sealed record DirectoryContent(string RealPath)
 
     public StoreIdentity? Store { get; init; }
 
+    /// <summary>See <see cref="DiskGeneration"/>.</summary>
+    public long Generation { get; init; }
+
     public bool IsMissing { get; init; }
 
     /// <summary>The reason why the directory is unusable. Null if the directory is a disk or can become one.</summary>
@@ -31,7 +34,7 @@ internal sealed record DirectoryContent(string RealPath)
                 return content with { Problem = $"The directory belongs to another store ({store.StoreId})." };
             }
 
-            content = content with { Identity = DiskIdentity.Read(fileSystem, path) };
+            content = content with { Identity = DiskIdentity.Read(fileSystem, path), Generation = DiskGeneration.Read(fileSystem, path) };
             return content is { Identity: null, Store: null } ? content with { Problem = FindForeignFiles(fileSystem, path) } : content;
         }
         catch (DirectoryNotFoundException)

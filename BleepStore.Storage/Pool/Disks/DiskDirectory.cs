@@ -32,6 +32,9 @@ internal sealed class DiskDirectory(string path, bool isConfigured, LocalDiskSet
     /// <summary>If the directory holds a copy of another disk, the ID of that disk. The copy stays unused even if the original goes offline.</summary>
     public DiskId CopyOf { get; set; }
 
+    /// <summary>The error that ended the last writable session. The disk serves reads until <see cref="Backoff"/> allows another attempt.</summary>
+    public string? WriteError { get; set; }
+
     /// <summary>The latest probe (periodic health check), which may still be running.</summary>
     public Task Probe { get; set; } = Task.CompletedTask;
 
@@ -80,7 +83,7 @@ internal sealed class DiskDirectory(string path, bool isConfigured, LocalDiskSet
 
         public void CountFailure() => (_remaining, _nextWait, _healthyProbes) = (_nextWait, Math.Min(MaxWait, 4 * _nextWait), 0);
 
-        /// <summary>Counts a probe of the offline disk. Returns true if the disk may be reopened.</summary>
+        /// <summary>Counts a probe of the offline or read-only disk. Returns true if the disk may be reopened.</summary>
         public bool CountOfflineProbe() => (_remaining = Math.Max(0, _remaining - 1)) == 0;
     }
 }

@@ -12,6 +12,8 @@ namespace BleepStore.Storage.Pool.Disks;
 /// </summary>
 internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<KnownDisk> remembered, DiskMounts mounts)
 {
+    private readonly DiskCopies _copies = new();
+
     /// <summary>Returns the disks that the node has used for this store.</summary>
     /// <exception cref="ForeignStoreException">
     /// The saved disk list belongs to another store, and at least one of its disks still exists. The likely cause is that the original
@@ -50,6 +52,7 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
         }
 
         await Task.WhenAll(mounts.Directories.Select(directory => directory.TryRunAsync(static directory => directory.Examine(), cancellationToken)));
+        await _copies.MeasureTiesAsync(mounts.Directories, cancellationToken);
         DropMovedDirectories(known);
         RejectOverlaps();
         RejectForeignStore();
@@ -79,15 +82,16 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
         => new(summary + string.Concat(directories.Select(directory => $"{Environment.NewLine}  {directory.Path}: {problemOf(directory)}")));
 
     // Checks the directories that are in the saved disk list but not in the configuration. Drops each one that is an alias of a configured
-    // directory, or whose disk has moved to a configured directory.
+    // directory, or whose disk has moved to a configured directory. A disk has not moved if the configured directory holds an older copy.
     private void DropMovedDirectories(ImmutableArray<KnownDisk> known)
     {
-        var configured = mounts.Directories.Where(directory => directory.IsConfigured).Select(directory => directory.Content).ToList();
+        var configured = mounts.Directories.Where(directory => directory.IsConfigured).ToList();
         foreach (var directory in mounts.Directories.Where(directory => !directory.IsConfigured))
         {
-            var hasMoved = known.Where(disk => disk.Path == directory.Path).All(disk => configured.Exists(content => content.Identity?.Id == disk.Id));
-            var holdsAnother = directory.Content.Identity is { } identity && !configured.Exists(content => content.Identity?.Id == identity.Id);
-            if (configured.Exists(content => content.RealPath == directory.Content.RealPath) || (hasMoved && !holdsAnother))
+            var hasMoved = known.Where(disk => disk.Path == directory.Path).All(disk => configured.Exists(other => other.Content.Identity?.Id == disk.Id));
+            var holdsAnother = directory.Content.Identity is { } identity
+                && !configured.Exists(other => other.Content.Identity?.Id == identity.Id && _copies.Compare(other, directory) >= 0);
+            if (configured.Exists(other => other.Content.RealPath == directory.Content.RealPath) || (hasMoved && !holdsAnother))
             {
                 mounts.Remove(directory);
             }
@@ -117,11 +121,21 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
         // those disks instead of creating new ones.
         var isEmpty = mounts.Directories.All(directory => directory.Content.Identity is null);
         var mayBeUnmounted = settings.Node.Length > 0 && known.Length > 1;
-        return settings.Access == DiskAccess.Serve && (settings.IsFirstStart || (settings.MayStartEmpty && isEmpty && !mayBeUnmounted));
+        var hasMoved = settings.Node.Length > 0
+            && mounts.Directories.All(directory => directory is { IsConfigured: false, Content.IsMissing: true })
+            && !known.All(disk => settings.Drained.Contains(disk.Id));
+        return settings.Access == DiskAccess.Serve && (settings.IsFirstStart || (settings.MayStartEmpty && isEmpty && !mayBeUnmounted && !hasMoved));
     }
 
     private async Task InitializeAsync(ImmutableArray<KnownDisk> known, CancellationToken cancellationToken)
     {
+        // A directory that is only remembered and no longer exists was moved or unmounted. A new disk at its path would be in the wrong place.
+        var vanished = mounts.Directories.Where(directory => directory is { IsConfigured: false, Content.IsMissing: true }).ToList();
+        if (vanished.Count < mounts.Directories.Length)
+        {
+            vanished.ForEach(mounts.Remove);
+        }
+
         // A missing disk directory is created. If the node has several disk directories, their parents must already exist, because a
         // missing parent suggests a mistyped path. If the node has only one, such as the default directory of a cluster node, missing
         // parents are created too. A server without a pool does the same for its storage directory.
@@ -136,7 +150,7 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
 
         foreach (var directory in mounts.Directories.Where(directory => directory.Content.Identity is null))
         {
-            var replaces = known.FirstOrDefault(disk => disk.Path == directory.Path)?.Id ?? default;
+            var replaces = (known.FirstOrDefault(disk => disk.Path == directory.Path) ?? (known is [var only] ? only : null))?.Id ?? default;
             await LocalDiskSet.ChangeAsync(directory, _ => Initialize(directory, replaces), cancellationToken);
         }
     }
@@ -162,7 +176,7 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
     {
         // If several directories have the same disk ID, the most recently used one counts as the original and the others as copies.
         var groups = mounts.Directories
-            .OrderByDescending(directory => directory.Content.Store?.HighestBoot)
+            .OrderDescending(_copies)
             .ThenByDescending(directory => known.Any(disk => disk.Path == directory.Path && disk.Id == directory.Content.Identity?.Id))
             .GroupBy(directory => directory.Content.Identity?.Id ?? (object)directory);
         StoreLockedException? locked = null;

@@ -7,7 +7,8 @@ namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
 /// A counter on a disk that increases while the disk receives shards. Cluster nodes record it in the metadata. A disk whose counter is
-/// lower than the recorded value has been restored from a snapshot, and lacks shards whose writes it had acknowledged.
+/// lower than the recorded value has been restored from a snapshot, and lacks shards whose writes it had acknowledged. The counter also
+/// shows which of two copies of a disk is newer.
 /// </summary>
 internal sealed class DiskGeneration
 {
@@ -26,15 +27,11 @@ internal sealed class DiskGeneration
     private long _floor = -1;
     private int _dueProbes;
 
-    /// <summary>Reads the counter. A missing or corrupt file counts as 0. Blocks the calling thread.</summary>
+    /// <summary>Reads the counter. Blocks the calling thread.</summary>
     public DiskGeneration(StorageRoot root)
     {
         (_root, _path) = (root, Path.Join(root.Path, FileName));
-        using var file = root.FileSystem.OpenFile(_path, writable: false);
-        Span<byte> text = stackalloc byte[FileLength - 1];
-        _value = file?.Read(text, 0) == text.Length && long.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value)
-            ? Math.Max(0, value)
-            : 0;
+        _value = Read(root.FileSystem, root.Path);
     }
 
     /// <summary>The counter value that was last synced to the disk.</summary>
@@ -42,6 +39,16 @@ internal sealed class DiskGeneration
 
     /// <inheritdoc cref="ILocalDisk.IsChecked"/>
     public bool IsChecked => Volatile.Read(ref _floor) >= 0;
+
+    /// <summary>Reads the counter of a directory. A missing or corrupt file counts as 0. Blocks the calling thread.</summary>
+    public static long Read(IFileSystem fileSystem, string directory)
+    {
+        using var file = fileSystem.OpenFile(Path.Join(directory, FileName), writable: false);
+        Span<byte> text = stackalloc byte[FileLength - 1];
+        return file?.Read(text, 0) == text.Length && long.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value)
+            ? Math.Max(0, value)
+            : 0;
+    }
 
     /// <summary>
     /// Lets the counter increase, starting above <paramref name="recorded"/>. Call this after the disk has been checked for lost shards.

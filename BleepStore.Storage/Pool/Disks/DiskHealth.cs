@@ -8,9 +8,10 @@ namespace BleepStore.Storage.Pool.Disks;
 /// a new instance of this class. Thread-safe.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The token source has no timer or wait handle.")]
-internal sealed class DiskHealth
+internal sealed class DiskHealth(DiskErrorCounter errors)
 {
     private const int MaxConsecutiveWriteErrors = 3;
+    private const int NotFound = 2;
     private const int OutOfMemory = 12;
     private const int AlreadyExists = 17;
     private const int TooManyFilesInSystem = 23;
@@ -25,16 +26,23 @@ internal sealed class DiskHealth
     private readonly LinkedList<long> _calls = new();
     private long _probes;
     private int _writeErrors;
+    private volatile bool _isWriteDenied;
     private volatile string? _problem;
+    private volatile string? _writeProblem;
+
+    public DiskErrorCounter Errors => errors;
 
     /// <summary>The reason for the failure, or null while the disk works.</summary>
     public string? Problem => _problem;
+
+    /// <summary>The reason why the disk is read-only, or null. A read-only disk stays so until it is reopened.</summary>
+    public string? WriteProblem { get => _writeProblem; set => _writeProblem = value; }
 
     /// <summary>True if the disk failed because it returned errors. False if it was unmounted or stopped responding.</summary>
     public bool HasIoErrors { get; private set; }
 
     /// <summary>True if a write has failed since the last successful sync.</summary>
-    public bool IsSuspect => Volatile.Read(ref _writeErrors) > 0;
+    public bool IsSuspect => Volatile.Read(ref _writeErrors) > 0 || _isWriteDenied;
 
     public CancellationToken Failed => _failed.Token;
 
@@ -69,17 +77,41 @@ internal sealed class DiskHealth
         }
     }
 
-    public void RecordSync() => Volatile.Write(ref _writeErrors, 0);
+    public void RecordSync() => (_writeErrors, _isWriteDenied) = (0, false);
+
+    public void RecordReadError(Exception exception)
+    {
+        if (IsDiskError(exception) && exception is not DirectoryNotFoundException)
+        {
+            errors.AddRead();
+        }
+    }
 
     public void RecordWriteError(Exception exception)
     {
-        if (exception is DurabilityLostException)
+        if (_writeProblem is not null || !IsDiskError(exception))
+        {
+            return;
+        }
+
+        if (exception is DirectoryNotFoundException or IOException { HResult: NotFound })
+        {
+            // Reopening the disk creates the directory again.
+            Fail($"A directory is missing. Check that the disk is mounted. {exception.Message}");
+            return;
+        }
+
+        errors.AddWrite();
+        if (exception is UnauthorizedAccessException)
+        {
+            // The next probe finds out whether the whole disk is read-only. The disk keeps serving reads either way.
+            _isWriteDenied = true;
+        }
+        else if (exception is DurabilityLostException)
         {
             Fail($"{exception.Message}.", hasIoErrors: true);
         }
-        else if (exception is UnauthorizedAccessException or (IOException { HResult: not AlreadyExists } and not StorageFullException)
-            && !IsProcessError(exception)
-            && Interlocked.Increment(ref _writeErrors) >= MaxConsecutiveWriteErrors)
+        else if (Interlocked.Increment(ref _writeErrors) >= MaxConsecutiveWriteErrors)
         {
             Fail($"Several writes failed. {exception.Message}", hasIoErrors: true);
         }
@@ -109,6 +141,11 @@ internal sealed class DiskHealth
         // file that holds many small blobs).
         _ = _failed.CancelAsync();
     }
+
+    private static bool IsDiskError(Exception exception)
+        => exception is UnauthorizedAccessException or IOException { HResult: not AlreadyExists }
+            && exception is not (StorageFullException or StorageUnavailableException)
+            && !IsProcessError(exception);
 
     private void Exit(LinkedListNode<long> call)
     {

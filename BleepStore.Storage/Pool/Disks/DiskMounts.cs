@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Storage.Pool.Disks;
 
@@ -42,6 +43,14 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
     public LocalDisk? FindOffline(DiskDirectory directory)
         => Disks.Cast<LocalDisk>().FirstOrDefault(disk => disk.Session is null && disk.Known.Path == directory.Path);
 
+    /// <summary>
+    /// Returns the offline disks that have no directory to return to, because the paths have changed: another disk took the directory, or
+    /// the configuration no longer lists it.
+    /// </summary>
+    public IEnumerable<LocalDisk> ListDisplaced()
+        => Disks.Cast<LocalDisk>().Where(disk => disk.Session is null
+            && !Directories.Any(directory => directory.Path == disk.Known.Path && directory is { IsConfigured: true, IsOnline: false }));
+
     /// <summary>Checks an open disk, or opens the disk that has appeared in the directory.</summary>
     public void Probe(DiskDirectory directory)
     {
@@ -49,8 +58,7 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
         {
             if (directory.IsOnline)
             {
-                session.Probe();
-                directory.Backoff.CountHealthyProbe();
+                ProbeOpenDisk(directory, session);
             }
 
             if (directory.IsOnline || !session.CloseAsync().IsCompleted)
@@ -63,6 +71,7 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
             if (session.Health.HasIoErrors)
             {
                 directory.Backoff.CountFailure();
+                directory.WriteError = session.Health.WriteProblem is null ? directory.Problem : null;
             }
         }
 
@@ -70,7 +79,8 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
         // disk, handle that change at once.
         var isDue = directory.Backoff.CountOfflineProbe();
         var shouldOpen = directory.Examine().Identity is not { } identity || isDue || identity.Id != FindOffline(directory)?.Id;
-        if (shouldOpen && TryOpen(directory) is null && directory.IsOnline)
+        (var writeProblem, directory.WriteError) = (shouldOpen ? null : directory.WriteError, null);
+        if ((shouldOpen || writeProblem is not null) && TryOpen(directory, writeProblem) is null && directory.IsOnline)
         {
             TrySave();
         }
@@ -79,8 +89,9 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
     /// <summary>
     /// Opens the disk in a directory, or records why that is not possible. Call <see cref="DiskDirectory.Examine"/> first.
     /// </summary>
+    /// <param name="writeProblem">The reason to open the disk read-only. If null, the disk is opened read-only only if it rejects writes.</param>
     /// <returns>The exception that was thrown while the disk was opened, if any.</returns>
-    public Exception? TryOpen(DiskDirectory directory)
+    public Exception? TryOpen(DiskDirectory directory, string? writeProblem = null)
     {
         if ((FindProblem(directory) ?? Reserve(directory)) is { } problem)
         {
@@ -91,9 +102,7 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
         var (content, disk) = (directory.Content, directory.Disk!);
         try
         {
-            var device = DiskDevice.Of(content.RealPath);
-            var space = new DiskSpaceBudget(_devices.GetOrAdd(device, static _ => new()), settings.MinFree);
-            var session = directory.Session = DiskSession.Open(directory.Path, disk.Id, device, space, _packSequence, settings);
+            var session = directory.Session = OpenSession(directory, writeProblem);
             Claim(directory);
             Change(() =>
             {
@@ -110,11 +119,7 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
         {
             Change(() => directory.Disk = null);
-            Explain(
-                directory,
-                e is UnauthorizedAccessException
-                    ? $"The directory is read-only, or the user that runs the server lacks write permission. {e.Message}"
-                    : e.Message);
+            Explain(directory, DiskSession.DescribeWriteError(e));
             return e;
         }
     }
@@ -132,15 +137,15 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
 
         try
         {
-            if (root.HighestBoot == Boot && _claimed.ContainsKey(id))
-            {
-                root.Resume();
-            }
-            else if (root.HighestBoot >= Boot)
+            if (root.HighestBoot > Boot || (root.HighestBoot == Boot && !_claimed.ContainsKey(id)))
             {
                 session.Health.Fail("The disk was last used by a server run that is not recorded in the metadata. Restart the server.", hasIoErrors: true);
             }
-            else
+            else if (root.HighestBoot == Boot && !root.IsReadOnly)
+            {
+                root.Resume();
+            }
+            else if (!root.IsReadOnly)
             {
                 _claimed[id] = true;
                 root.Claim(settings.StoreId, Boot);
@@ -209,6 +214,39 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
         }
     }
 
+    private static void ProbeOpenDisk(DiskDirectory directory, DiskSession session)
+    {
+        session.Probe();
+        if (session.Health.WriteProblem is null)
+        {
+            directory.Backoff.CountHealthyProbe();
+        }
+        else if (directory.Backoff.CountOfflineProbe() && session.HasRecovered())
+        {
+            session.Health.Fail("The disk accepts writes again, and is being reopened.");
+        }
+    }
+
+    private DiskSession OpenSession(DiskDirectory directory, string? writeProblem)
+    {
+        var device = DiskDevice.Of(directory.Content.RealPath);
+        var space = new DiskSpaceBudget(_devices.GetOrAdd(device, static _ => new()), settings.MinFree);
+        try
+        {
+            return DiskSession.Open(directory, writeProblem, device, space, _packSequence, settings);
+        }
+        catch (Exception e) when (e is UnauthorizedAccessException or (IOException and not StoreLockedException)
+            && writeProblem is null && settings.Access != DiskAccess.ReadOnly && !DiskHealth.IsProcessError(e))
+        {
+            if (e is not UnauthorizedAccessException)
+            {
+                directory.Backoff.CountFailure();
+            }
+
+            return DiskSession.Open(directory, DiskSession.DescribeWriteError(e), device, space, _packSequence, settings);
+        }
+    }
+
     private string? FindProblem(DiskDirectory directory)
     {
         var (content, path) = (directory.Content, directory.Path);
@@ -231,7 +269,9 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
         {
             if (Directories.FirstOrDefault(other => other.Disk?.Id == identity.Id) is { } holder)
             {
-                return $"The directory holds a copy of disk {identity.Id}, which is in use at {holder.Path}. Empty the directory to use it as a new disk.";
+                // Either copy can hold shards that the other lacks, because the server may have used each of them at different times.
+                return $"The directory holds a copy of disk {identity.Id}, which is in use at {holder.Path}. The copy may hold shards that the disk lacks, "
+                    + "so keep it while any blob is under-replicated. To use the copy instead, unmount the disk and restart the server.";
             }
 
             directory.Disk = Disks.Cast<LocalDisk>().FirstOrDefault(disk => disk.Id == identity.Id)

@@ -163,6 +163,11 @@ internal sealed class DiskReadStream : ReadOnlyStream
 
             // RequireMounted throws if the whole disk is unavailable. If it returns, only this shard is treated as corrupt.
             _session.Files.RequireMounted();
+            if (e is BlobCorruptException)
+            {
+                _session.Health.Errors.AddChecksum();
+            }
+
             _corruption = e as BlobCorruptException ?? new BlobCorruptException(_shard.Id, $"it cannot be read from {_session.Root.Path}: {e.Message}");
         }
     }

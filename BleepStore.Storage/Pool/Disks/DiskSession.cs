@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
+using BleepStore.Storage.Local.Packs;
 
 namespace BleepStore.Storage.Pool.Disks;
 
@@ -17,10 +18,13 @@ internal sealed class DiskSession
     private const int MaxThreads = 16;
     private const int MaxQueuedCalls = 4096;
     private const int ProbesPerWriteTest = 30;
+    private const int ProbesPerRecoveryTest = 5;
 
     private readonly SyncThreads _threads = new(MaxThreads);
     private readonly LocalDiskSettings _settings;
     private readonly Lazy<Task> _closed;
+    private readonly (ulong Device, ulong Inode)? _lockFile;
+    private volatile bool _isOutOfSpace;
     private int _queued;
     private long _temporaryFiles;
     private long _probes;
@@ -29,9 +33,14 @@ internal sealed class DiskSession
     {
         (Root, Files, Health, Device, Space, _settings) = (root, files, health, device, space, settings);
         Generation = new DiskGeneration(root);
+        _lockFile = IdentifyLockFile();
         Measure();
-        TestWrite();
-        Storage = new LocalObjectStorage(root, settings.CrashPoints, settings.Packs, settings.Time, MaxThreads);
+        if (MayWrite)
+        {
+            TestWrite();
+        }
+
+        Storage = new LocalObjectStorage(root, settings.CrashPoints, root.IsReadOnly ? PackOptions.Off : settings.Packs, settings.Time, MaxThreads);
 #pragma warning disable VSTHRD011 // The factory only queues work to the thread pool, so it cannot deadlock.
         _closed = new Lazy<Task>(() => Task.Run(CloseCoreAsync, CancellationToken.None));
 #pragma warning restore VSTHRD011
@@ -53,12 +62,20 @@ internal sealed class DiskSession
 
     public long TotalBytes { get; private set; }
 
-    /// <summary>Locks a disk, opens it and runs crash recovery. Blocks the calling thread.</summary>
-    public static DiskSession Open(string path, DiskId id, string device, DiskSpaceBudget space, StrongBox<uint> packSequence, LocalDiskSettings settings)
+    /// <summary>The space that shards may still use. A file system that has run out of inodes or quota has none, whatever it reports.</summary>
+    public long AvailableBytes => _isOutOfSpace || Health.WriteProblem is not null ? 0 : Space.AvailableBytes;
+
+    private bool MayWrite => _settings.Access == DiskAccess.Serve && Health.WriteProblem is null;
+
+    /// <summary>Locks the disk of a directory, opens it and runs crash recovery. Blocks the calling thread.</summary>
+    /// <param name="writeProblem">The reason to open the disk read-only, or null to open it as the settings allow.</param>
+    public static DiskSession Open(
+        DiskDirectory directory, string? writeProblem, string device, DiskSpaceBudget space, StrongBox<uint> packSequence, LocalDiskSettings settings)
     {
-        var health = new DiskHealth();
-        var files = new WatchedFileSystem(settings.FileSystemOf(path), health, path, id);
-        var root = settings.Access == DiskAccess.ReadOnly ? StorageRoot.Inspect(files, path) : StorageRoot.Open(files, path);
+        var (path, disk) = (directory.Path, directory.Disk!);
+        var health = new DiskHealth(disk.Errors) { WriteProblem = writeProblem };
+        var files = new WatchedFileSystem(settings.FileSystemOf(path), health, path, disk.Id);
+        var root = settings.Access == DiskAccess.ReadOnly || writeProblem is not null ? StorageRoot.Inspect(files, path) : StorageRoot.Open(files, path);
         try
         {
             root.PackSequence = packSequence;
@@ -143,19 +160,34 @@ internal sealed class DiskSession
     }
 
     /// <summary>
-    /// Measures the disk's free space. Marks the disk as failed if it was unmounted or no longer accepts writes. Blocks the calling thread.
+    /// Measures the disk's free space. Marks the disk as failed if it was unmounted, was exchanged for a copy or returns errors, and as
+    /// read-only if it denies writes. Blocks the calling thread.
     /// </summary>
-    public void Probe()
+    public void Probe(bool testsWrites = false)
     {
         try
         {
             Files.RequireMounted();
-            Measure();
-            Generation.Advance(NextTemporaryPath);
-            if (++_probes % ProbesPerWriteTest == 0 || Health.IsSuspect)
+            if (IdentifyLockFile() != _lockFile || DiskGeneration.Read(Files, Root.Path) < Generation.Value)
             {
-                TestWrite();
+                // The open files belong to the earlier contents. Reopening the disk also checks it for lost shards.
+                Health.Fail("The directory now holds another copy of the disk, which is being opened.");
+                return;
             }
+
+            Measure();
+            if (MayWrite)
+            {
+                Generation.Advance(NextTemporaryPath);
+                if (++_probes % ProbesPerWriteTest == 0 || Health.IsSuspect || _isOutOfSpace || testsWrites)
+                {
+                    TestWrite();
+                }
+            }
+        }
+        catch (UnauthorizedAccessException e) when (MayWrite)
+        {
+            Health.WriteProblem = DescribeWriteError(e);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -165,6 +197,29 @@ internal sealed class DiskSession
             }
         }
     }
+
+    /// <summary>Returns true if a read-only disk accepts writes again. Tests the disk only on some calls. Blocks the calling thread.</summary>
+    public bool HasRecovered()
+    {
+        try
+        {
+            if (_settings.Access != DiskAccess.Serve || ++_probes % ProbesPerRecoveryTest != 0)
+            {
+                return false;
+            }
+
+            TestWrite();
+            return !_isOutOfSpace;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
+    public static string DescribeWriteError(Exception error) => error is UnauthorizedAccessException
+        ? $"The file system is read-only, or the user that runs the server lacks write permission. {error.Message}"
+        : error.Message;
 
     /// <summary>Closes the files and releases the lock. On a hung disk, this completes only after the last call has returned.</summary>
     public Task CloseAsync() => _closed.Value;
@@ -213,6 +268,8 @@ internal sealed class DiskSession
         calls();
     }
 
+    private (ulong Device, ulong Inode)? IdentifyLockFile() => Files.Watch(() => LinuxCalls.Identify(Path.Join(Root.Path, StorageRoot.LockFileName)));
+
     private void Measure()
     {
         TotalBytes = Files.Watch(() => new DriveInfo(Root.Path).TotalSize);
@@ -221,21 +278,18 @@ internal sealed class DiskSession
 
     private void TestWrite()
     {
-        if (_settings.Access != DiskAccess.Serve)
-        {
-            return;
-        }
-
         var path = NextTemporaryPath();
         try
         {
             using var file = Files.CreateFile(path, preallocateBytes: 0);
             file.Write("healthy\n"u8, 0);
             file.Sync();
+            _isOutOfSpace = false;
         }
         catch (StorageFullException)
         {
             // A full disk still serves reads and deletes.
+            _isOutOfSpace = true;
         }
         finally
         {

@@ -18,11 +18,12 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
     private static readonly TimeSpan DepartureDelay = TimeSpan.FromSeconds(3);
 
     private readonly ConcurrentDictionary<DiskId, long> _offlineSince = new();
+    private readonly ConcurrentDictionary<DiskId, bool> _readOnly = new();
 
     /// <summary>Returns how long this process has seen a disk offline, or null if it is online.</summary>
     public TimeSpan? OfflineFor(DiskId disk) => _offlineSince.TryGetValue(disk, out var since) ? pool.Time.GetElapsedTime(since) : null;
 
-    /// <summary>Records and logs which disks have gone offline or returned.</summary>
+    /// <summary>Records and logs which disks have gone offline, become read-only or returned.</summary>
     public void Observe()
     {
         var layout = pool.Layout;
@@ -35,6 +36,15 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
             else if (layout.IsOnline(entry.Id) && _offlineSince.TryRemove(entry.Id, out _))
             {
                 LogOnline(pool.Logger, entry);
+            }
+
+            if (layout.Find(entry.Id)?.Status is not { IsOnline: true, WriteProblem: { } problem })
+            {
+                _readOnly.TryRemove(entry.Id, out _);
+            }
+            else if (_readOnly.TryAdd(entry.Id, value: true))
+            {
+                LogReadOnly(pool.Logger, entry, problem);
             }
         }
     }
@@ -129,6 +139,9 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
 
     [LoggerMessage(4893, LogLevel.Warning, "Disk {Disk} is offline: {Reason}")]
     private static partial void LogOffline(ILogger logger, DiskEntry disk, string? reason);
+
+    [LoggerMessage(6100, LogLevel.Warning, "Disk {Disk} is read-only, and receives no shards until it accepts writes again: {Reason}")]
+    private static partial void LogReadOnly(ILogger logger, DiskEntry disk, string reason);
 
     [LoggerMessage(4894, LogLevel.Information, "Disk {Disk} is online")]
     private static partial void LogOnline(ILogger logger, DiskEntry disk);

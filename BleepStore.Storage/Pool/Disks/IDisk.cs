@@ -15,6 +15,8 @@ internal enum ShardState
 /// <param name="Path">The disk's directory on its node.</param>
 internal sealed record DiskStatus(string Node, string Path)
 {
+    private const long FullBelowBytes = 64 << 20;
+
     /// <summary>The node's zone, or null.</summary>
     public string? Zone { get; init; }
 
@@ -23,6 +25,14 @@ internal sealed record DiskStatus(string Node, string Path)
 
     /// <summary>The reason why the disk is offline, or null if it is online.</summary>
     public string? Problem { get; init; }
+
+    /// <summary>The reason why an online disk is read-only, or null. A read-only disk has no <see cref="AvailableBytes"/>.</summary>
+    public string? WriteProblem { get; init; }
+
+    /// <summary>True while an online disk has not been checked for lost shards (see <see cref="ILocalDisk.IsChecked"/>).</summary>
+    public bool IsUnchecked { get; init; }
+
+    public DiskErrorCounts Errors { get; init; }
 
     public long TotalBytes { get; init; }
 
@@ -42,12 +52,19 @@ internal sealed record DiskStatus(string Node, string Path)
     public DiskId Replaces { get; init; }
 
     /// <summary>
-    /// The disk's generation: a counter that reveals whether the disk was restored from a snapshot (see <see cref="DiskGeneration"/>). It
-    /// stays 0 outside a cluster.
+    /// The disk's generation: a counter that reveals whether the disk was restored from a snapshot (see <see cref="DiskGeneration"/>).
     /// </summary>
     public long Generation { get; init; }
 
     public bool IsOnline => Problem is null;
+
+    public bool IsWritable => Problem is null && WriteProblem is null;
+
+    /// <summary>
+    /// True if the disk has too little space for the shard of an ordinary upload. The available space rarely reaches zero, because a write
+    /// that does not fit is rejected as a whole.
+    /// </summary>
+    public bool IsFull => IsWritable && AvailableBytes <= Math.Min(FullBelowBytes, TotalBytes / 10);
 }
 
 /// <summary>

@@ -27,8 +27,11 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
                 Zone = settings.Zone,
                 Device = session?.Device ?? "",
                 Problem = problem,
+                WriteProblem = problem is null ? session!.Health.WriteProblem : null,
+                IsUnchecked = problem is null && !session!.Generation.IsChecked,
+                Errors = Errors.Counts,
                 TotalBytes = session?.TotalBytes ?? 0,
-                AvailableBytes = problem is null ? session!.Space.AvailableBytes : 0,
+                AvailableBytes = problem is null ? session!.AvailableBytes : 0,
                 HasLegacyBlobs = place.HasLegacyBlobs,
                 Replaces = replaces,
                 Generation = session?.Generation.Value ?? 0,
@@ -37,6 +40,8 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
     }
 
     public bool IsChecked => Session?.Generation.IsChecked == true;
+
+    public DiskErrorCounter Errors { get; } = new();
 
     /// <summary>The directory in which the disk was last seen.</summary>
     public KnownDisk Known => _state.Place;
@@ -90,7 +95,7 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
             await WaitForLockAsync(shard, cancellationToken);
         }
 
-        var session = GetSession();
+        var session = GetWritableSession();
         if (session.Root.Boot is null)
         {
             throw new StorageUnavailableException($"Disk {Known.Path} is not open for writing.");
@@ -144,7 +149,7 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
 
     public async ValueTask DeleteAsync(Shard shard, CancellationToken cancellationToken)
     {
-        var session = GetSession();
+        var session = GetWritableSession();
         if (session.Root.IsReadOnly)
         {
             throw new StorageUnavailableException($"Disk {Known.Path} is not open for writing.");
@@ -164,7 +169,7 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
     {
         var session = GetSession();
         var files = Enumerable.Range(0, byte.MaxValue + 1).Select(session.Storage.ListFiles);
-        foreach (var group in files.Concat(session.Storage.Packs.Directory.All().Select(ListPack)))
+        foreach (var group in files.Concat(session.Storage.Packs.Directory.All().Select(pack => ListPack(session, pack))))
         {
             var shards = new List<Shard>();
             await session.RunAsync(() => Collect(group, shards), cancellationToken);
@@ -204,12 +209,16 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
     private static StoredBlob ToBlob(Shard shard)
         => new(shard.Id, LocalObjectStorage.BackendName, shard.Locator, shard.Length, BlobLayout.StoredLength(shard.Length));
 
-    private static IEnumerable<StoredBlob> ListPack(Pack pack)
+    private static IEnumerable<StoredBlob> ListPack(DiskSession session, Pack pack)
     {
         PackEntry[] entries = [];
         try
         {
-            entries = pack.ReadTable()?.ToArray() ?? [];
+            // The table still lists the entries of a pack that was truncated, or that was deleted while it was open.
+            using var file = session.Files.OpenFile(pack.Path, writable: false);
+            var length = file?.Length ?? 0;
+            entries = Array.FindAll(
+                pack.ReadTable()?.ToArray() ?? [], entry => entry.Offset + PackLayout.HeaderSize + BlobLayout.StoredLength(entry.Length) <= length);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException && !DiskHealth.IsProcessError(e))
         {
@@ -258,6 +267,10 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
     }
 
     private DiskSession GetSession() => Session ?? throw new StorageUnavailableException($"Disk {Known.Path} is offline. {Status.Problem}");
+
+    private DiskSession GetWritableSession() => GetSession() is var session && session.Health.WriteProblem is { } problem
+        ? throw new StorageUnavailableException($"Disk {Known.Path} is read-only. {problem}")
+        : session;
 
     private Task WaitForLockAsync(BlobId shard, CancellationToken cancellationToken)
         => _locks.TryGetValue(shard, out var held) ? held.Task.WaitAsync(cancellationToken) : Task.CompletedTask;

@@ -82,7 +82,7 @@ internal sealed class LocalDiskSet : IDiskSet
     /// Durably writes this server run's boot number to every online disk. An offline disk receives the number when it returns.
     /// </summary>
     /// <param name="boot">Must exceed <see cref="HighestBoot"/>.</param>
-    /// <exception cref="StorageUnavailableException">No disk is writable.</exception>
+    /// <exception cref="StorageUnavailableException">No disk is online.</exception>
     public async ValueTask ClaimAsync(uint boot, CancellationToken cancellationToken)
     {
         _mounts.Boot = boot;
@@ -91,7 +91,7 @@ internal sealed class LocalDiskSet : IDiskSet
             var (isOnline, claimed) = (directory.IsOnline, directory.TryRunAsync(_mounts.Claim, cancellationToken));
             return isOnline ? claimed : Task.CompletedTask;
         }));
-        if (!_mounts.Directories.Any(directory => directory is { IsOnline: true, Session.Root.Boot: not null }))
+        if (!_mounts.Directories.Any(directory => directory.IsOnline))
         {
             throw new StorageUnavailableException($"No disk is writable. {Unusable.FirstOrDefault()?.Problem}");
         }
@@ -101,7 +101,10 @@ internal sealed class LocalDiskSet : IDiskSet
     /// <exception cref="PoolChangeException">The directory cannot be used.</exception>
     public ValueTask<IDisk> AddAsync(string path, CancellationToken cancellationToken) => UseAsync(path, isReplacement: false, cancellationToken);
 
-    /// <summary>Initializes the empty directory of an offline disk as a new disk that replaces the old one.</summary>
+    /// <summary>
+    /// Initializes the empty directory of an offline disk as a new disk that replaces the old one. If the paths have changed and no offline
+    /// disk was last seen in the directory, the new disk replaces an offline disk that has lost its own directory.
+    /// </summary>
     /// <exception cref="PoolChangeException">The directory cannot be used.</exception>
     public ValueTask<IDisk> ReplaceAsync(string path, CancellationToken cancellationToken) => UseAsync(path, isReplacement: true, cancellationToken);
 
@@ -131,12 +134,16 @@ internal sealed class LocalDiskSet : IDiskSet
     }
 
     /// <summary>
-    /// Probes the online disks immediately, and takes the unmounted and failed ones offline. The wait for a hung disk has a timeout.
+    /// Probes the online disks immediately, and takes the unmounted and failed ones offline. Returns the paths of the disks that did not
+    /// respond in time.
     /// </summary>
-    public Task RefreshAsync(CancellationToken cancellationToken)
-        => Task.WhenAll(_mounts.Directories
-            .Where(directory => directory.IsOnline)
-            .Select(directory => directory.TryRunAsync(static open => open.Session?.Probe(), cancellationToken)));
+    /// <param name="testsWrites">True to also write to each disk, which reveals a disk that is read-only or frozen.</param>
+    public async Task<string[]> RefreshAsync(bool testsWrites, CancellationToken cancellationToken)
+    {
+        var silent = await Task.WhenAll(_mounts.Directories.Where(directory => directory.IsOnline).Select(async directory
+            => await directory.TryRunAsync(open => open.Session?.Probe(testsWrites), cancellationToken) ? null : directory.Path));
+        return [.. silent.OfType<string>()];
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -233,6 +240,7 @@ internal sealed class LocalDiskSet : IDiskSet
             throw Rejection(directory, problem);
         }
 
+        old ??= isReplacement && content.Identity is null ? _mounts.ListDisplaced().FirstOrDefault(disk => !IsDrained(disk.Id)) : null;
         _ = directory.Session?.CloseAsync();
         (directory.Session, directory.Disk) = (null, null);
         DiskDiscovery.Initialize(directory, old?.Id ?? default);
@@ -248,6 +256,12 @@ internal sealed class LocalDiskSet : IDiskSet
             throw Rejection(directory, directory.Problem);
         }
 
+        if (content is { Identity: null, Store: null })
+        {
+            // A new disk cannot have lost shards.
+            directory.Session.Generation.MarkChecked(recorded: 0);
+        }
+
         if (isNew)
         {
             _mounts.Add(directory);
@@ -256,6 +270,10 @@ internal sealed class LocalDiskSet : IDiskSet
         if (old is not null)
         {
             _mounts.Remove(old);
+            if (_mounts.Directories.FirstOrDefault(other => other.Path == old.Known.Path && other is { IsConfigured: false, Session: null }) is { } unused)
+            {
+                _mounts.Remove(unused);
+            }
         }
 
         _mounts.TrySave();

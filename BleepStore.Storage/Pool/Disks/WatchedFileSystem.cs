@@ -36,7 +36,20 @@ internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, st
     public IStorageFile? OpenFile(string path, bool writable)
     {
         using var call = health.Enter();
-        return inner.OpenFile(path, writable) is { } file ? new WatchedFile(file, health) : null;
+        try
+        {
+            return inner.OpenFile(path, writable) is { } file ? new WatchedFile(file, health) : null;
+        }
+        catch (Exception e) when (writable)
+        {
+            health.RecordWriteError(e);
+            throw;
+        }
+        catch (Exception e)
+        {
+            health.RecordReadError(e);
+            throw;
+        }
     }
 
     public IStorageDirectory OpenDirectory(string path)
@@ -71,13 +84,25 @@ internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, st
 
     public long FreeBytes(string path) => Watch(() => inner.FreeBytes(path));
 
-    public IDisposable Lock(string path) => Watch(() => inner.Lock(path));
+    public IDisposable Lock(string path)
+    {
+        using var call = health.Enter();
+        return inner.Lock(path);
+    }
 
     /// <summary>Runs a call that does not change the disk.</summary>
     public T Watch<T>(Func<T> read)
     {
         using var call = health.Enter();
-        return read();
+        try
+        {
+            return read();
+        }
+        catch (Exception e)
+        {
+            health.RecordReadError(e);
+            throw;
+        }
     }
 
     private static void Change(DiskHealth health, Action change) => Change(health, () =>
@@ -114,7 +139,15 @@ internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, st
         public int Read(Span<byte> buffer, long offset)
         {
             using var call = health.Enter();
-            return file.Read(buffer, offset);
+            try
+            {
+                return file.Read(buffer, offset);
+            }
+            catch (Exception e)
+            {
+                health.RecordReadError(e);
+                throw;
+            }
         }
 
         public void Write(ReadOnlySpan<byte> bytes, long offset)

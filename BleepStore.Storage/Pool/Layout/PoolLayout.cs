@@ -145,7 +145,7 @@ internal sealed class PoolLayout
         // This is weighted random sampling without replacement. Each disk's sort key is an exponentially distributed random number divided
         // by the disk's free space. The disks with the lowest keys are tried first.
         var order = (Member[])_candidates.Clone();
-        var keys = Array.ConvertAll(order, member => member.Disk!.Status is { IsOnline: true } status && status.AvailableBytes >= shardLength
+        var keys = Array.ConvertAll(order, member => member.Disk!.Status is { IsWritable: true } status && status.AvailableBytes >= shardLength
             ? -Math.Log(Draw(seed, member.Entry.Id)) / Math.Max(1, status.AvailableBytes)
             : double.PositiveInfinity);
         Array.Sort(keys, order);

@@ -38,12 +38,14 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
         {
             RepeatAsync("disk monitoring", Often, MonitorAsync, cancellationToken),
             RepeatAsync("repair queue count", Often, Plain(pool.Census.CountQueueAsync), cancellationToken),
+            RepeatAsync("search for missing shards", Often, pool.Inventory.RunPassAsync, cancellationToken),
             RepeatAsync("offline blob count", SlowInterval, Plain(pool.Census.CountOfflineAsync), cancellationToken),
         };
         if (!_context.Options.IsReadOnly)
         {
             tasks.AddRange(
                 RepeatAsync("damage recording", Often, Plain(async token => await pool.Damage.FlushAsync(token)), cancellationToken),
+                RepeatAsync("recording of disk generations", Often, Plain(pool.Inventory.RecordGenerationsAsync), cancellationToken),
                 RepeatAsync("placement check", Often, AsLeader(_survey.RunStepAsync), cancellationToken),
                 RepeatAsync("repair", Often, AsLeader(token => _repairs.RunPassAsync(isLeader, token)), cancellationToken),
                 RepeatAsync("rebalancing", SlowInterval, AsLeader(RebalanceAsync), cancellationToken),

@@ -15,7 +15,7 @@ internal sealed class ShardReleaser(PoolContext pool, DamageReports damage, Func
 {
     private const int PageSize = 128;
 
-    private IEnumerable<ILocalDisk> OnlineDisks => pool.Layout.Disks.OfType<ILocalDisk>().Where(disk => disk.Status.IsOnline);
+    private IEnumerable<ILocalDisk> OnlineDisks => pool.Layout.Disks.OfType<ILocalDisk>().Where(disk => disk.Status.IsWritable);
 
     /// <summary>Processes the releases that are due. Returns true if any were completed.</summary>
     public async ValueTask<bool> RunPassAsync(CancellationToken cancellationToken)

@@ -6,11 +6,14 @@ using BleepStore.Storage.Pool.Repair;
 namespace BleepStore.Storage.Pool.Status;
 
 /// <summary>Counts the blobs that lack shards, and describes the state of the pool for operators.</summary>
-internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, BlobRepairer repairer)
+internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, BlobRepairer repairer, ShardInventory inventory)
 {
     // Counting the blobs on an offline disk reads the metadata of all blobs. Delay that count, so that a node restart does not trigger it.
     private static readonly TimeSpan FullCountDelay = TimeSpan.FromSeconds(30);
 
+    private readonly Lock _lock = new();
+    private long _countsStarted;
+    private long _countApplied;
     private volatile Counts? _queued;
     private volatile NodeCensus? _nodes;
     private volatile Counts? _onOfflineDisks;
@@ -20,12 +23,15 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
         get
         {
             var layout = pool.Layout;
+
+            // The inventory updates the counts before it marks a disk as checked, so read the disks first.
+            var isChecking = layout.Disks.Any(disk => disk.Status is { IsOnline: true, IsUnchecked: true });
             var isOutage = layout.Map.Disks.Any(entry => entry.State == DiskState.Active && !layout.IsOnline(entry.Id));
             var (queued, offline) = (_queued ?? new Counts(), isOutage ? _onOfflineDisks : null);
 
             // Discard the count of blobs on offline disks if the pool map's epoch has changed since that count. The change adds those blobs
-            // to the repair queue, so they would be counted twice.
-            offline = offline?.SurveyedEpoch == layout.Map.Epoch ? offline : null;
+            // to the repair queue, so they would be counted twice. Also discard it if other disks are offline now.
+            offline = offline?.SurveyedEpoch == layout.Map.Epoch && offline.Outage == DescribeOutage(layout) ? offline : null;
             var status = new PoolStatus(layout.Code, layout.Domains.GetTolerance(), [.. layout.Map.Disks.Where(IsListed).Select(Describe)])
             {
                 UnderReplicated = Sum(queued.UnderReplicated, offline?.UnderReplicated),
@@ -33,6 +39,8 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
                 Lost = queued.Lost,
                 Queued = queued.All,
                 IsSurveying = queued.SurveyedEpoch != layout.Map.Epoch || (isOutage && offline is null),
+                IsChecking = isChecking,
+                Shortfall = FindShortfall(layout, queued),
                 RepairedShards = repairer.ShardsWritten,
                 Progress = pool.Progress.Estimate,
                 Nodes = _nodes?.Describe(layout) ?? [],
@@ -42,8 +50,11 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             // cluster status reports the conversion. Also skip pools without parity, which have no redundancy to check.
             var isConverting = layout is { Nodes: [""], Code.Parity: > 0 } && (_queued is null ? layout.Map.SurveyedEpoch : queued.SurveyedEpoch) == 0
                 && layout.Map.Disks.Any(entry => entry.HasLegacyBlobs);
+
+            // A survey that fits in one step ends within seconds, and does not degrade the server.
+            var isUnconfirmed = isConverting || (layout.Nodes is [""] && (isChecking || layout.Map.SurveyCursor is not null));
             var problems = FindProblems(layout, status);
-            return status with { Problems = [.. isConverting ? problems.Append("The redundancy of the existing objects is still being checked.") : problems] };
+            return status with { Problems = [.. isUnconfirmed ? problems.Append(PoolStatus.Unconfirmed) : problems] };
 
             bool IsListed(DiskEntry entry) => entry.State != DiskState.Drained || layout.IsOnline(entry.Id);
 
@@ -58,6 +69,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
 
     public async ValueTask CountQueueAsync(CancellationToken cancellationToken)
     {
+        var number = Interlocked.Increment(ref _countsStarted);
         var layout = pool.Layout;
         var counts = new Counts { SurveyedEpoch = layout.Map.SurveyedEpoch };
         var nodes = new NodeCensus(layout);
@@ -67,7 +79,14 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             nodes.Add(blob, isUnderReplicated: counts.UnderReplicated != before.UnderReplicated);
         }
 
-        (_queued, _nodes) = (counts, nodes);
+        lock (_lock)
+        {
+            // A slow count must not replace the result of a count that started later.
+            if (number > _countApplied)
+            {
+                (_countApplied, _queued, _nodes) = (number, counts, nodes);
+            }
+        }
     }
 
     /// <summary>
@@ -77,7 +96,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
     public async ValueTask CountOfflineAsync(CancellationToken cancellationToken)
     {
         var layout = pool.Layout;
-        var counts = new Counts { SurveyedEpoch = layout.Map.SurveyedEpoch };
+        var counts = new Counts { SurveyedEpoch = layout.Map.SurveyedEpoch, Outage = DescribeOutage(layout) };
         if (IsLongOutage())
         {
             await foreach (var blob in pool.ListBlobsAsync(cancellationToken).TakeWhile(_ => IsLongOutage()))
@@ -93,8 +112,22 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
 
     private static BlobTally Sum(BlobTally first, BlobTally? second) => new(first.Blobs + (second?.Blobs ?? 0), first.Bytes + (second?.Bytes ?? 0));
 
-    private static IEnumerable<string> FindProblems(PoolLayout layout, PoolStatus status)
+    private static string DescribeOutage(PoolLayout layout)
+        => string.Join(' ', layout.Map.Disks.Where(entry => entry.State == DiskState.Active && !layout.IsOnline(entry.Id)).Select(entry => entry.Id));
+
+    // A blob outside the repair queue can have a shard on every active disk. Until the survey has been counted, it can have one on any disk.
+    private static int FindShortfall(PoolLayout layout, Counts queued) => Math.Max(
+        layout.Code.Parity - queued.LowestMargin,
+        layout.Map.Disks.Count(entry => !layout.IsOnline(entry.Id)
+            && (entry.State == DiskState.Active || (entry.State != DiskState.Drained && queued.SurveyedEpoch != layout.Map.Epoch))));
+
+    private IEnumerable<string> FindProblems(PoolLayout layout, PoolStatus status)
     {
+        if (inventory.UnrecordedLosses is > 0 and var shards)
+        {
+            yield return string.Create(CultureInfo.InvariantCulture, $"The disks lack {shards:N0} of their shards. A writable server rebuilds them.");
+        }
+
         if (status.Lost.Blobs > 0)
         {
             yield return $"{Blobs(status.Lost.Blobs)} too few intact shards to be restored. Start a scrub with POST /admin/scrub to list the affected objects.";
@@ -122,7 +155,11 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             {
                 yield return $"Disk {entry} {(entry.State == DiskState.Failed ? "has failed" : "is offline")}: {problem}";
             }
-            else if (entry.IsMember && disk.Status.AvailableBytes <= 0)
+            else if (entry.IsMember && disk.Status.WriteProblem is { } writeProblem)
+            {
+                yield return $"Disk {entry} is read-only: {writeProblem}";
+            }
+            else if (entry.IsMember && disk.Status.IsFull)
             {
                 yield return $"Disk {entry} is full.";
             }
@@ -148,6 +185,12 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
         /// <summary>The <see cref="PoolMap.SurveyedEpoch"/> when the count began. The count is complete only for that epoch.</summary>
         public long SurveyedEpoch { get; init; }
 
+        /// <summary>The disks that were offline when the count began.</summary>
+        public string Outage { get; init; } = "";
+
+        /// <summary>The lowest <see cref="PoolLayout.MarginOf"/> of the counted blobs.</summary>
+        public int LowestMargin { get; init; } = int.MaxValue;
+
         public Counts Add(PoolLayout layout, StoredBlob blob)
         {
             var placement = layout.PlacementOf(blob);
@@ -159,6 +202,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             return this with
             {
                 All = All.Add(blob.Length),
+                LowestMargin = Math.Min(LowestMargin, margin),
                 UnderReplicated = margin < parity ? UnderReplicated.Add(blob.Length) : UnderReplicated,
                 Unreadable = margin < 0 ? Unreadable.Add(blob.Length) : Unreadable,
                 Lost = recoverable < placement.DataShards ? Lost.Add(blob.Length) : Lost,

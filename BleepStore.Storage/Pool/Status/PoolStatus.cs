@@ -39,6 +39,9 @@ internal readonly record struct BlobTally(long Blobs, long Bytes)
 /// <param name="Code">The erasure code for new blobs that are larger than <see cref="ErasureCode.ReplicationThreshold"/>.</param>
 internal sealed record PoolStatus(ErasureCode Code, FailureTolerance Tolerance, ImmutableArray<DiskReport> Disks)
 {
+    /// <summary>The problem that stands for counts that may still be too low. It ends without an operator's action.</summary>
+    public const string Unconfirmed = "The redundancy of the existing objects is still being checked.";
+
     /// <summary>Blobs with at least one shard that is missing, damaged or unreachable. Includes <see cref="Unreadable"/>.</summary>
     public BlobTally UnderReplicated { get; init; }
 
@@ -55,6 +58,19 @@ internal sealed record PoolStatus(ErasureCode Code, FailureTolerance Tolerance, 
     /// True while the counts may be too low, because the pool is still searching for the blobs that a disk change or outage affects.
     /// </summary>
     public bool IsSurveying { get; init; }
+
+    /// <summary>True while an online disk of any node has not been checked for lost shards. The counts may then be too low.</summary>
+    public bool IsChecking { get; init; }
+
+    /// <summary>The number of shards that the weakest blob may lack, compared with <see cref="Tolerance"/>.</summary>
+    public int Shortfall { get; init; }
+
+    /// <summary>The number of further failures that every existing blob survives. Each shard that a blob lacks costs at most one failure domain.</summary>
+    public FailureTolerance CurrentTolerance => new(
+        Math.Max(0, Tolerance.Disks - Shortfall),
+        Math.Max(0, Tolerance.Devices - Shortfall),
+        Math.Max(0, Tolerance.Nodes - Shortfall),
+        Math.Max(0, Tolerance.Zones - Shortfall));
 
     /// <summary>The number of shards that this process has rebuilt or moved.</summary>
     public long RepairedShards { get; init; }

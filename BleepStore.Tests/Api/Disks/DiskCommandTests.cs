@@ -63,7 +63,7 @@ public sealed class DiskCommandTests
         (await store.GetAsync("/health")).ShouldNotContain(store.Disks[0]);
         await store.GetAsync("/readyz");
         (await store.GetAsync("/metrics")).ShouldMatch($@"\nbleepstore_disk_online\{{[^}}]*location=""{store.Disks[0]}""[^}}]*\}} 0\n");
-        (await store.RunAsync(ExitCodes.Failure, "disk", "list", "--check")).ShouldMatch($@"offline +- +- +{store.Disks[0]}");
+        (await store.RunAsync(ExitCodes.Failure, "disk", "list", "--check")).ShouldMatch($@"offline +- +-( +\d+){{3}} +{store.Disks[0]}");
         (await store.RunAsync(ExitCodes.Failure, "orphans", "list")).ShouldContain("is offline");
         (await store.RunAsync(ExitCodes.Success, "disk", "fail", store.Disks[0], "--wait", "--timeout", "100s")).ShouldContain("The repair is complete.");
 

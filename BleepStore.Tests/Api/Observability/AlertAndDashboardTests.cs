@@ -39,6 +39,8 @@ public sealed class AlertAndDashboardTests
         ("FileDescriptorsLow", "process_max_fds", "", "1024x90", "1024x90"),
         ("DiskOffline", "bleepstore_disk_online", "location='/a'", "1x87 0 0 0", "0x90"),
         ("DiskOffline", "bleepstore_disk_online", "location='/b'", "1x90", "1x90"),
+        ("DiskReadOnly", "bleepstore_disk_read_only", "", "0x87 1 1 1", "1x90"),
+        ("DiskErrors", "bleepstore_disk_errors_total", "type='read'", "3x90", "0x80 1x9"),
         ("DiskSpaceLow", "bleepstore_disk_available_bytes", "", "200x90", "50x90"),
         ("DiskSpaceLow", "bleepstore_disk_capacity_bytes", "", "1000x90", "1000x90"),
         ("ObjectsUnderReplicated", "bleepstore_pool_under_replicated_blobs", "", "0x80 5x9", "5x90"),

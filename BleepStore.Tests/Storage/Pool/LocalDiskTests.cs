@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Tests.Storage.Pool;
@@ -29,7 +30,7 @@ public sealed class LocalDiskTests : DiskContract
     [InlineData(Packed, nameof(FileOperation.Sync))]
     [InlineData(Separate, nameof(FileOperation.Sync))]
     [InlineData(Separate, nameof(FileOperation.SyncDirectory))]
-    public async Task A_failed_sync_takes_the_disk_offline_until_it_is_reopened(int length, string operation)
+    public async Task A_failed_sync_reopens_the_disk_for_reads_and_later_for_writes(int length, string operation)
     {
         var earlier = await WriteAsync(length);
         Rig.FilesOf("d").Fail(Enum.Parse<FileOperation>(operation), 1, DiskErrors.Input);
@@ -39,7 +40,10 @@ public sealed class LocalDiskTests : DiskContract
         Disk.Status.Problem.ShouldNotBeNull().ShouldContain("durable");
         await Should.ThrowAsync<StorageUnavailableException>(() => ReadAsync(earlier, 0, 1));
         await Rig.ProbeUntilAsync(() => Disk.Status.IsOnline);
+        Disk.Status.WriteProblem.ShouldNotBeNull().ShouldContain("durable");
         (await Disk.VerifyAsync(earlier, Token)).ShouldBe(ShardState.Intact);
+        await Rig.ProbeUntilAsync(() => Disk.Status.IsWritable);
+        Disk.Status.Errors.ShouldBe(new DiskErrorCounts(Read: 0, Write: 1, Checksum: 0));
         (await Disk.VerifyAsync(await WriteAsync(length), Token)).ShouldBe(ShardState.Intact);
     }
 
@@ -63,14 +67,66 @@ public sealed class LocalDiskTests : DiskContract
     }
 
     [Fact]
-    public async Task A_probe_notices_that_an_idle_disk_has_become_read_only()
+    public async Task A_disk_that_turns_read_only_serves_reads_without_a_pause_and_after_a_restart()
     {
-        Rig.FilesOf("d").Intercept = operation => operation == FileOperation.Create ? new UnauthorizedAccessException("Read-only file system") : null;
+        Shard[] shards = [await WriteAsync(Packed), await WriteAsync(Separate)];
+        Rig.FilesOf("d").Intercept = kind => kind is FileOperation.Open or FileOperation.OpenDirectory or FileOperation.Read or FileOperation.SyncDirectory
+            ? null
+            : new UnauthorizedAccessException("Read-only file system");
+        for (var attempt = 0; attempt < 4; attempt++)
+        {
+            await Should.ThrowAsync<StorageUnavailableException>(() => WriteAsync(Separate));
+            Disk.Status.IsOnline.ShouldBeTrue();
+        }
 
-        await Rig.ProbeUntilAsync(() => Disk.Status.Problem?.Contains("lacks write permission", StringComparison.Ordinal) == true);
+        await Rig.Set.ProbeAsync();
+        await ShouldBeReadOnlyAsync();
+        await Rig.StartAsync("d");
+        await ShouldBeReadOnlyAsync();
 
         Rig.FilesOf("d").Intercept = null;
-        await Rig.ProbeUntilAsync(() => Disk.Status.IsOnline);
+        await Rig.ProbeUntilAsync(() => Rig["d"].Status.IsWritable);
+        await Rig["d"].WriteAsync(NextId(), new TestSource(Packed), Packed, isRepair: false, Token);
+
+        async Task ShouldBeReadOnlyAsync()
+        {
+            var disk = Rig["d"];
+            disk.Status.WriteProblem.ShouldNotBeNull().ShouldContain("Read-only file system");
+            (disk.Status.AvailableBytes, disk.Status.IsFull).ShouldBe((0, false));
+            foreach (var shard in shards)
+            {
+                await Should.ThrowAsync<StorageUnavailableException>(async () => await disk.DeleteAsync(shard, Token));
+                (await disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Intact);
+            }
+        }
+    }
+
+    [Fact]
+    public async Task Read_errors_and_checksum_errors_are_counted_separately()
+    {
+        var shard = await WriteAsync(Separate);
+        var path = Directory.GetFiles(Rig.PathOf("d"), shard.Id.ToString(), SearchOption.AllDirectories).Single();
+        Rig.FilesOf("d").BadStretches.Add((path, 0, 1));
+        (await Disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Corrupt);
+        Disk.Status.Errors.ShouldBe(new DiskErrorCounts(Read: 1, Write: 0, Checksum: 0));
+
+        Rig.FilesOf("d").BadStretches.Clear();
+        await File.WriteAllBytesAsync(path, new byte[new FileInfo(path).Length], Token);
+        (await Disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Corrupt);
+        File.Delete(path);
+        (await Disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Missing);
+        Disk.Status.Errors.ShouldBe(new DiskErrorCounts(Read: 1, Write: 0, Checksum: 1));
+    }
+
+    [Fact]
+    public async Task A_disk_that_cannot_create_files_is_full_although_it_has_free_space()
+    {
+        Rig.FilesOf("d").Intercept = operation => operation == FileOperation.Create ? DiskErrors.Full() : null;
+        await Rig.ProbeUntilAsync(() => Disk.Status.IsFull);
+
+        Rig.FilesOf("d").Intercept = null;
+        await Rig.Set.ProbeAsync();
+        (Disk.Status.IsFull, Disk.Status.Errors).ShouldBe((false, default));
     }
 
     [Fact]

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using BleepStore.Cluster.Disks;
 using BleepStore.Storage;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool.Coding;
@@ -72,7 +71,7 @@ public sealed class PoolRepairTests : PoolTest
         var (missed, small) = Environment.GetEnvironmentVariable("BLEEPSTORE_LONG") == "1" ? (1000, 20_000) : (10, 260);
         await StartAsync("abc");
         var costs = new List<long>();
-        var inventory = new ShardInventory("a", Pool);
+        var inventory = new ShardInventory(Pool) { WaitLimit = TimeSpan.Zero };
         foreach (var (prefix, size) in new[] { ("few", small), ("many", 10 * small) })
         {
             await FillAsync(size - Keys.Count, prefix, large: 10, small: 10);

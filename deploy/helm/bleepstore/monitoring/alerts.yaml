@@ -124,6 +124,21 @@ groups:
           summary: "Disk {{ $labels.location }} of {{ $labels.job }} is offline."
           description: Run bleepstore disk list. Mount the disk again or replace it.
 
+      - alert: BleepStoreDiskReadOnly
+        expr: max by (namespace, job, location) (bleepstore_disk_read_only{job=~"bleepstore.*"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Disk {{ $labels.location }} of {{ $labels.job }} is read-only."
+          description: Check the kernel log. Repair the file system, or add a disk and drain this one.
+
+      - alert: BleepStoreDiskErrors
+        expr: max by (namespace, job, location, type) (increase(bleepstore_disk_errors_total{job=~"bleepstore.*"}[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Disk {{ $labels.location }} of {{ $labels.job }} had {{ $labels.type }} errors."
+          description: The drive may be failing. Check its SMART data and the kernel log, and run a scrub.
+
       - alert: BleepStoreDiskSpaceLow
         expr: max by (namespace, job, location) (bleepstore_disk_available_bytes{job=~"bleepstore.*"} / bleepstore_disk_capacity_bytes{job=~"bleepstore.*"}) < 0.1
         for: 1h
