@@ -7,6 +7,7 @@ namespace BleepStore.WebConsole;
 internal sealed class ConsoleAddresses(ConsoleSettings console)
 {
     private int? _adminPort = console.AdminPort;
+    private Uri? _s3;
     private readonly Lazy<bool> _isLocal = new(console.IsAdminHostLoopback);
 
     public bool IsEnabled => console.IsEnabled && _adminPort is not null;
@@ -19,8 +20,16 @@ internal sealed class ConsoleAddresses(ConsoleSettings console)
 
     private string? ConfiguredPage => console.Url is { } url ? url + ConsolePages.Path : null;
 
-    /// <summary>Records the port that the admin listener is bound to.</summary>
-    public void Bind(Uri? admin) => _adminPort = admin?.Port;
+    /// <summary>Records the addresses that the listeners are bound to.</summary>
+    public void Bind(Uri s3, Uri? admin) => (_s3, _adminPort) = (s3, admin?.Port);
+
+    /// <summary>
+    /// Returns the endpoint for S3 clients: the configured URL, or else the S3 port on the host that the given console request names. The
+    /// latter is wrong if a proxy or container maps the ports.
+    /// </summary>
+    public string? S3For(HttpRequest request) => console.S3Url
+        ?? (_s3 is not { } s3 ? null
+            : string.Create(CultureInfo.InvariantCulture, $"{s3.Scheme}://{new HostString(request.Headers.Host.ToString()).Host}:{s3.Port}"));
 
     /// <summary>
     /// Returns the console URL for the client that sent the given S3 request, or null if that client cannot reach the console.

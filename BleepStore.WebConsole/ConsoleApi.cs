@@ -7,14 +7,16 @@ using BleepStore.WebConsole.SignIn;
 namespace BleepStore.WebConsole;
 
 /// <summary>
-/// Serves the web console's endpoints for ZIP downloads, permission queries and OpenID Connect sign-in. Requests for the first two are
-/// signed like S3 requests and run with the signer's permissions.
+/// Serves the web console's endpoints for ZIP downloads, permission queries, bucket summaries and OpenID Connect sign-in. Requests for
+/// the first three are signed like S3 requests and run with the signer's permissions.
 /// </summary>
 internal sealed partial class ConsoleApi(
     ConsoleAddresses addresses, S3RequestParser parser, VerifiedRequest.Verifier verifier, ConsoleArchive archive, ConsolePermissions permissions,
-    OidcSignIn oidc, AuditLog audit, ILogger<ConsoleApi> logger)
+    BucketSummaries summaries, OidcSignIn oidc, AuditLog audit, ILogger<ConsoleApi> logger)
 {
     public const string PermissionsPath = ConsolePages.Path + "rights";
+
+    public const string BucketsPath = ConsolePages.Path + "bucket-summaries";
 
     private const string ArchivePath = ConsolePages.Path + "archive";
 
@@ -23,7 +25,8 @@ internal sealed partial class ConsoleApi(
     /// <summary>Returns true if the request is for one of these endpoints.</summary>
     public bool CanHandle(HttpContext context)
         => addresses.IsEnabled
-            && ((context.Request.Method, context.Request.Path.Value) is ("POST", ArchivePath) or ("GET", PermissionsPath) || oidc.CanHandle(context));
+            && ((context.Request.Method, context.Request.Path.Value) is ("POST", ArchivePath) or ("GET", PermissionsPath or BucketsPath)
+                || oidc.CanHandle(context));
 
     /// <summary>
     /// Handles the request. If an error occurs after the response has started, the connection is aborted, so that a truncated download does
@@ -49,7 +52,12 @@ internal sealed partial class ConsoleApi(
             }
 
             var bucket = request.Query["bucket"];
-            await (context.Request.Path == ArchivePath ? archive.WriteAsync(context, request, bucket ?? "") : permissions.WriteAsync(context, request, bucket));
+            await (context.Request.Path.Value switch
+            {
+                ArchivePath => archive.WriteAsync(context, request, bucket ?? ""),
+                BucketsPath => summaries.WriteAsync(context, request),
+                _ => permissions.WriteAsync(context, request, bucket),
+            });
         }
         catch (S3Exception e) when (!context.Response.HasStarted)
         {

@@ -38,7 +38,7 @@ internal sealed class ConsolePages(ConsoleSettings console, ConsoleAddresses add
             return true;
         }
 
-        if (!path.StartsWith(Path, StringComparison.Ordinal) || path == ConsoleApi.PermissionsPath)
+        if (!path.StartsWith(Path, StringComparison.Ordinal) || path is ConsoleApi.PermissionsPath or ConsoleApi.BucketsPath)
         {
             return false;
         }
@@ -66,6 +66,7 @@ internal sealed class ConsolePages(ConsoleSettings console, ConsoleAddresses add
         var settings = new JsonObject
         {
             ["endpoint"] = addresses.ShareEndpoint,
+            ["s3"] = addresses.S3For(context.Request),
             ["region"] = console.Region,
             ["oidc"] = console.Oidc?.DisplayName,
             ["pages"] = new JsonArray([.. _files.Pages.Select(page => (JsonNode)page)]),

@@ -15,6 +15,7 @@ internal static class ConsoleRegistration
         services.AddSingleton<ConsoleArchive>();
         services.AddSingleton<ListableFolders>();
         services.AddSingleton<ConsolePermissions>();
+        services.AddSingleton<BucketSummaries>();
         services.AddSingleton<WebIdentityActions>();
         services.AddSingleton<OidcClient>();
         services.AddSingleton<OidcRoles>();

@@ -1,4 +1,5 @@
 using BleepStore.Api.Accounts;
+using BleepStore.Api.Observability.Metrics;
 using BleepStore.Minio;
 using BleepStore.S3.Authentication.Identities;
 
@@ -15,6 +16,7 @@ internal static class AdminRegistration
         services.AddSingleton<IAdminRoutes, RestoreRoutes>();
         services.AddSingleton<IAdminRoutes, DiskRoutes>();
         services.AddSingleton<IAdminRoutes, ServerRoutes>();
+        services.AddSingleton<IAdminRoutes, OverviewRoutes>();
         services.AddSingleton<IAdminRoutes, CredentialRoutes>();
         services.AddSingleton<IAdminRoutes, IntegrityRoutes>();
         services.AddSingleton<IAdminRoutes, StorageRoutes>();
@@ -35,6 +37,8 @@ internal static class AdminRegistration
         if (hasMetrics)
         {
             services.AddSingleton<IAdminRoutes, MetricsRoutes>();
+            services.AddSingleton<MetricsHistory>();
+            services.AddHostedService(provider => provider.GetRequiredService<MetricsHistory>());
         }
 
         return services;

@@ -2,10 +2,14 @@ using BleepStore.Api.Observability.Metrics;
 
 namespace BleepStore.Api.Admin;
 
-/// <summary>Serves the metrics as JSON at <c>/admin/metrics</c>.</summary>
-internal sealed class MetricsRoutes(MetricsRegistry registry, StoreGauges gauges, UsageGauges? usage = null) : IAdminRoutes
+/// <summary>Serves the metrics as JSON at <c>/admin/metrics</c>, and their recent history.</summary>
+internal sealed class MetricsRoutes(MetricsRegistry registry, StoreGauges gauges, MetricsHistory history, UsageGauges? usage = null) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes => [new("GET", "/admin/metrics", GetAsync)];
+    public IEnumerable<AdminRoute> Routes =>
+    [
+        new("GET", "/admin/metrics", GetAsync),
+        new("GET", "/admin/metrics/history", async (_, token) => AdminResponse.Ok(new HistoryView(await history.ListAsync(token)))),
+    ];
 
     private async ValueTask<AdminResponse> GetAsync(AdminRequest request, CancellationToken cancellationToken)
     {
@@ -26,6 +30,9 @@ internal sealed class MetricsRoutes(MetricsRegistry registry, StoreGauges gauges
         LastValueSeries last => new SeriesView(series.Labels, double.IsFinite(last.Value) ? last.Value : null),
         _ => throw new InvalidOperationException($"Unknown series type: {series.GetType().Name}."),
     };
+
+    /// <summary>The samples of the last hour, oldest first.</summary>
+    internal sealed record HistoryView(MetricsSample[] Samples);
 
     /// <summary>Metric series, keyed by family name.</summary>
     internal sealed record MetricsView(Dictionary<string, SeriesView[]> Metrics);

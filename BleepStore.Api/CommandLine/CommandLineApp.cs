@@ -111,6 +111,7 @@ internal static class CommandLineApp
         [
             serve,
             new ServerCommand(cli).Create(),
+            new StatusCommand(cli).Create(),
             new ConfigCommand(cli).Create(),
             CreateCheck("fsck", "Check metadata and object data for consistency (offline).", checks.FsckOptions, checks.ReadFsck),
             CreateCheck("scrub", "Read and verify all object data (offline).", checks.ScrubCommandOptions, checks.ReadScrub),

@@ -76,7 +76,7 @@ internal static class DiskTable
         return string.Create(CultureInfo.InvariantCulture, $"; {100 * progress.DoneBlobs / Math.Max(1, total)}% done{left}");
     }
 
-    private static string StateOf(DiskView disk) => disk switch
+    public static string StateOf(DiskView disk) => disk switch
     {
         { SafeToRemove: true } => "drained, safe to remove",
         { State: "active", Online: false } => "offline",

@@ -39,7 +39,7 @@ internal sealed partial class ServerHost : IAsyncDisposable
         var bound = application.Services.GetRequiredService<IServer>().Features.GetRequiredFeature<IServerAddressesFeature>().Addresses;
         S3Url = listeners.FindUrl(ListenerKind.S3, bound) ?? throw new InvalidOperationException("The server has no S3 listener.");
         AdminUrl = listeners.FindUrl(ListenerKind.Admin, bound);
-        Services.GetRequiredService<ConsoleAddresses>().Bind(AdminUrl);
+        Services.GetRequiredService<ConsoleAddresses>().Bind(S3Url, AdminUrl);
     }
 
     public Uri S3Url { get; }

@@ -17,7 +17,7 @@ public sealed class ClusterPageTests(ConsoleFixture fixture) : ConsoleTest(fixtu
         var status = JsonSerializer.Serialize(ClusterAssessmentTests.Assess("ok refilling unreachable"), AdminJson.Default.ClusterStatus);
         await Page.RouteAsync("**/admin/cluster/status*", route => route.FulfillAsync(new() { ContentType = "application/json", Body = status }));
         await Page.GetByRole(AriaRole.Link, new() { Name = "Status" }).ClickAsync();
-        await Page.GetByText("Ready", new() { Exact = true }).WaitForAsync();
+        await Page.GetByRole(AriaRole.Region, new() { Name = "Health" }).WaitForAsync();
         await Page.GetByRole(AriaRole.Link, new() { Name = "Cluster" }).ClickAsync();
 
         await Page.GetByRole(AriaRole.Region, new() { Name = "Problems" }).GetByText("Node c is unreachable.").WaitForAsync();

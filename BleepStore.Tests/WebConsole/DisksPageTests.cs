@@ -7,11 +7,14 @@ namespace BleepStore.Tests.WebConsole;
 public sealed class DisksPageTests(ConsoleFixture fixture) : ConsoleTest(fixture)
 {
     [Fact]
-    public async Task A_store_without_a_pool_shows_its_directory_and_no_actions()
+    public async Task A_store_without_a_pool_shows_no_redundancy_and_no_actions()
     {
         await SignInAsync("#/server/disks");
 
         await Page.GetByText("This store has no disk pool.").WaitForAsync();
+        var redundancy = await Page.GetByRole(AriaRole.Region, new() { Name = "Redundancy" }).InnerTextAsync();
+        redundancy.ShouldStartWith("No redundancy");
+        redundancy.ShouldNotContain("Healthy");
         (await Page.GetByRole(AriaRole.Region, new() { Name = "Disks" }).GetByRole(AriaRole.Button).CountAsync()).ShouldBe(0);
     }
 
@@ -45,6 +48,6 @@ public sealed class DisksPageTests(ConsoleFixture fixture) : ConsoleTest(fixture
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Replace" }).ClickAsync();
         await Button($"Use again: {added}").ClickAsync();
         await Button($"Drain: {added}").WaitForAsync();
-        await Page.GetByText("Healthy", new() { Exact = true }).WaitForAsync();
+        await Page.GetByRole(AriaRole.Region, new() { Name = "Problems" }).WaitForAsync(new() { State = WaitForSelectorState.Detached });
     }
 }

@@ -12,11 +12,12 @@ public sealed class ServerPageTests(ConsoleFixture bed) : ConsoleTest(bed)
     public async Task State_configuration_and_metrics_are_shown()
     {
         await SignInAsync("#/server/");
-        await Page.GetByText("Ready", new() { Exact = true }).WaitForAsync();
+        await Page.GetByRole(AriaRole.Region, new() { Name = "Backlogs" }).GetByText("Pending events").WaitForAsync();
 
         await Page.GetByRole(AriaRole.Link, new() { Name = "Metrics" }).ClickAsync();
         var chart = Page.GetByRole(AriaRole.Img, new() { NameRegex = new(@"^Requests: All \d", RegexOptions.None, TestTimeout.Limit) });
         await chart.WaitForAsync();
+        (await Page.GetByLabel("Time", new() { Exact = true }).InputValueAsync()).ShouldBe("60");
         await chart.Locator("path[d^=M]").WaitForAsync(new() { State = WaitForSelectorState.Attached });
 
         await Page.GetByRole(AriaRole.Link, new() { Name = "Configuration" }).ClickAsync();

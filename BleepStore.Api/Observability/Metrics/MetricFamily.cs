@@ -60,6 +60,9 @@ internal sealed class MetricFamily
     /// <summary>The sequence number of the current scrape.</summary>
     public long Collection { get; set; }
 
+    /// <summary>The series that have labels of their own, which excludes the overflow series.</summary>
+    public IEnumerable<MetricSeries> UnsortedSeries => _series.Values;
+
     public void Record(double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
         var series = _byTags.TryGetValue(tags, out var known) ? known : Add(tags);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 
 namespace BleepStore.Api.Observability.Metrics;
@@ -11,6 +12,7 @@ internal sealed class MetricsRegistry : IDisposable
     private readonly MeterListener _listener = new();
     private readonly Lock _lock = new();
     private readonly SortedDictionary<string, MetricFamily> _families = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<Instrument, MetricFamily> _byInstrument = new();
     private readonly IMeterFactory _meters;
     private long _collection;
 
@@ -57,6 +59,10 @@ internal sealed class MetricsRegistry : IDisposable
         }
     }
 
+    /// <summary>Returns the series of an instrument in any order, without polling the observable instruments.</summary>
+    public IEnumerable<MetricSeries> ListSeries(Instrument instrument)
+        => _byInstrument.TryGetValue(instrument, out var family) ? family.UnsortedSeries : [];
+
     public void Dispose() => _listener.Dispose();
 
     private void Published(Instrument instrument, MeterListener listener)
@@ -76,6 +82,7 @@ internal sealed class MetricsRegistry : IDisposable
         // Call outside the lock, because the listener takes its own lock.
         if (isNew)
         {
+            _byInstrument[instrument] = family;
             listener.EnableMeasurementEvents(instrument, family);
         }
     }

@@ -7,8 +7,8 @@ internal sealed class StoreInstruments
 {
     public const string MeterName = "BleepStore";
 
-    // The default duration buckets of the Prometheus client libraries, in seconds.
-    private static readonly double[] DurationBoundaries = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
+    /// <summary>The default duration buckets of the Prometheus client libraries, in seconds.</summary>
+    public static readonly double[] DurationBoundaries = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
     // Powers of four from 256 bytes to 1 GiB, followed by 5 GiB, which is S3's size limit for a single PUT.
     private static readonly long[] SizeBoundaries =

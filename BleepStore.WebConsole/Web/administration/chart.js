@@ -89,7 +89,8 @@ export function chart({ title, lines, format, base = 10, least = 0, signal }) {
           isOn = false;
           continue;
         }
-        path += `${isOn ? 'L' : 'M'}${x(p.at, width).toFixed(1)} ${y(value).toFixed(1)}`;
+        // "h0" draws a dot for a value that has no neighbors.
+        path += `${isOn ? 'L' : 'M'}${x(p.at, width).toFixed(1)} ${y(value).toFixed(1)}${isOn ? '' : 'h0'}`;
         isOn = true;
       }
       parts.push(s('path', { class: `line ${l.look}`, d: path }));
@@ -130,7 +131,7 @@ export function chart({ title, lines, format, base = 10, least = 0, signal }) {
       // Keep the same sample selected when older samples are dropped.
       const last = samples[chosen];
       [samples, span] = [[...all], length];
-      if (last) chosen = Math.max(0, samples.indexOf(last));
+      if (last) chosen = Math.max(0, samples.findIndex(p => p.at >= last.at));
       if (isAsked || !samples.length) return;
       isAsked = true;
       requestAnimationFrame(() => {

@@ -1,8 +1,8 @@
 // The cluster's problems and the state of each node.
-import { fill, h } from '../lib/dom.js';
-import { explain } from '../lib/errors.js';
+import { h } from '../lib/dom.js';
 import { bytes, count, duration, number } from '../lib/format.js';
-import { badge, facts, group, nothing, panels } from '../panels/panels.js';
+import { badge, facts, group, nothing } from '../panels/panels.js';
+import { figures, live, messages, verdict } from './overview.js';
 
 const REFRESH_MS = 5000;
 const ROLES = {
@@ -14,46 +14,30 @@ const ROLES = {
 };
 
 export async function cluster({ admin, signal }) {
-  const load = () => admin('GET', '/admin/cluster/status', { signal });
-  const view = panels();
-  const show = status => fill(view, summary(status), status.nodes.map(node));
   try {
-    show(await load());
+    return await live(() => admin('GET', '/admin/cluster/status', { signal }), render, signal, REFRESH_MS);
   } catch (e) {
     if (e.status !== 404) throw e;
     return nothing('server', 'Not a cluster', 'Set cluster.enabled in the configuration to replicate this store across several nodes.');
   }
-
-  // An outdated "Safe to stop" is dangerous, so an error replaces the last status.
-  let timer = setTimeout(async function refresh() {
-    await load().then(show, e => fill(view, h('p', { class: 'fault', role: 'alert' }, explain(e))));
-    if (!signal.aborted) timer = setTimeout(refresh, REFRESH_MS);
-  }, REFRESH_MS);
-  signal.addEventListener('abort', () => clearTimeout(timer));
-  return view;
 }
 
-const summary = status => [
-  group(
-    'Cluster',
-    facts([
-      ['Status', status.is_degraded ? badge('Degraded', 'bad') : badge('Healthy', 'good')],
-      ['Quorum', status.has_quorum ? 'Yes' : badge('No', 'bad')],
-      ['Leader', status.leader_id],
-      ['Members', number(status.nodes.length)],
-      ['Under-replicated', underReplicated(status)],
-    ]),
-  ),
-  messages('Problems', status.problems),
-  messages('Warnings', status.warnings),
-];
-
-function underReplicated({ under_replicated_blobs: blobs, under_replicated_bytes: size }) {
-  if (blobs > 0) return badge(`${count(blobs, 'blob')}, ${bytes(size)}`, 'bad');
-  return blobs === 0 ? 'None' : undefined;
+function render(status) {
+  const online = status.nodes.filter(n => n.state !== 'unreachable' && n.health).length, blobs = status.under_replicated_blobs;
+  return [
+    h('section', { class: 'lines', 'aria-label': 'Cluster' },
+      !status.has_quorum ? verdict('bad', 'alert', 'No quorum') : status.is_degraded ? verdict('warn', 'alert', 'Degraded') : verdict('good', 'check', 'Healthy'),
+      figures(
+        ['Nodes online', `${number(online)} of ${number(status.nodes.length)}`, undefined, online < status.nodes.length ? 'warn' : ''],
+        ['Quorum', status.has_quorum ? 'Yes' : 'No', undefined, status.has_quorum ? '' : 'bad'],
+        status.leader_id && ['Leader', status.leader_id],
+        typeof blobs === 'number' && ['Under-replicated', count(blobs, 'blob'), blobs > 0 && bytes(status.under_replicated_bytes), blobs > 0 ? 'warn' : ''],
+      )),
+    messages('Problems', status.problems, 'bad'),
+    messages('Warnings', status.warnings, 'warn'),
+    h('div', { class: 'nodes' }, status.nodes.map(node)),
+  ];
 }
-
-const messages = (title, all) => all.length > 0 && group(title, h('ul', { class: 'messages' }, all.map(text => h('li', {}, text))));
 
 function node({ id, addr, zone, state, safe_to_stop: isSafe, health }) {
   const optional = (value, format) => (value === null || value === undefined ? undefined : format(value));

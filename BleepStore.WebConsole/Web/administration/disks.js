@@ -1,61 +1,53 @@
-// The disks, the failures that the store survives, and the repair queue.
+// The failures that the store survives, the capacity of each disk, and the repair queue.
 import { ask, askText } from '../lib/dialogs.js';
-import { button, fill, h } from '../lib/dom.js';
-import { explain } from '../lib/errors.js';
-import { bytes, count, date, number } from '../lib/format.js';
+import { button, h } from '../lib/dom.js';
+import { bytes, count, date, duration, number } from '../lib/format.js';
 import { attempt, fail } from '../lib/notices.js';
-import { badge, facts, group, panels } from '../panels/panels.js';
+import { badge, group } from '../panels/panels.js';
+import { capacity, figures, live, lookOf, messages, meter, sentences, usage, verdict } from './overview.js';
 
-const REFRESH_MS = 3000;
 const DISKS = '/admin/disks';
+const ADVICE = {
+  none: 'A single failure can lose data. Keep backups.',
+  reduced: 'Some data survives fewer failures than planned until it is repaired.',
+  unreadable: 'Bring the offline disks back. Do not erase any disk.',
+  unverified: 'The server is checking which shards exist.',
+};
 
-export async function disks({ admin, signal }) {
-  const view = panels();
-  let shown;
-
-  function show(status) {
-    const text = JSON.stringify(status), focused = view.contains(document.activeElement) && document.activeElement.dataset.action;
-    if (text === shown) return;
-    shown = text;
-    fill(view, summary(status), messages(status.problems), list(status, send, act), status.repair && repair(status.repair));
-    if (focused) [...view.querySelectorAll('button')].find(b => b.dataset.action === focused)?.focus({ preventScroll: true });
-  }
-
-  // An outdated "Safe to remove" is dangerous, so an error replaces the last status.
-  const refresh = () => admin('GET', DISKS, { signal }).then(show, e => {
-    shown = undefined;
-    fill(view, h('p', { class: 'fault', role: 'alert' }, explain(e)));
-  });
+export const disks = ({ admin, signal }) => live(() => admin('GET', '/admin/overview', { signal }), (overview, refresh) => {
+  const status = overview.disks;
+  if (!status) return messages('Problems', overview.problems, 'bad');
   const send = (action, body) => admin('POST', DISKS + action, { body });
-  const act = (label, subject, change) =>
-    button(label, attempt(async () => { if (await change()) await refresh(); }), { 'aria-label': subject && `${label}: ${subject}`, 'data-action': `${label} ${subject}` });
+  const act = (label, subject, change, options) => button(label, attempt(async () => { if (await change()) await refresh(); }),
+    { 'aria-label': subject && `${label}: ${subject}`, 'data-action': `${label} ${subject}`, ...options });
+  return [redundancy(overview), messages('Problems', overview.problems, 'bad'), capacity(overview), list(status, send, act), status.repair && repair(status.repair)];
+}, signal);
 
-  show(await admin('GET', DISKS, { signal }));
-  let timer = setTimeout(async function poll() {
-    await refresh();
-    if (!signal.aborted) timer = setTimeout(poll, REFRESH_MS);
-  }, REFRESH_MS);
-  signal.addEventListener('abort', () => clearTimeout(timer));
-  return view;
+function redundancy({ redundancy: summary, disks: status, cluster }) {
+  const { survives, object_data: objects, metadata } = status.redundancy, snapshot = status.metadata_snapshot, look = lookOf(summary);
+  const note = status.repair?.is_counting ? 'Not verified yet' : 'Now, without losing object data';
+  const tolerance = (label, n) => [label, number(n), note, n === 0 ? 'warn' : ''];
+  return h('section', { class: 'lines', 'aria-label': 'Redundancy' },
+    verdict(look, look === 'good' || !look ? 'shield' : 'alert', summary.summary, ADVICE[summary.level]),
+    survives && figures(
+      tolerance('Disks that can fail', Math.min(survives.disks, survives.devices)),
+      cluster && tolerance('Nodes that can fail', survives.nodes),
+      status.disks.some(disk => disk.zone) && tolerance('Zones that can fail', survives.zones),
+      code(status.code),
+    ),
+    sentences([
+      ['Object data', objects],
+      ['Metadata', metadata],
+      ['Last snapshot', snapshot && `${date(snapshot.time)}, ${bytes(snapshot.bytes)}, on ${count(snapshot.disks.length, 'disk')}`],
+      ['Shards checked', date(status.shards_checked_at)],
+    ]));
 }
 
-const summary = ({ problems, redundancy, metadata_snapshot: snapshot }) =>
-  group(
-    'Redundancy',
-    facts([
-      ['Status', problems.length > 0 ? badge('Degraded', 'bad') : badge('Healthy', 'good')],
-      ['Object data', redundancy.object_data],
-      ['Metadata', redundancy.metadata],
-      ['Metadata snapshot', snapshot && `${date(snapshot.time)}, ${bytes(snapshot.bytes)}, on ${snapshot.disks.join(', ')}`],
-    ]),
-  );
-
-const messages = all => all.length > 0 && group('Problems', h('ul', { class: 'messages' }, all.map(text => h('li', {}, text))));
-
-const row = (title, text, actions) =>
-  h('div', { class: 'line' }, h('div', { class: 'top' },
-    h('div', { class: 'words' }, h('h3', {}, title), h('div', { class: 'state' }, text.filter(Boolean).map(t => h('p', {}, t)))),
-    h('div', { class: 'acts' }, actions)));
+function code(text) {
+  const [data, parity] = text.split('+').map(Number);
+  const shards = h('span', { class: 'shards', 'aria-hidden': 'true' }, Array.from({ length: data + parity }, (_, i) => h('i', { class: i < data ? '' : 'parity' })));
+  return ['Erasure code', [text, shards], data === 1 ? count(data + parity, 'replica') : `${data} data and ${count(parity, 'parity shard')}`];
+}
 
 function list(status, send, act) {
   const add = () => askText({
@@ -64,25 +56,44 @@ function list(status, send, act) {
   });
   return group(
     'Disks',
-    status.disks.map(disk => {
-      const location = disk.node ? `${disk.node}:${disk.path}` : disk.path;
-      const space = disk.available_bytes !== null && `${bytes(disk.available_bytes)} available${disk.capacity_bytes === null ? '' : ` of ${bytes(disk.capacity_bytes)}`}`;
-      const details = [disk.id && `ID ${disk.id}`, disk.zone && `zone ${disk.zone}`, space].filter(Boolean).join(' · ');
-      return row([location, ' ', state(disk)], [details, disk.problem], status.code && actions(disk, location, send, act));
-    }),
-    status.code
-      ? row('New disk', ['A new disk receives data at once.'], act('Add disk', undefined, add))
-      : row('Several disks', ['This store has no disk pool. To use several disks with erasure coding, list them in storage.disks and restart the server.']),
+    status.disks.map((disk, i) => [
+      disk.node && disk.node !== status.disks[i - 1]?.node && h('p', { class: 'divider' }, `Node ${disk.node}`, disk.zone && ` · zone ${disk.zone}`),
+      status.code ? row(disk, actions(disk, send, act)) : backend(disk),
+    ]),
+    h('div', { class: 'footer' }, status.code
+      ? [h('p', { class: 'soft' }, 'A new disk receives data at once.'), act('Add disk', undefined, add, { icon: 'plus' })]
+      : h('p', { class: 'soft' }, 'This store has no disk pool. To use several disks with erasure coding, list them in storage.disks and restart the server.')),
   );
+}
+
+const name = disk => h('h3', {}, h('span', {}, disk.path), ' ', state(disk));
+
+// Without a pool, the store's capacity bar is that of its only disk.
+const backend = disk => h('div', { class: 'footer' }, h('div', { class: 'words' }, name(disk)));
+
+const row = (disk, buttons) =>
+  h('div', { class: 'disk' },
+    h('div', { class: 'words' }, name(disk), disk.id && h('p', { class: 'hint' }, `ID ${disk.id}`, errors(disk))),
+    usage(disk.capacity_bytes, disk.available_bytes) ?? (disk.problem ? h('div', { class: 'usage' }, h('div', { class: 'bar absent' })) : h('div')),
+    h('div', { class: 'acts' }, buttons),
+    disk.problem && h('p', { class: 'fault' }, disk.problem));
+
+function errors(disk) {
+  const found = ['read', 'write', 'checksum'].filter(kind => disk[`${kind}_errors`] > 0).map(kind => count(disk[`${kind}_errors`], `${kind} error`));
+  return found.length > 0 ? [' · ', h('span', { class: 'fault' }, found.join(', '))] : disk.online && ' · No errors';
 }
 
 function state(disk) {
   if (disk.safe_to_remove) return badge('Safe to remove', 'good');
-  if (disk.state === 'active') return !disk.online ? badge('Offline', 'bad') : disk.available_bytes === 0 ? badge('Full', 'bad') : badge('Active', 'good');
-  return badge(...({ draining: ['Draining'], drained: ['Drained'], failed: ['Failed', 'bad'], unusable: ['Unusable', 'bad'] }[disk.state] ?? [disk.state]));
+  if (disk.state === 'active') {
+    const fault = !disk.online ? 'Offline' : disk.read_only ? 'Read-only' : (disk.full || disk.available_bytes === 0) && 'Full';
+    return fault ? badge(fault, 'bad') : badge('Active', 'good');
+  }
+  return badge(...({ draining: ['Draining', 'warn'], drained: ['Drained'], failed: ['Failed', 'bad'], unusable: ['Unusable', 'bad'] }[disk.state] ?? [disk.state]));
 }
 
-function actions(disk, location, send, act) {
+function actions(disk, send, act) {
+  const location = disk.node ? `${disk.node}:${disk.path}` : disk.path;
   const change = action => async () => {
     const changed = await send(action, { disk: disk.id ?? location });
     if (changed.warning) fail(changed.warning);
@@ -99,21 +110,21 @@ function actions(disk, location, send, act) {
 }
 
 function progress({ done_blobs: done, remaining_blobs: remaining, remaining_seconds: seconds }) {
-  const share = `${Math.floor((100 * done) / (done + remaining))}% done`;
-  return seconds ? `${share}, about ${count(Math.ceil(seconds / 60), 'minute')} left` : share;
+  const share = done / Math.max(1, done + remaining);
+  return h('div', { class: 'total' }, meter(share, '', `${number(Math.floor(share * 100))}% done`, seconds > 0 && `About ${duration(seconds)} left`));
 }
 
 function repair(counts) {
-  const tally = ({ blobs, bytes: size }, look) => (blobs === 0 ? 'None' : badge(`${count(blobs, 'blob')}, ${bytes(size)}`, look));
+  const tally = (label, { blobs, bytes: size }, look) => [label, count(blobs, 'blob'), blobs > 0 && bytes(size), blobs > 0 ? look : ''];
   return group(
     'Repair',
-    facts([
-      ['Queued', tally(counts.queued)],
-      ['Under-replicated', tally(counts.under_replicated, 'bad')],
-      ['Unreadable', tally(counts.unreadable, 'bad')],
-      ['Progress', counts.progress ? progress(counts.progress) : undefined],
-      ['Counts', counts.is_counting ? 'Still counting. The numbers may be too low.' : undefined],
-      ['Shards repaired or moved since startup', number(counts.repaired_shards)],
-    ]),
+    counts.progress && progress(counts.progress),
+    figures(
+      tally('Queued', counts.queued, ''),
+      tally('Under-replicated', counts.under_replicated, 'warn'),
+      tally('Unreadable', counts.unreadable, 'bad'),
+      ['Repaired or moved', count(counts.repaired_shards, 'shard'), 'Since this server started'],
+    ),
+    counts.is_counting && h('div', { class: 'footer' }, h('p', { class: 'soft' }, 'Still counting. The numbers may be too low.')),
   );
 }

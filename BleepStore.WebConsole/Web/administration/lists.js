@@ -13,6 +13,7 @@ import { explainPolicy, identityExamples, policyText } from '../panels/policies.
 import { granting } from './grant.js';
 import { keys, newKey } from './identity.js';
 import { kinds, listed, pageOf } from './iam.js';
+import * as userSummary from './user-summary.js';
 
 const to = part => href('users/*part', { part });
 const NAME = { required: true, maxlength: 64, pattern: '[A-Za-z0-9+=,.@_\\-]+', title: 'Letters, digits and + = , . @ _ -' };
@@ -109,7 +110,8 @@ function create({ iam, session }, place, grid) {
 export function list(context, place, may) {
   const { iam, signal } = context,
     { action, list: members, picture, none, hint, button: label } = about[place],
-    isPolicy = place === 'policies';
+    isPolicy = place === 'policies',
+    summary = place === 'users' ? userSummary : undefined;
   const make = attempt(() => (place === 'users' ? createUser(context) : create(context, place, grid))),
     add = may && button(label, make, { look: 'main', icon: 'plus' }),
     part = row => `${place}/${isPolicy ? row.arn : row.name}`;
@@ -117,10 +119,12 @@ export function list(context, place, may) {
     {
       label: members,
       selects: false,
-      look: 'people',
+      look: summary ? 'users' : 'people',
+      details: summary?.details(iam),
       columns: [
         { title: 'Name', look: 'name' },
-        { title: isPolicy ? 'Used by' : 'Created', look: 'wide soft' },
+        ...(summary?.columns ?? []),
+        { title: isPolicy ? 'Used by' : 'Created', look: summary ? 'wide widest soft' : 'wide soft' },
       ],
       load: async marker => {
         const page = await pageOf(iam, action, members, {}, marker);
@@ -138,7 +142,9 @@ export function list(context, place, may) {
       open: row => {
         location.hash = to(part(row));
       },
-      row: row => ({ cells: [h('a', { href: to(part(row)) }, icon(picture), h('span', {}, row.name)), isPolicy ? row.uses : day(row.created)] }),
+      row: row => ({
+        cells: [h('a', { href: to(part(row)) }, icon(picture), h('span', {}, row.name)), ...(summary?.cells(row) ?? []), isPolicy ? row.uses : day(row.created)],
+      }),
       empty: () => [
         icon(picture),
         h('h2', {}, none),

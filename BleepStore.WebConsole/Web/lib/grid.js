@@ -5,9 +5,16 @@ import { explain, isAbort } from './errors.js';
 const ROW = 44, HEAD = 40, AHEAD = 10, MOST_PIXELS = 8_000_000;
 const idOf = item => `${item.key ?? item.name}\n${item.version ?? ''}`;
 
+/** Renders one of an item's details: blank while it loads, and a dash if it is unavailable. */
+export function detail({ details }, name, format) {
+  if (!details) return '';
+  return details[name] === undefined ? h('span', { class: 'soft', title: details.error ?? 'You do not have permission to view this.' }, '–') : format(details[name]);
+}
+
 /**
  * @param load      (token, signal) => { rows, next }; loads one page
- * @param columns   [{ title, look, sort }]; `sort` returns an item's sort key
+ * @param columns   [{ title, look, sort, isDetail }]; `sort` returns an item's sort key
+ * @param details   { batchSize, load }; `load` takes items and resolves to the `details` of each. Only visible rows get them, unless a sort needs all
  * @param row       (item, index, items) => { cells, look }; `look` is the row's CSS class
  * @param name      item => the row's accessible name
  * @param open      called with the item on Enter or double-click
@@ -39,6 +46,7 @@ export class Grid {
 
   #all;
   #order;
+  #isDetailing = false;
 
   // Cycles through ascending, descending and server order. Sorting loads all pages.
   #sort(column, header) {
@@ -55,6 +63,31 @@ export class Grid {
     for (const row of this.#shown.values()) row.remove();
     this.#shown.clear();
     this.#draw();
+  }
+
+  // Loads one batch at a time and chooses each batch afresh, so that fast scrolling skips the rows that it passes.
+  async #loadDetails() {
+    const { details, columns, row } = this.#options;
+    if (!details || this.#isDetailing) return;
+    this.#isDetailing = true;
+    let needsSort = false;
+    while (!this.#signal.aborted) {
+      const sortsByDetail = this.#order?.column.isDetail;
+      const batch = (sortsByDetail ? this.items : [...this.#shown.keys()].map(i => this.items[i])).filter(item => item && !item.details).slice(0, details.batchSize);
+      if (sortsByDetail) this.element.setAttribute('aria-busy', String(batch.length > 0));
+      if (batch.length === 0) break;
+      const found = await details.load(batch).catch(e => batch.map(() => ({ error: explain(e) })));
+      for (const [i, item] of batch.entries()) item.details = found[i];
+      needsSort ||= sortsByDetail;
+      for (const [i, element] of this.#shown) {
+        if (!batch.includes(this.items[i])) continue;
+        const { cells } = row(this.items[i], i, this.items), shown = [...element.children].slice(-cells.length);
+        for (const [c, cell] of cells.entries()) if (columns[c].isDetail) fill(shown[c], cell);
+      }
+    }
+    this.#isDetailing = false;
+    if (needsSort && !this.#order?.column.isDetail) this.element.setAttribute('aria-busy', String(this.isLoading));
+    if (needsSort && this.#order && !this.#signal.aborted) this.#arrange();
   }
 
   /** Reloads the list. The old rows stay visible while loading, and the position and selection are preserved. */
@@ -138,6 +171,7 @@ export class Grid {
     }
     for (const [i, row] of this.#shown) row.style.top = `${i * ROW + shift}px`;
     if (this.next && to > this.items.length - 300) this.#more();
+    this.#loadDetails();
   }
 
   #row(i) {

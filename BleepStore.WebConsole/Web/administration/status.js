@@ -1,0 +1,44 @@
+// The server's health, capacity, redundancy and backlogs: the same summary as "bleepstore status".
+import { h } from '../lib/dom.js';
+import { count, date, duration, number } from '../lib/format.js';
+import { href } from '../lib/router.js';
+import { facts, group } from '../panels/panels.js';
+import { capacity, figures, live, lookOf, messages, verdict } from './overview.js';
+
+const HEALTH = {
+  healthy: ['good', 'check', 'Healthy', 'All health checks pass.'],
+  degraded: ['warn', 'alert', 'Degraded', 'The server is running, but it needs attention.'],
+  unavailable: ['bad', 'alert', 'Unavailable', 'The server is not ready for requests.'],
+};
+
+export const state = ({ admin, signal }) => live(() => admin('GET', '/admin/overview', { signal }), render, signal, 5000);
+
+function render(overview) {
+  const { server, redundancy, backlog, disks, cluster } = overview;
+  const details = h('a', { href: href('server/*part', { part: 'disks' }), 'data-action': 'disks' }, 'View disks');
+  const known = (value, format) => (value === null ? 'Unknown' : format(value));
+  return [
+    h('div', { class: 'verdicts' },
+      h('section', { class: 'lines', 'aria-label': 'Health' }, verdict(...HEALTH[overview.health])),
+      redundancy && h('section', { class: 'lines', 'aria-label': 'Redundancy' }, verdict(lookOf(redundancy), 'shield', redundancy.summary, details))),
+    messages('Problems', overview.problems, 'bad'),
+    messages('Warnings', overview.warnings, 'warn'),
+    capacity(overview),
+    group('Backlogs', figures(
+      disks?.repair && ['Repair queue', count(disks.repair.queued.blobs, 'blob'), disks.repair.is_counting && 'Still counting'],
+      ['Pending events', known(backlog.pending_events, number)],
+      ['Dead letters', known(backlog.dead_letters, number), undefined, backlog.dead_letters > 0 ? 'warn' : ''],
+    )),
+    group('Server', facts([
+      ['Version', server.version],
+      ['Uptime', server.uptime_seconds < 60 ? 'Less than a minute' : duration(server.uptime_seconds)],
+      ['Region', server.region],
+      ['Storage backend', server.storage],
+      ['Metadata engine', server.metadata],
+      ['Node', cluster?.node_id],
+      ['Mode', server.read_only ? 'Read-only' : undefined],
+      ['Last backup', date(server.last_backup) || 'None known'],
+      ['Last scrub', date(server.last_scrub)],
+    ])),
+  ];
+}
