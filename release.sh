@@ -93,7 +93,7 @@ done
 
 echo "Building the chart and the NuGet packages of BleepStore $version"
 build_chart
-sdk pack BleepStore.sln "-p:PackageOutputPath=$output/"
+sdk pack BleepStore.sln "-p:PackageOutputPath=$output/" -p:WarnOnPackingNonPackableProject=false
 
 for runtime in $runtimes; do
     echo "Building the $runtime archive"
