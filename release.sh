@@ -69,6 +69,7 @@ build_archive() {
     local name=bleepstore-$version-$1
     sdk publish BleepStore.Api --runtime "$1" --self-contained -p:PublishReadyToRun=true "-p:PublishDir=$stage/$name/"
     cp LICENSE "$stage/$name/"
+    chmod -R a+rX "$stage/$name"
     if [[ $1 == win-* ]]; then
         (cd "$stage" && zip -qr "$output/$name.zip" "$name")
     else

@@ -48,7 +48,7 @@ public sealed class RunningImageTests(ReleaseBuild release, PodmanHost host) : I
         await UpAsync(compose, ComposeContainer);
         await host.RunAsync([.. compose, "exec", "bleepstore", "bleepstore", "bucket", "create", "photos"]);
         await PutAsync(ComposeCredentials, Published + "/photos/a");
-        (await host.RunAsync("curl", "--fail", "--location", "http://127.0.0.1:9001/")).ShouldContain("BleepStore");
+        (await host.RunAsync("curl", "--fail", "--compressed", "http://127.0.0.1:9001/console/")).ShouldContain("BleepStore");
         await ShouldBeConfinedAsync(ComposeContainer);
 
         await host.RunAsync(["bash", "-ec", UploadDuringShutdown, "bash", ComposeContainer, .. Curl(ComposeCredentials, Published + "/photos/late")]);
@@ -118,7 +118,7 @@ public sealed class RunningImageTests(ReleaseBuild release, PodmanHost host) : I
         await UpAsync(compose, "moved-minio-1");
         await host.RunAsync([.. compose, "exec", "minio", "curl", "-f", "http://localhost:9000/minio/health/live"]);
         await host.RunAsync([.. compose, "exec", "minio", "bleepstore", "bucket", "create", "photos"]);
-        (await host.RunAsync("curl", "--fail", "--location", "http://127.0.0.1:9001/")).ShouldContain("BleepStore");
+        (await host.RunAsync("curl", "--fail", "--compressed", "http://127.0.0.1:9001/console/")).ShouldContain("BleepStore");
         await host.RunAsync("mc", "alias", "set", "moved", Published, "admin", "change-this-secret");
         await host.RunAsync("mc", "cp", "content", "moved/photos/a");
 
@@ -168,7 +168,7 @@ public sealed class RunningImageTests(ReleaseBuild release, PodmanHost host) : I
     private async Task StopAsync(string container)
     {
         await host.RunAsync("podman", "stop", "--time", "100", container);
-        (await host.InspectAsync(container, "{{.State.ExitCode}}")).ShouldBe("0");
+        (await host.InspectAsync(container, "{{.State.ExitCode}}")).ShouldBe("0", await host.RunAsync("sh", "-c", "podman logs --tail 20 \"$0\" 2>&1", container));
     }
 
     private async Task ShouldBeConfinedAsync(string container)
