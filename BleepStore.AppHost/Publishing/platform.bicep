@@ -67,9 +67,11 @@ resource dns 'Microsoft.Network/privateDnsZones@2024-06-01' = {
     name: 'network'
     location: 'global'
     properties: { registrationEnabled: false, virtualNetwork: { id: network.id } }
+    dependsOn: [storage]
   }
 }
 
+// The database is created in database-access.bicep, after the administrator.
 resource postgres 'Microsoft.DBforPostgreSQL/flexibleServers@2024-08-01' = {
   name: 'pg-${suffix}'
   location: location
@@ -83,9 +85,10 @@ resource postgres 'Microsoft.DBforPostgreSQL/flexibleServers@2024-08-01' = {
     network: { delegatedSubnetResourceId: network::database.id, privateDnsZoneArmResourceId: dns.id, publicNetworkAccess: 'Disabled' }
   }
   dependsOn: [dns::link]
-  resource database 'databases' = { name: 'bleepstore' }
 }
 
+// Azure rejects the network rule while any part of the virtual network is updating, so everything else that joins the network depends
+// on this account: https://github.com/Azure/azure-rest-api-specs/issues/11143
 resource storage 'Microsoft.Storage/storageAccounts@2024-01-01' = {
   name: 'blobs${suffix}'
   location: location
@@ -161,6 +164,7 @@ resource apps 'Microsoft.App/managedEnvironments@2025-01-01' = {
       logAnalyticsConfiguration: { customerId: logs.properties.customerId, sharedKey: logs.listKeys().primarySharedKey }
     }
   }
+  dependsOn: [storage]
   resource dashboard 'dotNetComponents@2024-10-02-preview' = { name: 'aspire-dashboard', properties: { componentType: 'AspireDashboard' } }
 }
 
