@@ -38,6 +38,7 @@ internal static class MetadataStoreFactory
     /// <param name="log">
     /// Receives messages about long waits and metadata format migrations. By default, these messages are written to standard error.
     /// </param>
+    /// <param name="warn">Receives a warning if the database has too little capacity. Null skips that check.</param>
     [SuppressMessage("Reliability", "CA2000", Justification = "The caller owns the store.")]
     public static async ValueTask<IMetadataStore> OpenAsync(
         MetadataOptions options,
@@ -46,13 +47,14 @@ internal static class MetadataStoreFactory
         CancellationToken cancellationToken,
         string? newStoreId = null,
         ClusterNode? node = null,
-        Action<LogLevel, string>? log = null) => options.Engine switch
+        Action<LogLevel, string>? log = null,
+        Action<string>? warn = null) => options.Engine switch
         {
             MetadataEngine.Sqlite => OpenSqlite(options, environment, isReadOnly, newStoreId),
             MetadataEngine.Memory => new MemoryMetadataStore(),
             _ => await SharedMetadataStore.OpenAsync(
                 await (options.Etcd.Cluster is null ? StartupRetries : QuorumRetries)
-                    .ReadAsync(token => OpenRowsOnceAsync(options, environment, node, isReadOnly, token), cancellationToken),
+                    .ReadAsync(token => OpenRowsOnceAsync(options, environment, node, isReadOnly, warn, token), cancellationToken),
                 new SharedStoreOptions
                 {
                     NewStoreId = newStoreId,
@@ -72,11 +74,11 @@ internal static class MetadataStoreFactory
     private static void WriteToStandardError(LogLevel level, string message) => Console.Error.WriteLine($"bleepstore: {LogText.EscapeControls(message)}");
 
     private static async ValueTask<IRowStore> OpenRowsOnceAsync(
-        MetadataOptions options, HostEnvironmentValues environment, ClusterNode? node, bool isReadOnly, CancellationToken cancellationToken)
+        MetadataOptions options, HostEnvironmentValues environment, ClusterNode? node, bool isReadOnly, Action<string>? warn, CancellationToken cancellationToken)
     {
         try
         {
-            return await OpenRowsAsync(options, environment, node, isReadOnly, cancellationToken);
+            return await OpenRowsAsync(options, environment, node, isReadOnly, warn, cancellationToken);
         }
         catch (RowStoreException e) when (options.Etcd.Cluster is null && !StartupRetry.IsTransient(e))
         {
@@ -87,7 +89,7 @@ internal static class MetadataStoreFactory
 
     // Separate methods ensure that only the selected engine's client assembly is loaded.
     private static ValueTask<IRowStore> OpenRowsAsync(
-        MetadataOptions options, HostEnvironmentValues environment, ClusterNode? node, bool isReadOnly, CancellationToken cancellationToken)
+        MetadataOptions options, HostEnvironmentValues environment, ClusterNode? node, bool isReadOnly, Action<string>? warn, CancellationToken cancellationToken)
         => options.Engine switch
         {
             MetadataEngine.Local => OpenLocalAsync(options),
@@ -97,7 +99,7 @@ internal static class MetadataStoreFactory
                 ? OpenFirestoreAsync(options.Firestore, environment, cancellationToken)
                 : throw NotInNativeBinary("firestore"),
             MetadataEngine.Cosmos => RuntimeFeature.IsDynamicCodeSupported
-                ? OpenCosmosAsync(options.Cosmos, environment, cancellationToken)
+                ? OpenCosmosAsync(options.Cosmos, environment, warn, cancellationToken)
                 : throw NotInNativeBinary("cosmos"),
             MetadataEngine.Etcd => OpenEtcdAsync(options.Etcd, environment.Time, node, cancellationToken),
             _ => throw new ArgumentOutOfRangeException(nameof(options), options.Engine, "Unsupported metadata engine."),
@@ -173,7 +175,8 @@ internal static class MetadataStoreFactory
             new FirestoreOptions(options.Project!, options.Database, options.Collection, emulator, credentials is null ? null : credentials.GetTokenAsync));
     }
 
-    private static async ValueTask<IRowStore> OpenCosmosAsync(CosmosDbOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    private static async ValueTask<IRowStore> OpenCosmosAsync(
+        CosmosDbOptions options, HostEnvironmentValues environment, Action<string>? warn, CancellationToken cancellationToken)
     {
         try
         {
@@ -185,7 +188,13 @@ internal static class MetadataStoreFactory
                     : await AzureCredentials.OpenAsync(
                         AzureCredentials.CosmosScopeOf(new Uri(options.ManagedIdentityEndpoint)), environment.Variables, environment.Time, cancellationToken),
             };
-            return await CosmosRowStore.OpenAsync(connection, cancellationToken);
+            var rows = await CosmosRowStore.OpenAsync(connection, cancellationToken);
+            if (warn is not null && await rows.FindThroughputWarningAsync(cancellationToken) is { } warning)
+            {
+                warn(warning);
+            }
+
+            return rows;
         }
         catch (Exception e) when (e is ArgumentException or FormatException)
         {

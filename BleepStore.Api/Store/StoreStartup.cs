@@ -101,6 +101,9 @@ internal sealed partial class StoreStartup
     [LoggerMessage(EventId = 4880, Message = "{Reason}")]
     private static partial void LogMigration(ILogger logger, LogLevel level, string reason);
 
+    [LoggerMessage(6450, LogLevel.Warning, "{Warning}")]
+    private static partial void LogLowCapacity(ILogger logger, string warning);
+
     [SuppressMessage("Reliability", "CA2000", Justification = "The node owns the logger factory.")]
     private async Task JoinClusterAsync(CancellationToken cancellationToken)
     {
@@ -119,7 +122,7 @@ internal sealed partial class StoreStartup
     private async Task<IMetadataStore> OpenMetadataAsync(CancellationToken cancellationToken)
     {
         _metadata = await MetadataStoreFactory.OpenAsync(
-            _options.Metadata, _environment, isReadOnly: false, cancellationToken, _conversion?.StoreId, _cluster, ReportMigration);
+            _options.Metadata, _environment, isReadOnly: false, cancellationToken, _conversion?.StoreId, _cluster, ReportMigration, ReportLowCapacity);
         if (_conversion is not null)
         {
             await _conversion.CopyRowsAsync(_metadata, _options, _environment, cancellationToken);
@@ -127,6 +130,13 @@ internal sealed partial class StoreStartup
 
         await StoreOpener.RequireCompleteAsync(_metadata, _options, cancellationToken);
         return _metadata;
+    }
+
+    private void ReportLowCapacity(string warning)
+    {
+        using var loggers = _environment.CreateLoggers(_options);
+        var logger = loggers.CreateLogger(typeof(StoreOpener));
+        LogLowCapacity(logger, warning);
     }
 
     private void ReportMigration(LogLevel level, string message)

@@ -4,7 +4,7 @@
 const { json } = require('stream/consumers');
 const states = new Map();
 
-/** Returns { requests, writes: { PARTITION: { ID: count } }, manual, autoscale, isFull, dropsResponse, fault: { status, subStatus, retryAfterMs, every } }. */
+/** Returns { requests, writes: { PARTITION: { ID: count } }, manual, autoscale, isServerless, isFull, dropsResponse, fault: { status, subStatus, retryAfterMs, every } }. */
 function stateOf(container) {
   if (!states.has(container)) states.set(container, { requests: 0, writes: {} });
   return states.get(container);

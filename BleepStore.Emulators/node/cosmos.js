@@ -39,15 +39,30 @@ handler('create-document', write('createOperation')); handler('upsert-document',
 const locations = [{ name: 'South Central US', databaseAccountEndpoint: `http://127.0.0.1:${port}/` }];
 handler('read-meta', account => ({ ...account.read(), writableLocations: locations, readableLocations: locations, userConsistencyPolicy: { defaultConsistencyLevel: 'Strong' } }));
 
-const createCollection = require(root + 'handler/create-collection').default;
+const createCollection = require(root + 'handler/create-collection').default, offers = new Map();
 handler('create-collection', async (account, req, res, route) => {
   const manual = Number(req.headers['x-ms-offer-throughput'] ?? 0);
   const autoscale = JSON.parse(req.headers['x-ms-cosmos-offer-autopilot-settings'] ?? '{}').maxThroughput ?? 0;
   if (manual % 100 || (manual && manual < 400) || autoscale % 1000) return error(res, 400, 'The value of offer throughput specified is invalid.');
   const created = await createCollection(account, req, res, route);
-  if (res.statusCode === 201) Object.assign(control.stateOf(created.id), { manual, autoscale });
+  if (res.statusCode === 201) {
+    Object.assign(control.stateOf(created.id), { manual, autoscale });
+    offers.set((offers.size + 1).toString(16).padStart(4, '0'), created);
+  }
   return created;
 });
+
+/** Serves a container's throughput, which the service calls an offer. The default is 400 RU/s, and a serverless account has no offers. */
+async function serveOffers(req, res) {
+  const query = req.method === 'POST' && JSON.stringify(await json(req));
+  const [id, container] = [...offers].findLast(([id, c]) => query ? query.includes(`"${c._rid}"`) || query.includes(`'${c._rid}'`) : req.url.includes(`/${id}`)) ?? [];
+  const { manual, autoscale, isServerless } = container ? control.stateOf(container.id) : {};
+  const content = autoscale ? { offerThroughput: autoscale / 10, offerAutopilotSettings: { maxThroughput: autoscale } } : { offerThroughput: manual || 400 };
+  const found = container ? [{ id, _rid: id, _self: `offers/${id}/`, offerVersion: 'V2', offerResourceId: container._rid, resource: container._self, content }] : [];
+  const body = isServerless ? error(res, 400, 'Reading or replacing offers is not supported for serverless accounts.')
+    : query ? { _rid: '', Offers: found, _count: found.length } : found[0] ?? missing(res);
+  res.setHeader('content-type', 'application/json').end(JSON.stringify(body));
+}
 
 handler('read-document', (account, req, res, { dbId, collId, docId }) => {
   const c = account.database(dbId).collection(collId); if (!c.read()) return noContainer(res);
@@ -142,7 +157,7 @@ function signed(req) {
 }
 const server = require(root).createHttpServer({ keepAlive: true }), [inner] = server.listeners('request'); server.removeAllListeners('request');
 server.on('request', (req, res) => {
-  if (signed(req)) return inner(req, res);
+  if (signed(req)) return /^\/+offers/.test(req.url) ? serveOffers(req, res) : inner(req, res);
   res.writeHead(401, { 'content-type': 'application/json' }); req.resume(); res.end(JSON.stringify({ code: 'Unauthorized', message: 'The input authorization token can\'t serve the request.' }));
 });
 control.attach(server);

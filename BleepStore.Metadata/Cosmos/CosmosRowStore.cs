@@ -52,6 +52,23 @@ internal sealed class CosmosRowStore : IRowStore, IReferenceClock
         }
     }
 
+    /// <summary>Returns a warning if the container's throughput allows only a few uploads per second. Returns null if it is higher or unknown.</summary>
+    public async Task<string?> FindThroughputWarningAsync(CancellationToken cancellationToken)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(StartTimeout);
+        try
+        {
+            var isSinglePartition = await FindLayoutAsync(limit.Token) is { } layout ? layout is SinglePartitionLayout : _newLayoutName is null;
+            return await CosmosThroughput.FindWarningAsync(_container, isSinglePartition, limit.Token);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The check is only advice, so no failure may prevent startup. The next request reports an outage or a cancellation.
+            return null;
+        }
+    }
+
     /// <inheritdoc/>
     public ValueTask<string> ReadIdentityAsync(CancellationToken cancellationToken)
         => ValueTask.FromResult($"{Name} {_client.Endpoint.Host}/{_container.Database.Id}/{_container.Id}");

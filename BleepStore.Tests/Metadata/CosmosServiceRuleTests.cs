@@ -5,6 +5,7 @@ using BleepStore.Metadata.Cosmos;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Rows;
 using BleepStore.Tests.Metadata.Servers;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Azure.Cosmos;
 
 namespace BleepStore.Tests.Metadata;
@@ -133,6 +134,43 @@ public sealed class CosmosServiceRuleTests
 
         var state = await ControlAsync(new { });
         ((int)state["manual"]!, (int)state["autoscale"]!).ShouldBe(isAutoscale ? (0, throughput) : (throughput, 0));
+    }
+
+    [Theory]
+    [InlineData(0, false, false, "400 RU/s, which allows about 3 uploads per second")]
+    [InlineData(0, false, true, "400 RU/s, which allows about 10 uploads per second")]
+    [InlineData(1000, true, false, "1000 RU/s, which allows about 7 uploads per second")]
+    [InlineData(1000, false, true, null)]
+    [InlineData(4000, true, false, null)]
+    public async Task Low_throughput_is_reported_from_the_container_and_not_from_the_settings(int throughput, bool isAutoscale, bool isSingle, string? expected)
+    {
+        await using var creator = await CosmosRowStore.OpenAsync(
+            await GetOptionsAsync() with { Service = new(Throughput: throughput, IsAutoscale: isAutoscale, IsSinglePartition: isSingle) }, Token);
+        await creator.TryReplaceHeadAsync(0, new byte[1], Token);
+        await using var rows = await CosmosRowStore.OpenAsync(await GetOptionsAsync() with { Service = new(Throughput: 50_000) }, Token);
+
+        var warning = await rows.FindThroughputWarningAsync(Token);
+
+        if (expected is null)
+            warning.ShouldBeNull();
+        else
+            warning.ShouldNotBeNull().ShouldContain(expected);
+    }
+
+    [Fact]
+    public async Task A_server_warns_about_the_default_throughput_and_a_serverless_account_causes_no_warning()
+    {
+        var connection = await GetOptionsAsync();
+        using var data = new TemporaryDirectory();
+        await using (var server = await TestServer.StartAsync(options => options.Set("data", data.Path).Set("metadata.engine", "cosmos")
+            .Set("metadata.cosmos.connection_string", connection.ConnectionString).Set("metadata.cosmos.container", _container)))
+        {
+            await server.Log.WaitForAsync("400 RU/s, which allows about 3 uploads per second");
+        }
+
+        await ControlAsync(new { isServerless = true });
+        await using var rows = await CosmosRowStore.OpenAsync(connection, Token);
+        (await rows.FindThroughputWarningAsync(Token)).ShouldBeNull();
     }
 
     [Theory]
