@@ -98,6 +98,7 @@ internal static class QueueOptions
             if (targets.TrueForAll(target => settings.OriginOf($"{target.Section}.{own}") is not null))
             {
                 settings.WarnUnused(key, $"every target sets {own}");
+                settings.OmitDefault(key);
             }
         }
 

@@ -204,6 +204,9 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
         }
     }
 
+    /// <summary>Removes a key's default from <see cref="Effective"/>, because other settings override it.</summary>
+    public void OmitDefault(string key) => _effective.RemoveAll(setting => setting.Key == key && setting.Origin is null);
+
     /// <summary>Returns the keys and sections directly below a section, except its <c>enabled</c> switch.</summary>
     public IEnumerable<string> OptionsOf(string section) => configuration.GetSection(PathOf(section)).GetChildren()
         .Select(child => $"{section}.{child.Key.ToLowerInvariant()}").Where(key => key != section + ".enabled");

@@ -29,16 +29,15 @@ internal sealed record SinkOptions(SinkKind? Kind, SinkSettings Settings)
             var variable = "ConnectionStrings__" + kind!.Name;
             var fallback = setting == kind.Settings[0] && environment.GetValueOrDefault(variable) is { Length: > 0 } address ? address : setting.Default;
             var type = SettingTypes.TextWhere(text => setting.IsValid(Convert(setting.Format, text)), setting.Allowed);
-            var value = setting.Format == SinkSettingFormat.List && settings.IsSection(key)
-                ? string.Join(',', settings.ReadPaths(key))
-                : settings.Read(key, fallback ?? "", type, setting.IsSecret);
+            var isList = setting.Format == SinkSettingFormat.List && settings.IsSection(key);
+            var value = isList ? string.Join(',', settings.ReadPaths(key)) : settings.Read(key, fallback ?? "", type, setting.IsSecret);
             if (value.Length > 0 && type.Parse(value, out _))
             {
                 values.Add(setting.Name, Convert(setting.Format, value));
             }
             else if (value.Length > 0)
             {
-                settings.Reject(key, $"is taken from {variable}, which must be {setting.Allowed}.", isSecret: true);
+                settings.Reject(key, isList ? $"must be {setting.Allowed}." : $"is taken from {variable}, which must be {setting.Allowed}.", isSecret: true);
             }
             else if ((setting.IsRequired || setting.Format == SinkSettingFormat.List) && settings.OriginOf(key) is null)
             {
@@ -55,6 +54,9 @@ internal sealed record SinkOptions(SinkKind? Kind, SinkSettings Settings)
         foreach (var warning in kind?.FindWarnings(options.Settings) ?? [])
         {
             settings.Warn($"{section}.{warning.Setting}", warning.Text);
+
+            // No default weakens delivery, so a warning about a default means that the default has no effect.
+            settings.OmitDefault($"{section}.{warning.Setting}");
         }
 
         return options;

@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Net;
 using System.Runtime.CompilerServices;
 
 namespace BleepStore.Events.Kafka;
@@ -10,7 +12,7 @@ internal static class KafkaKind
     public static readonly SinkKind Kind = new(
         "kafka",
         [
-            SinkValues.Text("brokers", "127.0.0.1:9092") with { Format = SinkSettingFormat.List },
+            new("brokers", "127.0.0.1:9092", "a list of HOST[:PORT] addresses with ports from 1 to 65535", IsBrokerList) { Format = SinkSettingFormat.List },
             SinkValues.Topic("topic", "bleepstore-events"),
             SinkValues.Topic("topic_prefix", null),
             new("acks", "all", "all, 1 or 0", text => text is "all" or "-1" or "1" or "0"),
@@ -32,6 +34,18 @@ internal static class KafkaKind
 
     /// <summary>Returns whether an event counts as delivered only when all in-sync replicas have it.</summary>
     public static bool WaitsForAllReplicas(SinkSettings settings) => settings["acks"] is null or "all" or "-1";
+
+    private static bool IsBrokerList(string text)
+        => text.Split([',', ' '], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries) is { Length: > 0 } brokers && brokers.All(IsBroker);
+
+    // The client also accepts a protocol prefix, as in SSL://HOST:PORT, a path after such an address, and an IPv6 address without brackets.
+    private static bool IsBroker(string text)
+    {
+        var address = text.Split("://", 2) is [_, var rest] ? rest.Split('/')[0] : text;
+        var colon = address.LastIndexOf(':');
+        return colon < 0 || address.EndsWith(']') || (!address.StartsWith('[') && IPAddress.TryParse(address, out _))
+            || (ushort.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0);
+    }
 
     private static IEnumerable<SinkSettingWarning> FindWarnings(SinkSettings settings)
     {

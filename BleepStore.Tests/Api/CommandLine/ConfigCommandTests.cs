@@ -27,6 +27,37 @@ public sealed class ConfigCommandTests
         errors.ShouldContain("warning: queue.redis.consumer_group (bleepstore.yaml:4) has no effect");
     }
 
+    [Theory]
+    [InlineData("rabbitmq", "queue_prefix: a", "queue.rabbitmq.queue")]
+    [InlineData("kafka", "topic_prefix: a", "queue.kafka.topic")]
+    [InlineData("redis", "max_retries: 2", "queue.max_attempts")]
+    public async Task A_default_is_not_printed_if_another_setting_overrides_it(string backend, string setting, string key)
+    {
+        (await CheckAsync($"queue: {{enabled: true, backend: {backend}}}")).Output.ShouldContain($"{key} = ");
+
+        var (exitCode, output, errors) = await CheckAsync($"queue: {{enabled: true, backend: {backend}, {backend}: {{{setting}}}}}");
+
+        (exitCode, errors).ShouldBe((0, ""));
+        output.ShouldNotContain($"{key} = ");
+    }
+
+    [Theory]
+    [InlineData("'a:port'", 2)]
+    [InlineData("'a:1,b:65536'", 2)]
+    [InlineData("['a:1', 'b:']", 2)]
+    [InlineData("'[::1]:x'", 2)]
+    [InlineData("'SSL://a:0'", 2)]
+    [InlineData("','", 2)]
+    [InlineData("'a, b:1,[::1]:2,[::1],::1,PLAINTEXT://c:3'", 0)]
+    public async Task A_Kafka_broker_needs_a_valid_port(string brokers, int expected)
+    {
+        var (exitCode, _, errors) = await CheckAsync($"queue: {{enabled: true, backend: kafka, kafka: {{brokers: {brokers}}}}}");
+
+        exitCode.ShouldBe(expected, errors);
+        errors.Contains("must be a list of HOST[:PORT]", StringComparison.Ordinal).ShouldBe(expected == 2, errors);
+        errors.ShouldNotContain("ConnectionStrings");
+    }
+
     [Fact]
     public async Task The_result_can_be_JSON()
     {
