@@ -22,6 +22,7 @@ try
     if (settings.Profile is Profiles.Events or Profiles.Full)
         AddBrokers(builder, settings);
 
+    builder.GroupDependencies();
     await builder.Build().RunAsync();
     return Environment.ExitCode;
 }
@@ -93,6 +94,8 @@ static void AddBrokers(IDistributedApplicationBuilder builder, HostSettings sett
     var redis = settings.UsesContainers ? builder.AddRedis("redis").WithoutHttpsCertificate() : builder.AddLocalRedis("redis", settings.DataDirectory);
     var rabbitMq = settings.UsesContainers ? builder.AddRabbitMQ("rabbitmq").WithManagementPlugin() : builder.AddLocalRabbitMq("rabbitmq");
     var kafka = settings.UsesContainers ? builder.AddKafka("kafka") : null;
+    if (settings.NoContainersReason is { } reason)
+        builder.AddOmittedContainer("kafka", reason);
 
     foreach (var server in builder.GetServers())
     {

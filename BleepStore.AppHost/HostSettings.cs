@@ -41,7 +41,10 @@ internal sealed record HostSettings
     public string? DataDirectory { get; private init; }
 
     /// <summary>Whether dependencies run as containers instead of local processes.</summary>
-    public bool UsesContainers { get; private init; }
+    public bool UsesContainers => NoContainersReason is null;
+
+    /// <summary>Why dependencies run as local processes, such as "docker is not installed". Null if they run as containers.</summary>
+    public string? NoContainersReason { get; private init; }
 
     /// <summary>The Azure deployment to publish, or null if not specified.</summary>
     public string? AzureDeployment { get; private init; }
@@ -51,18 +54,23 @@ internal sealed record HostSettings
 
     /// <summary>Reads and validates the settings, and selects free ports where requested.</summary>
     /// <exception cref="SettingException">A value is invalid or a port is in use.</exception>
-    public static HostSettings Read(string[] args)
+    public static HostSettings Read(string[] args) => Read(args, new ConfigurationBuilder().AddEnvironmentVariables().Build(), Console.Error);
+
+    /// <inheritdoc cref="Read(string[])"/>
+    public static HostSettings Read(string[] args, IConfiguration environment, TextWriter messages)
     {
-        HostArguments.Check(NormalizeSwitches(args), Console.Error);
-        var configuration = new ConfigurationBuilder().AddEnvironmentVariables().AddCommandLine(NormalizeSwitches(args)).Build();
-        var isPublishing = configuration["publisher"] is not null || configuration["operation"] == "publish";
-        var profile = Profiles.Validate(configuration["profile"] ?? Profiles.Embedded, isPublishing);
+        HostArguments.Check(NormalizeSwitches(args), messages);
+        var arguments = new ConfigurationBuilder().AddCommandLine(NormalizeSwitches(args)).Build();
+        var configuration = new ConfigurationBuilder().AddConfiguration(environment).AddConfiguration(arguments).Build();
+
+        // Aspire reads these two settings only from arguments.
+        var isPublishing = arguments["publisher"] is not null || arguments["operation"] == "publish";
+        var profile = Profiles.Validate(ReadCommonName("profile", Profiles.All.Contains) ?? Profiles.Embedded, isPublishing);
+        var containers = ReadSwitch(ReadCommonName("containers", text => bool.TryParse(text, out _)), "containers");
         var settings = new HostSettings
         {
             Profile = profile,
             IsPublishing = isPublishing,
-            UsesContainers = isPublishing
-                || (ReadSwitch(configuration["containers"], "containers") ?? (profile != Profiles.Embedded && ContainerEngine.IsAvailable())),
             AzureDeployment = configuration["azure:deployment"] is { Length: > 0 } deployment ? deployment : null,
             ShutdownTimeout = ReadShutdownTimeout(configuration["shutdown:seconds"]),
             DataDirectory = configuration["data:directory"] is { Length: > 0 } directory ? Path.GetFullPath(directory) : null,
@@ -78,9 +86,29 @@ internal sealed record HostSettings
                     : ReadPort(configuration, "admin:port", "BLEEPSTORE:SERVER:ADMIN_PORT", "9001"),
                 DashboardPort = configuration["no-dashboard"] is null or "false" ? ReadDashboardPort(configuration["dashboard:port"]) : null,
             };
-        return settings.Ports.Distinct().Count() == settings.Ports.Count
-            ? settings
-            : throw new SettingException("Use different ports for s3:port, admin:port and dashboard:port.");
+        if (settings.Ports.Distinct().Count() != settings.Ports.Count)
+            throw new SettingException("Use different ports for s3:port, admin:port and dashboard:port.");
+
+        // Detect the runtime last, so that a mistake in the settings is reported without that delay.
+        return isPublishing || containers == true ? settings : settings with
+        {
+            NoContainersReason = containers == false ? "--containers is false"
+                : profile == Profiles.Embedded ? "the profile has no dependencies"
+                : DetectContainerRuntime(configuration, messages),
+        };
+
+        // Other tools also set environment variables named PROFILE and CONTAINERS, so a value that means nothing here is not an error.
+        string? ReadCommonName(string name, Func<string, bool> isValid)
+        {
+            if (arguments[name] is not null || environment[name] is not { Length: > 0 } value)
+                return arguments[name];
+
+            if (isValid(value))
+                return value;
+
+            messages.WriteLine($"Ignoring the environment variable {name.ToUpperInvariant()}, because its value is not valid for --{name}.");
+            return null;
+        }
     }
 
     /// <summary>Returns a copy with newly allocated S3 and admin ports, for use by an additional server.</summary>
@@ -129,6 +157,15 @@ internal sealed record HostSettings
 
     /// <summary>Gives <c>--no-dashboard</c> an explicit value so that it does not consume the next argument.</summary>
     private static string[] NormalizeSwitches(string[] args) => [.. args.Select(argument => argument == "--no-dashboard" ? "--no-dashboard=true" : argument)];
+
+    private static string? DetectContainerRuntime(IConfiguration configuration, TextWriter messages)
+    {
+        var problem = ContainerEngine.FindProblem(configuration, messages);
+        if (problem is not null)
+            messages.WriteLine($"Running dependencies as local processes, because {problem}.");
+
+        return problem;
+    }
 
     private static bool? ReadSwitch(string? text, string setting)
         => text is null ? null

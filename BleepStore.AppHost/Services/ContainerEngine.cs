@@ -1,34 +1,59 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Globalization;
+using Microsoft.Extensions.Configuration;
 
 namespace BleepStore.AppHost.Services;
 
 /// <summary>Detects a container runtime. Without one, container resources wait indefinitely.</summary>
 internal static class ContainerEngine
 {
-    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(5);
+    // Aspire's own limit. Docker Desktop needs over ten seconds to wake from Resource Saver mode.
+    private const int DefaultTimeoutSeconds = 25;
+    private const int MaxTimeoutSeconds = 3600;
 
-    /// <summary>Returns true if the runtime that Aspire would use is responding.</summary>
-    public static bool IsAvailable()
+    private static readonly TimeSpan SilentWait = TimeSpan.FromSeconds(3);
+
+    // Aspire's settings, in its order of precedence.
+    private static readonly string[] RuntimeKeys =
+        ["dcp-container-runtime", "DcpPublisher:ContainerRuntime", "ASPIRE_CONTAINER_RUNTIME", "DOTNET_ASPIRE_CONTAINER_RUNTIME"];
+
+    private static readonly string[] TimeoutKeys =
+        ["dcp-dependency-check-timeout", "DcpPublisher:DependencyCheckTimeout", "ASPIRE_DEPENDENCY_CHECK_TIMEOUT", "DOTNET_ASPIRE_DEPENDENCY_CHECK_TIMEOUT"];
+
+    /// <summary>Returns the reason that the runtime that Aspire would use is unavailable, or null if it responds.</summary>
+    /// <param name="progress">Receives a message if the runtime is slow to respond.</param>
+    public static string? FindProblem(IConfiguration configuration, TextWriter progress)
     {
-        var program = Environment.GetEnvironmentVariable("ASPIRE_CONTAINER_RUNTIME") is { Length: > 0 } runtime ? runtime : "docker";
+        var program = FindSetting(configuration, RuntimeKeys) ?? "docker";
+        var timeout = GetTimeout(configuration);
         try
         {
             using var process = Process.Start(
                 new ProcessStartInfo(program, ["info"]) { UseShellExecute = false, RedirectStandardOutput = true, RedirectStandardError = true })!;
-            process.OutputDataReceived += (_, _) => { };
-            process.ErrorDataReceived += (_, _) => { };
             process.BeginOutputReadLine();
             process.BeginErrorReadLine();
-            if (process.WaitForExit(ProbeTimeout))
-                return process.ExitCode == 0;
+            if (timeout > SilentWait && !process.WaitForExit(SilentWait))
+                progress.WriteLine($"Waiting up to {timeout.TotalSeconds} seconds for {program} to respond. To skip this, pass --containers false.");
 
-            process.Kill();
-            return false;
+            if (process.WaitForExit(timeout > SilentWait ? timeout - SilentWait : timeout))
+                return process.ExitCode == 0 ? null : $"{program} is not running ('{program} info' exited with code {process.ExitCode})";
+
+            process.Kill(entireProcessTree: true);
+            return $"{program} did not respond within {timeout.TotalSeconds} seconds";
         }
         catch (Win32Exception)
         {
-            return false;
+            return $"{program} is not installed";
         }
     }
+
+    /// <summary>Returns how long to wait for the runtime.</summary>
+    public static TimeSpan GetTimeout(IConfiguration configuration) => TimeSpan.FromSeconds(
+        int.TryParse(FindSetting(configuration, TimeoutKeys), CultureInfo.InvariantCulture, out var seconds) && seconds > 0
+            ? Math.Min(seconds, MaxTimeoutSeconds)
+            : DefaultTimeoutSeconds);
+
+    private static string? FindSetting(IConfiguration configuration, string[] keys)
+        => keys.Select(key => configuration[key]).FirstOrDefault(value => !string.IsNullOrEmpty(value));
 }

@@ -13,9 +13,11 @@ internal static class Containers
     private const string AzuriteImage = "mcr.microsoft.com/azure-storage/azurite:3.37.0";
     private const string CosmosImage = "mcr.microsoft.com/cosmosdb/linux/azure-cosmos-emulator:vnext-EN20261019";
     private const string EtcdImage = "quay.io/coreos/etcd:v3.5.28";
-    private const string FakeGcsImage = "docker.io/fsouza/fake-gcs-server:1.52.2";
     private const string FirestoreImage = "docker.io/google/cloud-sdk:504.0.1-emulators";
     private const string KafkaImage = "docker.io/apache/kafka:4.1.0";
+
+    // Release 1.52 truncates a listing without returning a page token, so the server would see only the first page of blobs.
+    private const string FakeGcsImage = "docker.io/fsouza/fake-gcs-server:1.54.0";
 
     // Later releases require a LocalStack account.
     private const string LocalStackImage = "docker.io/localstack/localstack:4.14.0";
