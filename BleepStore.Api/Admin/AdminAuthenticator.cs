@@ -11,7 +11,7 @@ namespace BleepStore.Api.Admin;
 
 /// <summary>
 /// Authenticates admin API requests. A request must either carry the admin bearer token or have a SigV4 Authorization header signed with
-/// the root credentials. The client is not told why authentication failed.
+/// the root credentials. The client is not told what is wrong with its credentials.
 /// </summary>
 internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, BleepStoreOptions options)
 {
@@ -26,7 +26,7 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
     /// verify the body against the signature, and a check that the credential is still valid.
     /// </summary>
     /// <param name="record">Receives the caller, or the reason that authentication failed.</param>
-    /// <exception cref="AdminException">A header required for signing is missing.</exception>
+    /// <exception cref="AdminException">A header required for signing is missing, or the request is signed for another region.</exception>
     public async ValueTask<Administrator?> AuthenticateAsync(IncomingRequest request, AuditRecord record, CancellationToken cancellationToken)
     {
         if (request.Headers.Authorization is not [{ } authorization])
@@ -72,6 +72,17 @@ internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, Blee
         catch (S3Exception e)
         {
             record.SetRejection(e.Error);
+
+            // The region is checked before the credentials, and the S3 port reveals it too.
+            if (e.Error.Details.Any(detail => detail.Key == "Region"))
+            {
+                record.IsFailedSignIn = true;
+                throw new AdminException(AdminResponse.Error(
+                    StatusCodes.Status403Forbidden,
+                    "AccessDenied",
+                    $"The request is signed for the wrong region. This server's region (server.region) is {options.Server.Region}."));
+            }
+
             return null;
         }
     }

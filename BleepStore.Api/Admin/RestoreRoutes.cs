@@ -37,9 +37,9 @@ internal sealed class RestoreRoutes(BucketRestoreJobs jobs, BackupOptions option
     private async ValueTask<AdminResponse> StartAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var body = await request.ReadJsonAsync<RestoreRequest>(cancellationToken);
-        if (!BucketName.IsValid(body.Bucket) || !BucketName.IsValid(body.ToBucket ?? body.Bucket))
+        if ((BucketName.FindBrokenRule(body.Bucket) ?? BucketName.FindBrokenRule(body.ToBucket ?? body.Bucket)) is { } rule)
         {
-            return AdminResponse.BadRequest("bucket and to_bucket must be valid bucket names.");
+            return AdminResponse.BadRequest($"bucket and to_bucket must be valid bucket names. {rule}");
         }
 
         if (body.Snapshot?.Any(char.IsControl) == true)

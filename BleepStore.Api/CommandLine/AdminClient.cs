@@ -135,9 +135,12 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
             using (response)
             {
                 var text = await response.Content.ReadAsStringAsync(cancellationToken);
+                var message = response.Content.Headers.ContentType?.MediaType == "application/xml"
+                    ? $"{_server} responded like an S3 port. This command needs the admin port (server.admin_port, 9001 by default)."
+                    : GetErrorMessage(text);
                 throw new StartException(
                     ExitCodes.Failure,
-                    $"Request failed ({(int)response.StatusCode}): {GetErrorMessage(text)}",
+                    $"Request failed ({(int)response.StatusCode}): {message}",
                     new HttpRequestException(text, inner: null, response.StatusCode));
             }
         }

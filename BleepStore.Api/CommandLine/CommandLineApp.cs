@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
-using System.CommandLine.Parsing;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.S3.Wire.Protocol;
@@ -30,9 +29,9 @@ internal static class CommandLineApp
         await using var safeErrors = new TerminalWriter(errors);
         var root = BuildRoot(new CommandBuilder(environment, safeOutput, safeErrors, readAnswer));
         var parsed = root.Parse(ServerCommand.TrimProgramName(arguments));
-        if ((parsed.Errors.Count > 0 ? FormatParseError(parsed) : FindIgnoredInput(parsed)) is { } error)
+        if (UsageErrors.Find(parsed) is { } error)
         {
-            await safeErrors.WriteLineAsync(error);
+            await safeErrors.WriteLineAsync("bleepstore: " + error);
             return ExitCodes.Usage;
         }
 
@@ -44,59 +43,6 @@ internal static class CommandLineApp
             ProcessTerminationTimeout = null,
         });
     }
-
-    // The parser accepts a parent command's options and arguments before a subcommand, as in "import --dry-run iam FILE". The subcommand
-    // sees them only if both commands share the same option object.
-    private static string? FindIgnoredInput(ParseResult parsed)
-    {
-        var command = parsed.CommandResult.Command;
-        for (var parent = parsed.CommandResult.Parent as CommandResult; parent is not null; parent = parent.Parent as CommandResult)
-        {
-            var ignored = parent.Children.Select(child => child switch
-            {
-                OptionResult { Implicit: false, Option: var option } when !command.Options.Contains(option) => option.Name,
-                ArgumentResult { Tokens: [var first, ..] } => $"'{first.Value}'",
-                _ => null,
-            });
-            if (parsed.Action == command.Action && ignored.OfType<string>().FirstOrDefault() is { } name)
-            {
-                var path = string.Join(' ', Path(parsed.CommandResult));
-                return $"bleepstore: {name} cannot be used before '{command.Name}'. Put options and arguments after the command (see {path} --help)";
-            }
-        }
-
-        return null;
-    }
-
-    // Report only the first error. A mistyped option causes two errors: one for its name and one for its value.
-    private static string FormatParseError(ParseResult parsed)
-    {
-        if (parsed.CommandResult.Command is { Action: null, Subcommands.Count: > 0 } group)
-        {
-            return FormatSubcommandError(group, string.Join(' ', Path(parsed.CommandResult).Skip(1)), parsed.UnmatchedTokens);
-        }
-
-        var error = parsed.Errors[0].Message;
-        var names = parsed.CommandResult.Command.Options.Select(option => option.Name);
-        if (parsed.UnmatchedTokens is [var misplaced, ..] && names.Contains(misplaced))
-        {
-            return $"bleepstore: {misplaced} must come after the command's full name. (bleepstore --help lists the options)";
-        }
-
-        return parsed.UnmatchedTokens is [var first, ..] && error.Contains($"'{first}'", StringComparison.Ordinal)
-            ? $"bleepstore: {error.TrimEnd('.')}{NearestName.Suggestion(first, names)} (bleepstore --help lists the options)"
-            : $"bleepstore: {error} (bleepstore --help lists the options)";
-    }
-
-    private static string FormatSubcommandError(Command group, string path, IReadOnlyList<string> unmatched)
-    {
-        var verbs = group.Subcommands.Select(command => command.Name).ToArray();
-        var error = unmatched is [var first, ..] ? $"unknown command {path} {first}{NearestName.Suggestion(first, verbs)}" : $"{path} needs a command.";
-        return $"bleepstore: {error} Available commands: {string.Join(", ", verbs)} (see bleepstore {path} --help)";
-    }
-
-    private static IEnumerable<string> Path(SymbolResult? result)
-        => result is CommandResult command ? [.. Path(command.Parent), command.Parent is null ? "bleepstore" : command.Command.Name] : [];
 
     /// <summary>Builds the command tree. <c>docs/cli.md</c> is generated from it.</summary>
     public static RootCommand BuildRoot(CommandBuilder cli)

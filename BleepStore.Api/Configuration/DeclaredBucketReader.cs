@@ -14,7 +14,9 @@ namespace BleepStore.Api.Configuration;
 internal sealed class DeclaredBucketReader(SettingReader settings, string entry, string name, Compatibility compatibility)
 {
     public static readonly SettingType<string> Name = SettingTypes.TextWhere(
-        BucketName.IsValid, "a bucket name: 3 to 63 lower-case letters, digits, hyphens and dots");
+        BucketName.IsValid,
+        "a bucket name: 3 to 63 lower-case letters, digits, hyphens and dots. It must begin and end with a letter or digit, have no dot next to "
+            + "another dot or a hyphen, not be an IP address, and not have a prefix or suffix that AWS reserves, such as xn--");
 
     private const int MaxRetentionDays = 36_500;
     private const int MaxRetentionYears = 100;

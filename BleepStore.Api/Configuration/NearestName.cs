@@ -32,9 +32,11 @@ internal static class NearestName
     private static bool SameLastPart(string input, string name)
         => name.Split('.')[^1] is { Length: > 4 } last and not "enabled" && input.Split('.')[^1] == last;
 
+    // An edit inserts, deletes or replaces one character, or swaps two adjacent characters.
     private static int EditDistance(string from, string to)
     {
         var previous = Enumerable.Range(0, to.Length + 1).ToArray();
+        var beforePrevious = previous;
         for (var i = 1; i <= from.Length; i++)
         {
             var current = new int[to.Length + 1];
@@ -43,9 +45,13 @@ internal static class NearestName
             {
                 var replaced = previous[j - 1] + (from[i - 1] == to[j - 1] ? 0 : 1);
                 current[j] = Math.Min(replaced, Math.Min(previous[j], current[j - 1]) + 1);
+                if (i > 1 && j > 1 && from[i - 1] == to[j - 2] && from[i - 2] == to[j - 1])
+                {
+                    current[j] = Math.Min(current[j], beforePrevious[j - 2] + 1);
+                }
             }
 
-            previous = current;
+            (beforePrevious, previous) = (previous, current);
         }
 
         return previous[^1];

@@ -12,7 +12,8 @@ namespace BleepStore.Api.Hosting;
 /// <summary>Routes each request to the console, admin API, system endpoints, IAM/STS or S3, and rejects new requests during shutdown.</summary>
 internal sealed class RequestDispatcher(
     ForwardedHeadersResolver forwarded, S3Pipeline s3, QueryPipeline query, AdminPipeline admin, SystemEndpoints systemEndpoints, DrainState drain,
-    ConsolePages console, ConsoleS3Endpoint consoleS3, ConsoleApi consoleApi, ReadConsistencySelector reads, MinioEndpoints? minio = null)
+    ConsolePages console, ConsoleS3Endpoint consoleS3, ConsoleApi consoleApi, ReadConsistencySelector reads, WrongPortHandler wrongPort,
+    MinioEndpoints? minio = null)
 {
     public async Task InvokeAsync(HttpContext context)
     {
@@ -89,7 +90,10 @@ internal sealed class RequestDispatcher(
         }
     }
 
-    private Task ServeAdminAsync(HttpContext context) => consoleApi.CanHandle(context) ? consoleApi.HandleAsync(context) : admin.InvokeAsync(context);
+    private Task ServeAdminAsync(HttpContext context)
+        => consoleApi.CanHandle(context) ? consoleApi.HandleAsync(context)
+            : WrongPortHandler.CanHandle(context) ? wrongPort.HandleAsync(context)
+            : admin.InvokeAsync(context);
 
     private Task ServeS3Async(HttpContext context, ListenerFeature listener)
     {

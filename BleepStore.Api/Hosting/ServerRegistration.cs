@@ -63,6 +63,7 @@ internal static class ServerRegistration
         services.AddSingleton<ForwardedHeadersResolver>();
         services.AddSingleton<DiagnosticSource, BadRequestEvents>();
         services.AddSingleton<ReadConsistencySelector>();
+        services.AddSingleton<WrongPortHandler>();
         services.AddSingleton<RequestDispatcher>();
         if (environment.OwnsProcess)
         {

@@ -141,7 +141,7 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules, Upl
 
     /// <summary>Returns NoSuchBucket, or InvalidBucketName if the name is invalid.</summary>
     public static S3Error MissingBucket(string bucket)
-        => (BucketName.CouldExist(bucket) ? S3Errors.NoSuchBucket : S3Errors.InvalidBucketName).With("BucketName", bucket);
+        => BucketName.CouldExist(bucket) ? S3Errors.NoSuchBucket.With("BucketName", bucket) : BucketName.ToError(bucket);
 
     /// <summary>Checks an additional permission that a write depends on, and includes it in the request's rechecks.</summary>
     private async ValueTask<bool> GrantAsync(S3Request request, AuthorizationRequest check, CancellationToken cancellationToken)

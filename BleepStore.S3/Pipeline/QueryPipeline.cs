@@ -87,6 +87,9 @@ internal sealed partial class QueryPipeline(
         Observe(context, exchange, result, sent, time.GetElapsedTime(started));
     }
 
+    /// <summary>Writes an error without reading the request.</summary>
+    public async Task RejectAsync(HttpContext context, S3Error error) => await WriteAsync(context, new QueryExchange(_requestIds.Next()), ToQueryError(error));
+
     private async ValueTask<QueryResponse> HandleAsync(HttpContext context, QueryExchange exchange, CancellationToken cancellationToken)
     {
         var (incoming, document) = admission.OpenDocument(context, parser.Parse(context, exchange.RequestId), MaxFormBytes);

@@ -92,8 +92,8 @@ internal sealed partial class S3Pipeline(
         Observe(exchange, response, time.GetElapsedTime(started));
     }
 
-    /// <summary>Writes an S3 error for a request that Kestrel could not parse.</summary>
-    /// <param name="context">A placeholder that stands in for the unparsable request.</param>
+    /// <summary>Writes an S3 error for a request that Kestrel could not parse, or that was sent to the wrong port.</summary>
+    /// <param name="context">The request, or a placeholder if the request is unparsable.</param>
     /// <param name="requestLine">The original request line, for logging.</param>
     public async Task RejectAsync(HttpContext context, S3Error error, string requestLine)
     {

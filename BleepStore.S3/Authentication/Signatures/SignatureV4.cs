@@ -24,9 +24,26 @@ internal static class SignatureV4
             return;
         }
 
-        throw new S3Exception(Mismatch(claim.Credential.AccessKey, toSign.Written, claim.Signature.ToString())
+        var error = Mismatch(claim.Credential.AccessKey, toSign.Written, claim.Signature.ToString())
             .With("CanonicalRequest", Encoding.UTF8.GetString(canonical.Written))
-            .With("CanonicalRequestBytes", SpacedHex(canonical.Written)));
+            .With("CanonicalRequestBytes", SpacedHex(canonical.Written));
+        throw new S3Exception(FindDroppedHeader(request, claim.SignedHeaders.Span) is { } dropped
+            ? error.WithMessage($"{error.Message} The signed header {dropped} is missing. A proxy may have dropped it because of the underscore or dot.")
+            : error);
+    }
+
+    // By default, nginx silently drops a header whose name contains an underscore or a dot, as metadata names often do.
+    private static string? FindDroppedHeader(IncomingRequest request, ReadOnlySpan<char> signedHeaders)
+    {
+        foreach (var range in signedHeaders.Split(';'))
+        {
+            if (signedHeaders[range].ContainsAny('_', '.') && !request.Headers.ContainsKey(signedHeaders[range].ToString()))
+            {
+                return signedHeaders[range].ToString();
+            }
+        }
+
+        return null;
     }
 
     // The client may have signed a slightly different canonical request: a proxy may have rewritten the Host header, or the client may use

@@ -44,7 +44,7 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
         var name = request.Incoming.Bucket ?? "";
         if (!BucketName.IsValid(name))
         {
-            return S3Errors.InvalidBucketName.With("BucketName", name);
+            return BucketName.ToError(name);
         }
 
         ObjectHeaders.RejectUnsupported(request);
@@ -181,16 +181,21 @@ internal sealed class CreateBucket(IMetadataStore metadata, Authorizer authorize
     {
         if (constraint is null)
         {
-            return region.Name == ClassicRegion ? null : S3Errors.IllegalLocationConstraintException.WithMessage(
-                "The unspecified location constraint is incompatible for the region specific endpoint this request was sent to.");
+            return region.Name == ClassicRegion ? null : Incompatible("unspecified");
         }
 
         if (constraint == ClassicRegion || (constraint != region.Name && constraint != "EU" && !StoreRegion.IsRegion(constraint)))
         {
-            return S3Errors.InvalidLocationConstraint.With("LocationConstraint", constraint);
+            return S3Errors.InvalidLocationConstraint.WithMessage($"{S3Errors.InvalidLocationConstraint.Message}. {Advice()}")
+                .With("LocationConstraint", constraint);
         }
 
-        return constraint == region.Name || (constraint == "EU" && region.Name == "eu-west-1") ? null : S3Errors.IllegalLocationConstraintException.WithMessage(
-            $"The {constraint} location constraint is incompatible for the region specific endpoint this request was sent to.");
+        return constraint == region.Name || (constraint == "EU" && region.Name == "eu-west-1") ? null : Incompatible(constraint);
+
+        S3Error Incompatible(string name) => S3Errors.IllegalLocationConstraintException.WithMessage(
+            $"The {name} location constraint is incompatible for the region specific endpoint this request was sent to. {Advice()}");
+
+        string Advice() => $"This server's region is {region.Name}. "
+            + (region.Name == ClassicRegion ? "Omit the location constraint." : $"Set the location constraint to {region.Name}.");
     }
 }

@@ -36,9 +36,9 @@ internal sealed class ImportSettingsHandler(
         var sent = await ImportProtocol.ReadBodyAsync(request, ImportJson.Default.SettingsRequest, cancellationToken);
         var name = request.Incoming.Bucket ?? "";
         var found = await metadata.FindBucketAsync(name, cancellationToken);
-        if (found is null && !BucketName.IsValid(name))
+        if (found is null && BucketName.FindBrokenRule(name) is { } rule)
         {
-            return S3Errors.InvalidBucketName.WithMessage("The bucket name is not valid on this server. Choose another name with --to.");
+            return S3Errors.InvalidBucketName.WithMessage($"The bucket name is not valid on this server. {rule} Choose another name with --to.");
         }
 
         if (found is not null && found.OwnerId != request.CallerId

@@ -40,9 +40,10 @@ internal sealed class ListBuckets(IMetadataStore metadata, StoreRegion storeRegi
             && request.Query["bucket-region"] is { } requestedRegion
             && !requestedRegion.Equals(storeRegion.Name, StringComparison.OrdinalIgnoreCase))
         {
-            return S3Errors.InvalidArgument.With("ArgumentName", "bucket-region").WithMessage(StoreRegion.IsRegion(requestedRegion)
+            var problem = StoreRegion.IsRegion(requestedRegion)
                 ? "Requests with bucket-region specified must be made to the corresponding regional endpoint"
-                : $"Argument value {requestedRegion} is not a valid AWS Region");
+                : $"Argument value {requestedRegion} is not a valid AWS Region";
+            return S3Errors.InvalidArgument.With("ArgumentName", "bucket-region").WithMessage($"{problem}. This server's region is {storeRegion.Name}.");
         }
 
         var prefix = request.Query["prefix"];

@@ -27,7 +27,6 @@ public sealed class AdminApiTests
         { "POST", "/admin/scrub" },
         { "PUT", "/admin/buckets/photos/quota" },
         { "DELETE", "/admin/fsck" },
-        { "GET", "/" },
         { "GET", "/admin/nothing-there" },
     };
 

@@ -21,7 +21,7 @@ public sealed class CommandLineAppTests
         exitCode.ShouldBe(2);
         output.ShouldBeEmpty();
         errors.ShouldStartWith("bleepstore: ");
-        errors.ShouldContain("bleepstore --help");
+        errors.ShouldMatch(@"\(see bleepstore( \w+)* --help\)");
         errors.Trim().ShouldNotContain('\n');
     }
 
@@ -65,6 +65,43 @@ public sealed class CommandLineAppTests
         output.ShouldBeEmpty();
         errors.TrimEnd().ShouldStartWith(line);
         errors.TrimEnd().ShouldNotContain('\n');
+    }
+
+    [Theory]
+    [InlineData("bukcet list", "unknown command bukcet; did you mean bucket?")]
+    [InlineData("Bucket list", "unknown command Bucket; did you mean bucket?")]
+    [InlineData("bucket lsit", "unknown command bucket lsit; did you mean list?")]
+    [InlineData("bucket ls", "did you mean list?")]
+    [InlineData("backup lsit folder", "unknown command backup lsit; did you mean list?")]
+    [InlineData("help", "did you mean --help?")]
+    [InlineData("version", "did you mean --version?")]
+    [InlineData("./data", "did you mean serve ./data?")]
+    [InlineData("frob", "unknown command frob. Available commands: serve, ")]
+    [InlineData("--prot=9000", "unknown option --prot; did you mean --port? (see bleepstore --help)")]
+    [InlineData("serve --prot 9000", "unknown option --prot; did you mean --port? (see bleepstore serve --help)")]
+    [InlineData("serve -port 9000", "did you mean --port?")]
+    [InlineData("server --adress :9000", "did you mean --address?")]
+    [InlineData("bucket --hlep", "did you mean --help?")]
+    [InlineData("bucket reassign --form ann", "unknown option --form; did you mean --from?")]
+    [InlineData("bucket quota set photos --bytes 1", "did you mean --max-bytes?")]
+    [InlineData("user create --hepl", "unknown option --hepl; did you mean --help?")]
+    [InlineData("backup --verbose", "unknown option --verbose. (see bleepstore backup --help)")]
+    [InlineData("import --dryrun", "did you mean --dry-run?")]
+    [InlineData("user create ann --password=hush", "unknown option --password. ")]
+    [InlineData("user create -- --name", null)]
+    [InlineData("user create -x", null)]
+    [InlineData("backup last", null)]
+    [InlineData("serve --prot --help", null)]
+    public void A_mistyped_command_or_option_gets_a_suggestion_and_is_not_taken_for_an_argument(string line, string? expected)
+    {
+        var root = CommandLineApp.BuildRoot(new CommandBuilder(new Dictionary<string, string>(), TextWriter.Null, TextWriter.Null));
+
+        var error = UsageErrors.Find(root.Parse(line.Split(' ')));
+
+        if (expected is null)
+            error.ShouldBeNull();
+        else
+            error.ShouldNotBeNull().ShouldContain(expected, Case.Sensitive);
     }
 
     [Fact]

@@ -25,7 +25,7 @@ public sealed class ConfigurationLoaderTests
     [InlineData("server: {admin_port: none}", "server.admin_port = none (F:1): must be a port number from 0 (any free port) to 65535, or off.")]
     [InlineData("server: {admin_port: 9000}", "server.admin_port = 9000 (F:1): must differ from server.port, or be off.")]
     [InlineData("server: {region: 'eu west'}", "server.region = eu west (F:1): must be a region name of letters, digits and hyphens.")]
-    [InlineData("server: {buckets: [ok-bucket, Bad]}", "server.buckets = Bad: each must be a bucket name: 3 to 63 lower-case letters, digits, hyphens and dots.")]
+    [InlineData("server: {buckets: [ok-bucket, Bad]}", "server.buckets = Bad: each must be a bucket name: 3 to 63 lower-case letters, digits, hyphens and dots. It must begin and end with a letter or digit, have no dot next to another dot or a hyphen, not be an IP address, and not have a prefix or suffix that AWS reserves, such as xn--.")]
     [InlineData("server: {shutdown_timeout: soon}",
         "server.shutdown_timeout = soon (F:1): must be a duration such as 500ms, 10s, 15m, 12h or 7d, or a number of seconds.")]
     [InlineData("limits: {upload_lease: 7}", "limits.upload_lease = 7 (F:1): must be a duration such as 500ms, 10s, 15m, 12h or 7d.")]

@@ -225,6 +225,17 @@ public sealed class HelmChartTests(KubernetesApi api) : IClassFixture<Kubernetes
     }
 
     [Fact]
+    public async Task The_ingress_gets_a_snippet_for_underscores_only_on_request_and_keeps_the_users_snippet()
+    {
+        TestRequirement.Program("helm", "conda-forge's kubernetes-helm");
+        const string values = "ingress: {className: nginx, s3: {host: a.example}, annotations: {nginx.ingress.kubernetes.io/server-snippet: 'gzip off;'}}";
+
+        (await api.HelmAsync(values, "template", HelmRelease.Chart, "--values=-")).ShouldNotContain("underscores_in_headers");
+        (await api.HelmAsync(values, "template", HelmRelease.Chart, "--values=-", "--set=ingress.allowUnderscoresInHeaders=true"))
+            .ShouldMatch(@"server-snippet: \|-\s+underscores_in_headers on;\s+ignore_invalid_headers off;\s+gzip off;");
+    }
+
+    [Fact]
     public async Task The_chart_passes_lint_and_deploys_the_current_version()
     {
         await api.HelmAsync(input: null, "lint", "--strict", HelmRelease.Chart);

@@ -72,6 +72,9 @@ service:
 ingress:
   className: ""
   annotations: {}
+  # Makes ingress-nginx forward header names with underscores and dots, such as x-amz-meta-file_name. Off by default, because this adds a
+  # server-snippet annotation, and the controller rejects the Ingress unless it allows snippets. See docs/kubernetes.md.
+  allowUnderscoresInHeaders: false
   # Setting a host creates its Ingress. tlsSecret names the Secret that holds its certificate.
   s3:
     host: ""

@@ -1,3 +1,8 @@
+{{- $annotations := deepCopy (.Values.ingress.annotations | default dict) }}
+{{- if .Values.ingress.allowUnderscoresInHeaders }}
+  {{- $key := "nginx.ingress.kubernetes.io/server-snippet" }}
+  {{- $_ := set $annotations $key (printf "underscores_in_headers on;\nignore_invalid_headers off;\n%s" (get $annotations $key)) }}
+{{- end }}
 {{- range $port, $suffix := dict "s3" "" "console" "-console" }}
 {{- $ingress := get $.Values.ingress $port }}
 {{- if $ingress.host }}
@@ -11,7 +16,7 @@ kind: Ingress
 metadata:
   {{- include "bleepstore.metadata" (list $ $suffix) | nindent 2 }}
   annotations:
-    {{- toYaml $.Values.ingress.annotations | nindent 4 }}
+    {{- toYaml $annotations | nindent 4 }}
 spec:
   {{- with $.Values.ingress.className }}
   ingressClassName: {{ quote . }}
