@@ -86,7 +86,7 @@ requirements=(
     "test -x /usr/sbin/iptables|iptables"
     "test -x /usr/lib/wine/wine64|wine64"
     "test -x /usr/sbin/mkfs.xfs|xfsprogs"
-    "test -x /usr/sbin/dmsetup|dmsetup"
+    "test -x /usr/sbin/mkfs.ext4|e2fsprogs"
 )
 
 missing_packages() {

@@ -171,6 +171,71 @@ public sealed class LocalDiskSetTests : IAsyncDisposable
         _rig.Set.Unusable.Length.ShouldBe(2);
     }
 
+    [Theory]
+    [InlineData("b", "moved", false)]
+    [InlineData("b", "moved", true)]
+    [InlineData("older", "b", true)]
+    public async Task The_newer_of_two_copies_is_used_and_neither_is_to_be_erased(string older, string newer, bool hasEqualGenerations)
+    {
+        await _rig.StartAsync("a", "b");
+        _rig.Copy("b", "older");
+        if (hasEqualGenerations)
+        {
+            await _rig["b"].WriteAsync(new BlobId(0, 1, 1), new TestSource(10), 10, isRepair: false, Token);
+        }
+        else
+        {
+            _rig["b"].MarkChecked(generation: 0, recorded: 0);
+            await _rig.Set.ProbeAsync();
+        }
+
+        // Either the older copy takes the remembered path, or only the older copy is configured.
+        await _rig.StopAsync();
+        if (older == "b")
+        {
+            Directory.Move(_rig.PathOf("b"), _rig.PathOf("moved"));
+            Directory.Move(_rig.PathOf("older"), _rig.PathOf("b"));
+        }
+
+        await _rig.StartAsync(older == "b" ? ["a", "b", "moved"] : ["a", "older"]);
+
+        _rig[newer].Status.IsOnline.ShouldBeTrue();
+        var copy = _rig.Set.Unusable.ShouldHaveSingleItem();
+        copy.Path.ShouldBe(_rig.PathOf(older));
+        copy.Problem.ShouldNotBeNull().ShouldContain("keep it");
+    }
+
+    [Fact]
+    public async Task A_running_disk_that_is_overwritten_by_an_earlier_copy_is_reopened_as_unchecked()
+    {
+        await _rig.StartAsync("a");
+        _rig["a"].MarkChecked(generation: 0, recorded: 0);
+        await _rig.Set.ProbeAsync();
+        var earlier = await File.ReadAllTextAsync(_rig.PathOf("a/generation"), Token);
+        await _rig.Set.ProbeAsync();
+
+        await File.WriteAllTextAsync(_rig.PathOf("a/generation"), earlier, Token);
+
+        await _rig.ProbeUntilAsync(() => _rig["a"].Status is { IsOnline: true, IsUnchecked: true });
+    }
+
+    [Fact]
+    public async Task A_cluster_node_creates_no_disk_at_a_path_that_it_only_remembers()
+    {
+        _rig.Configure = settings => settings with { Node = "n1", MayStartEmpty = true };
+        await _rig.StartAsync("old");
+        var id = _rig["old"].Id;
+        await _rig.StopAsync();
+        Directory.Move(_rig.PathOf("old"), _rig.PathOf("elsewhere"));
+
+        (await Should.ThrowAsync<PoolChangeException>(() => _rig.StartAsync())).Message.ShouldContain("does not exist");
+        await _rig.StartAsync("empty");
+
+        Directory.Exists(_rig.PathOf("old")).ShouldBeFalse();
+        _rig.Set.Disks.ShouldHaveSingleItem().Status.Replaces.ShouldBe(id);
+        _rig.Set.Unusable.ShouldBeEmpty();
+    }
+
     [Fact]
     public async Task A_single_directory_store_becomes_a_disk_with_legacy_blobs()
     {

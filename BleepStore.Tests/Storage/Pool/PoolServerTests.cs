@@ -117,6 +117,22 @@ public sealed class PoolServerTests : IDisposable
     }
 
     [Fact]
+    public async Task A_remembered_disk_is_found_after_it_moves_to_the_storage_directory()
+    {
+        await using (var before = await StartAsync("1"))
+        {
+            await FillAsync(before);
+        }
+
+        Directory.Move(_directory.Join("1"), _directory.Join("data", "objects"));
+
+        await using var after = await StartAsync("");
+        await VerifyAsync(after);
+        after.Services.GetRequiredService<OpenedStore>().Ownership.Mismatch.ShouldBeNull();
+        Directory.Exists(_directory.Join("1")).ShouldBeFalse();
+    }
+
+    [Fact]
     public async Task A_disk_with_an_old_ownership_token_causes_no_mismatch_but_old_metadata_does()
     {
         (await FindMismatchAsync()).ShouldBeNull();

@@ -1,0 +1,115 @@
+using System.Text.Json.Nodes;
+using BleepStore.Api.Disks;
+using BleepStore.Api.Startup;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.Storage.Pool.Disks;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace BleepStore.Tests.Api.Disks;
+
+/// <summary>A healthy status and exit code 0 are true of the shards on the disks, whatever happened to those disks.</summary>
+public sealed class ProvenStatusTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [Slow]
+    [InlineData("rolled back", false)]
+    [InlineData("rolled back", true)]
+    [InlineData("truncated", false)]
+    [InlineData("deleted", true)]
+    public async Task A_mirror_is_healthy_only_after_the_shards_that_a_disk_lost_are_rebuilt(string loss, bool isRunning)
+    {
+        await using var store = new PoolDeployment(disks: 2);
+        await store.StartAsync();
+        var (disk, copy) = (store.Disks[0], store.CreateDirectory("copy"));
+        await store.PutAsync("early", 20_000);
+        await store.PauseSnapshotsAsync();
+        foreach (var name in new[] { "disk.json", "store.json" })
+        {
+            File.Copy(Path.Join(disk, name), Path.Join(copy, name));
+        }
+
+        await store.PutAsync("packed", 20_000);
+        await store.PutAsync("large", 300_000);
+        await (isRunning ? Task.CompletedTask : store.StopAsync(isClean: false));
+        if (loss == "rolled back")
+        {
+            Directory.Move(disk, disk + "-newer");
+            Directory.Move(copy, disk);
+        }
+        else
+        {
+            Array.ForEach(ShardFilesOf(disk), loss == "truncated" ? Truncate : file => Directory.Delete(Path.GetDirectoryName(file)!, recursive: true));
+        }
+
+        await (isRunning ? Task.CompletedTask : store.StartAsync());
+        var reporter = store.Server.Services.GetRequiredService<DiskReporter>();
+        await TestTimeout.UntilAsync(async () => await reporter.VerifyAsync(Token) is { Repair.IsCounting: false, Redundancy.Survives.Disks: 1 });
+
+        store.Unmount(store.Disks[1]);
+        await store.Server.Services.GetRequiredService<LocalDiskSet>().RefreshAsync(testsWrites: false, Token);
+        await store.ShouldHaveAsync("early", "packed", "large");
+    }
+
+    [Fact]
+    public async Task A_check_finds_shards_that_were_lost_a_moment_ago_and_a_read_only_server_reports_them()
+    {
+        await using var store = new PoolDeployment(disks: 2);
+        await store.StartAsync();
+        await store.PutAsync("packed", 20_000);
+        await store.PutAsync("large", 300_000);
+        await store.StopAsync(isClean: false);
+        File.Delete(ShardFilesOf(store.Disks[0])[0]);
+
+        // The pool is scrubbed by default even if only the data directory lists its disks.
+        store.Settings.Remove("storage.disks.0");
+        store.Settings.Remove("storage.disks.1");
+        store.Settings["server.read_only"] = "true";
+        await store.StartAsync();
+        (await store.RunAsync(ExitCodes.Failure, "disk", "list", "--check")).ShouldContain("lack 1 of their shards");
+        await store.StopAsync(isClean: false);
+
+        store.Settings.Remove("server.read_only");
+        await store.StartAsync();
+        store.Server.Services.GetRequiredService<ScrubOptions>().Interval.ShouldBe(TimeSpan.FromDays(30));
+        await TestTimeout.UntilAsync(async () => (await store.ListAsync())["problems"]!.AsArray().Count == 0);
+        Array.ForEach([.. store.Disks.SelectMany(ShardFilesOf)], Truncate);
+
+        var list = JsonNode.Parse(await store.RunAsync(ExitCodes.Failure, "disk", "list", "--check", "--json"))!;
+        ((int)list["repair"]!["lost"]!["blobs"]!, (int)list["redundancy"]!["survives"]!["disks"]!).ShouldBe((2, 0));
+        list["disks"]!.AsArray().ShouldAllBe(disk => (int)disk!["checksum_errors"]! >= 2 && (int)disk["read_errors"]! == 0);
+        (await store.GetAsync("/metrics")).ShouldMatch(@"\nbleepstore_disk_errors_total\{[^}]*type=""checksum""[^}]*\} [1-9]");
+    }
+
+    [Fact]
+    [Slow]
+    public async Task A_replacement_rebuilds_the_missing_disk_after_the_paths_have_shifted()
+    {
+        await using var store = new PoolDeployment(disks: 3, "2+1");
+        await store.StartAsync();
+        await store.PutAsync("large", 600_000);
+        var dead = store.Pool.Context.Layout.Map.Disks.Single(disk => disk.Path == store.Disks[1]).Id.ToString();
+        await store.StopAsync(isClean: false);
+        Directory.Delete(store.Disks[1], recursive: true);
+        Directory.Move(store.Disks[2], store.Disks[1]);
+        Directory.CreateDirectory(store.Disks[2]);
+        await store.StartAsync();
+
+        (await store.RunAsync(ExitCodes.Failure, "disk", "replace", dead, "--wait")).ShouldContain("the paths of the disks have changed");
+        await store.RunAsync(ExitCodes.Success, "disk", "replace", store.Disks[2], "--wait", "--timeout", "100s");
+
+        store.Unmount(store.Disks[0]);
+        await store.Server.Services.GetRequiredService<LocalDiskSet>().RefreshAsync(testsWrites: false, Token);
+        await store.ShouldHaveAsync("large");
+    }
+
+    private static string[] ShardFilesOf(string disk)
+        => [.. Directory.GetDirectories(disk, "??").SelectMany(Directory.GetFiles), .. Directory.GetFiles(Path.Join(disk, "packs"), "*.pack")];
+
+    private static void Truncate(string path)
+    {
+        using var file = File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
+        RandomAccess.SetLength(file, RandomAccess.GetLength(file) - 4096);
+    }
+}
