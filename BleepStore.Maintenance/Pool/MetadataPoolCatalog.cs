@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
@@ -60,6 +61,30 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
         return await metadata.FindBlobOwnerAsync(blob.Value, cancellationToken) is { } owner
             ? new CatalogEntry(IsOwned: true, await FindBlobAsync(owner, cancellationToken))
             : new CatalogEntry(IsOwned: false, Blob: null);
+    }
+
+    [SuppressMessage("Reliability", "CA2000", Justification = "The semaphore never allocates a wait handle.")]
+    public Func<BlobId, CancellationToken, ValueTask<bool>> CreateGarbageTest()
+    {
+        var (garbage, gate) = (new GarbageIndex(metadata), new SemaphoreSlim(1));
+        return async (blob, cancellationToken) =>
+        {
+            ReadConsistency.IsLocal = false;
+            if (await metadata.FindBlobOwnerAsync(blob.Value, cancellationToken) is not { UploadId: not null } owner)
+            {
+                return false;
+            }
+
+            await gate.WaitAsync(cancellationToken);
+            try
+            {
+                return await garbage.ContainsAsync(owner, cancellationToken);
+            }
+            finally
+            {
+                gate.Release();
+            }
+        };
     }
 
     public async ValueTask<(ImmutableArray<StoredBlob> Blobs, BlobId? Cursor)> ListBlobsAsync(BlobId? after, int limit, CancellationToken cancellationToken)

@@ -42,6 +42,12 @@ internal interface IPoolCatalog
     ValueTask<CatalogEntry> FindAsync(BlobId blob, CancellationToken cancellationToken);
 
     /// <summary>
+    /// Returns a thread-safe test for whether a blob is a part that is being garbage-collected. Such a blob counts as in use even after its
+    /// shards have been deleted. The test caches the garbage queue, so use it for one scan only.
+    /// </summary>
+    Func<BlobId, CancellationToken, ValueTask<bool>> CreateGarbageTest();
+
+    /// <summary>
     /// Examines up to <paramref name="limit"/> blobs and returns those that are in use by an object version or part. The cursor is null
     /// after the last page.
     /// </summary>

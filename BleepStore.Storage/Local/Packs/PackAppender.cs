@@ -92,6 +92,12 @@ internal sealed class PackAppender : IAsyncDisposable
     /// </summary>
     private void OpenPack()
     {
+        // Appending to a pack that was truncated would fill the gap with zeros, and hide the loss until the blobs are read.
+        if (_pack is not null && _tail > PackLayout.FirstEntry && _file!.File.Length <= _tail - PackLayout.Sector)
+        {
+            Close(_pack);
+        }
+
         if (_pack is not null)
         {
             return;

@@ -40,7 +40,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
                 Queued = queued.All,
                 IsSurveying = queued.SurveyedEpoch != layout.Map.Epoch || (isOutage && offline is null),
                 IsChecking = isChecking,
-                Shortfall = FindShortfall(layout, queued),
+                CurrentTolerance = FindCurrentTolerance(layout, queued),
                 RepairedShards = repairer.ShardsWritten,
                 Progress = pool.Progress.Estimate,
                 Nodes = _nodes?.Describe(layout) ?? [],
@@ -72,10 +72,10 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
         var number = Interlocked.Increment(ref _countsStarted);
         var layout = pool.Layout;
         var counts = new Counts { SurveyedEpoch = layout.Map.SurveyedEpoch };
-        var nodes = new NodeCensus(layout);
+        var (nodes, tolerance) = (new NodeCensus(layout), new BlobTolerance(layout));
         await foreach (var blob in pool.ListRepairsAsync(cancellationToken))
         {
-            (var before, counts) = (counts, counts.Add(layout, blob));
+            (var before, counts) = (counts, counts.Add(layout, tolerance, blob));
             nodes.Add(blob, isUnderReplicated: counts.UnderReplicated != before.UnderReplicated);
         }
 
@@ -99,9 +99,10 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
         var counts = new Counts { SurveyedEpoch = layout.Map.SurveyedEpoch, Outage = DescribeOutage(layout) };
         if (IsLongOutage())
         {
+            var tolerance = new BlobTolerance(layout);
             await foreach (var blob in pool.ListBlobsAsync(cancellationToken).TakeWhile(_ => IsLongOutage()))
             {
-                counts = layout.PlacementOf(blob).Epoch == 0 ? counts : counts.Add(layout, blob);
+                counts = layout.PlacementOf(blob).Epoch == 0 ? counts : counts.Add(layout, tolerance, blob);
             }
         }
 
@@ -115,11 +116,18 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
     private static string DescribeOutage(PoolLayout layout)
         => string.Join(' ', layout.Map.Disks.Where(entry => entry.State == DiskState.Active && !layout.IsOnline(entry.Id)).Select(entry => entry.Id));
 
-    // A blob outside the repair queue can have a shard on every active disk. Until the survey has been counted, it can have one on any disk.
-    private static int FindShortfall(PoolLayout layout, Counts queued) => Math.Max(
-        layout.Code.Parity - queued.LowestMargin,
-        layout.Map.Disks.Count(entry => !layout.IsOnline(entry.Id)
-            && (entry.State == DiskState.Active || (entry.State != DiskState.Drained && queued.SurveyedEpoch != layout.Map.Epoch))));
+    private static FailureTolerance FindCurrentTolerance(PoolLayout layout, Counts queued)
+    {
+        // A blob outside the repair queue can have a shard on every active disk. Until the survey has been counted, it can have one on any
+        // disk. Each unreachable shard costs at most one failure of each kind.
+        var offline = layout.Map.Disks.Count(entry => !layout.IsOnline(entry.Id)
+            && (entry.State == DiskState.Active || (entry.State != DiskState.Drained && queued.SurveyedEpoch != layout.Map.Epoch)));
+        var full = layout.Domains.GetTolerance();
+        var unqueued = new FailureTolerance(Reduce(full.Disks), Reduce(full.Devices), Reduce(full.Nodes), Reduce(full.Zones));
+        return BlobTolerance.Min(unqueued, queued.Weakest ?? unqueued);
+
+        int Reduce(int failures) => Math.Max(0, failures - offline);
+    }
 
     private IEnumerable<string> FindProblems(PoolLayout layout, PoolStatus status)
     {
@@ -188,10 +196,10 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
         /// <summary>The disks that were offline when the count began.</summary>
         public string Outage { get; init; } = "";
 
-        /// <summary>The lowest <see cref="PoolLayout.MarginOf"/> of the counted blobs.</summary>
-        public int LowestMargin { get; init; } = int.MaxValue;
+        /// <summary>The fewest failures of each kind that a counted blob survives, or null if none was counted.</summary>
+        public FailureTolerance? Weakest { get; init; }
 
-        public Counts Add(PoolLayout layout, StoredBlob blob)
+        public Counts Add(PoolLayout layout, BlobTolerance tolerance, StoredBlob blob)
         {
             var placement = layout.PlacementOf(blob);
             var margin = layout.MarginOf(placement);
@@ -199,11 +207,13 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             // A shard that is marked as possibly damaged (suspect) cannot be verified while its disk is offline, so it may still be intact.
             var recoverable = placement.Slots.Count(slot => layout.IsOnline(slot.Disk) ? slot.IsConfirmed : layout.MayBeReadable(slot.Disk));
             var parity = layout.Accepts(placement.Code, blob.Length) ? placement.Code.Parity : layout.Code.Parity;
+            var survives = tolerance.Of(placement);
+            var isWeak = margin < parity || BlobTolerance.Min(survives, tolerance.Expected) != tolerance.Expected;
             return this with
             {
                 All = All.Add(blob.Length),
-                LowestMargin = Math.Min(LowestMargin, margin),
-                UnderReplicated = margin < parity ? UnderReplicated.Add(blob.Length) : UnderReplicated,
+                Weakest = BlobTolerance.Min(survives, Weakest ?? survives),
+                UnderReplicated = isWeak ? UnderReplicated.Add(blob.Length) : UnderReplicated,
                 Unreadable = margin < 0 ? Unreadable.Add(blob.Length) : Unreadable,
                 Lost = recoverable < placement.DataShards ? Lost.Add(blob.Length) : Lost,
             };

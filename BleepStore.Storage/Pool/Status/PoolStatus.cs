@@ -42,7 +42,7 @@ internal sealed record PoolStatus(ErasureCode Code, FailureTolerance Tolerance, 
     /// <summary>The problem that stands for counts that may still be too low. It ends without an operator's action.</summary>
     public const string Unconfirmed = "The redundancy of the existing objects is still being checked.";
 
-    /// <summary>Blobs with at least one shard that is missing, damaged or unreachable. Includes <see cref="Unreadable"/>.</summary>
+    /// <summary>Blobs with at least one shard that is missing, damaged, unreachable or unsafely placed. Includes <see cref="Unreadable"/>.</summary>
     public BlobTally UnderReplicated { get; init; }
 
     /// <summary>Blobs with too few intact, reachable shards to be read.</summary>
@@ -62,15 +62,8 @@ internal sealed record PoolStatus(ErasureCode Code, FailureTolerance Tolerance, 
     /// <summary>True while an online disk of any node has not been checked for lost shards. The counts may then be too low.</summary>
     public bool IsChecking { get; init; }
 
-    /// <summary>The number of shards that the weakest blob may lack, compared with <see cref="Tolerance"/>.</summary>
-    public int Shortfall { get; init; }
-
-    /// <summary>The number of further failures that every existing blob survives. Each shard that a blob lacks costs at most one failure domain.</summary>
-    public FailureTolerance CurrentTolerance => new(
-        Math.Max(0, Tolerance.Disks - Shortfall),
-        Math.Max(0, Tolerance.Devices - Shortfall),
-        Math.Max(0, Tolerance.Nodes - Shortfall),
-        Math.Max(0, Tolerance.Zones - Shortfall));
+    /// <summary>The number of further failures that every existing blob survives. It never exceeds <see cref="Tolerance"/>.</summary>
+    public FailureTolerance CurrentTolerance { get; init; } = Tolerance;
 
     /// <summary>The number of shards that this process has rebuilt or moved.</summary>
     public long RepairedShards { get; init; }

@@ -146,9 +146,13 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
         }
     }
 
-    // Recording returns false if the blob was moved or deleted after it was listed. In that case, the absent shard is not a loss.
-    private async ValueTask<bool> RecordIfLostAsync(IDisk disk, Shard shard, CancellationToken cancellationToken)
-        => !await HoldsAsync(disk, shard, cancellationToken) && await pool.Damage.RecordAsync(disk.Id, shard, cancellationToken);
+    // An absent shard is not a loss if its blob is garbage, or was moved or deleted after it was listed. Test for garbage first, because
+    // the collector removes a blob's record before its queue entry.
+    private async ValueTask<bool> RecordIfLostAsync(
+        IDisk disk, Shard shard, Func<BlobId, CancellationToken, ValueTask<bool>> isGarbage, CancellationToken cancellationToken)
+        => !await HoldsAsync(disk, shard, cancellationToken)
+            && !await isGarbage(shard.Blob, cancellationToken)
+            && await pool.Damage.RecordAsync(disk.Id, shard, cancellationToken);
 
     private ValueTask RecordAsync(Dictionary<DiskId, long> generations, CancellationToken cancellationToken)
         => _context.Catalog.RecordGenerationsAsync(_context.DiskSet.Disks.OfType<ILocalDisk>().First().Status.Node, generations, cancellationToken);
@@ -156,6 +160,7 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
     private async Task<bool> HasEvidenceOfLossAsync(List<ILocalDisk> disks, Dictionary<DiskId, long> recorded, CancellationToken cancellationToken)
     {
         var (sample, _) = await _context.Catalog.ListBlobsAsync(after: null, SampleSize, cancellationToken);
+        var isGarbage = _context.Catalog.CreateGarbageTest();
         foreach (var disk in disks)
         {
             if (disk.Status.Generation < recorded.GetValueOrDefault(disk.Id))
@@ -165,7 +170,7 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
             }
 
             if (await sample.SelectMany(ListConfirmedShards).Where(place => place.Disk == disk.Id).ToAsyncEnumerable()
-                .AnyAsync((place, token) => RecordIfLostAsync(disk, place.Shard, token), cancellationToken))
+                .AnyAsync((place, token) => RecordIfLostAsync(disk, place.Shard, isGarbage, token), cancellationToken))
             {
                 // Record a generation higher than the disk's own, so that the check above restarts the search after a crash. A second
                 // sample might not reveal the loss, because the sampled shards may have been repaired by then.
@@ -233,13 +238,13 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
 
     private async Task CompareAsync(Dictionary<DiskId, (IDisk Disk, ShardListing Shards)> listings, CancellationToken cancellationToken)
     {
-        var lost = new ConcurrentDictionary<DiskId, long>();
+        var (lost, isGarbage) = (new ConcurrentDictionary<DiskId, long>(), _context.Catalog.CreateGarbageTest());
         var unlisted = _context.ListBlobsAsync(cancellationToken).SelectMany(static blob => ListConfirmedShards(blob))
             .Where(place => listings.TryGetValue(place.Disk, out var listing) && !listing.Shards.Contains(place.Shard));
         await Parallel.ForEachAsync(unlisted, BlobRepairer.Concurrency(cancellationToken), async (place, token) =>
         {
             // Query the disk again, because the shard may have been written after the disk's shards were listed.
-            if (await RecordIfLostAsync(listings[place.Disk].Disk, place.Shard, token))
+            if (await RecordIfLostAsync(listings[place.Disk].Disk, place.Shard, isGarbage, token))
             {
                 lost.AddOrUpdate(place.Disk, 1, static (_, count) => count + 1);
             }

@@ -119,6 +119,20 @@ public sealed class LocalDiskTests : DiskContract
     }
 
     [Fact]
+    public async Task A_write_does_not_hide_that_the_active_pack_was_truncated()
+    {
+        var (kept, _) = (await WriteAsync(Packed), await WriteAsync(Packed));
+        using (var pack = File.OpenHandle(Directory.GetFiles(Rig.PathOf("d/packs")).Single(), FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
+        {
+            RandomAccess.SetLength(pack, RandomAccess.GetLength(pack) - 1024);
+        }
+
+        var later = await WriteAsync(Packed);
+
+        (await Disk.ListAsync(Token).ToListAsync(Token)).ShouldBe([kept, later]);
+    }
+
+    [Fact]
     public async Task A_disk_that_cannot_create_files_is_full_although_it_has_free_space()
     {
         Rig.FilesOf("d").Intercept = operation => operation == FileOperation.Create ? DiskErrors.Full() : null;

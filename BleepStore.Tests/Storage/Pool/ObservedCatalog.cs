@@ -32,6 +32,8 @@ internal sealed class ObservedCatalog(IPoolCatalog inner) : IPoolCatalog
         return inner.FindAsync(blob, cancellationToken);
     }
 
+    public Func<BlobId, CancellationToken, ValueTask<bool>> CreateGarbageTest() => inner.CreateGarbageTest();
+
     public async ValueTask<(ImmutableArray<StoredBlob> Blobs, BlobId? Cursor)> ListBlobsAsync(BlobId? after, int limit, CancellationToken cancellationToken)
     {
         var page = await inner.ListBlobsAsync(after, limit, cancellationToken);

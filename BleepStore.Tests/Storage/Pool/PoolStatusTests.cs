@@ -27,6 +27,45 @@ public sealed class PoolStatusTests : PoolTest
         await ShouldBeFullyRedundantAsync();
     }
 
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 0)]
+    public async Task A_part_whose_shards_are_gone_is_lost_unless_it_is_being_collected(bool isAborted, int lost)
+    {
+        await StartAsync("...");
+        var blob = await WriteAsync(Large);
+        await ExecuteAsync(Initiate("key", "upload"));
+        var part = Part("key", "upload", 1, Large);
+        var segment = new Segment(SegmentKind.Blob, blob.Id.Value, blob.Backend, blob.Locator, blob.Length, blob.StoredLength);
+        await ExecuteAsync(part with { Part = part.Part with { Segments = [segment] } });
+        if (isAborted)
+        {
+            await ExecuteAsync(Abort("key", "upload"));
+        }
+
+        await Pool.DeleteAsync(blob, Cancellation);
+        await Pool.Inventory.CheckAsync(Cancellation);
+
+        Pool.Status.Lost.Blobs.ShouldBe(lost);
+    }
+
+    [Fact]
+    public async Task A_complete_blob_is_under_replicated_until_it_has_spread_to_the_new_nodes()
+    {
+        await StartAsync("aaa", "1+2");
+        await PutAsync("large");
+        await SettleAsync();
+        AddDisk("b");
+        AddDisk("c");
+        await Pool.Context.RefreshAsync(Cancellation);
+        await new PoolSurvey(Pool.Context).RunStepAsync(Cancellation);
+
+        var status = await Pool.RefreshStatusAsync(Cancellation);
+
+        (status.Tolerance.Nodes, status.CurrentTolerance.Nodes, status.CurrentTolerance.Disks, status.UnderReplicated.Blobs).ShouldBe((2, 0, 2, 1));
+        (await SettleAsync()).CurrentTolerance.Nodes.ShouldBe(2);
+    }
+
     [Fact]
     public async Task A_disk_stays_unchecked_if_its_search_fails()
     {
