@@ -1,3 +1,4 @@
+using BleepStore.Metadata.Records;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool.Status;
 
