@@ -122,7 +122,10 @@ internal sealed class OverviewRoutes(
     private async Task<Space> ReadDisksAsync(bool verifies, CancellationToken cancellationToken)
     {
         var view = await (verifies ? reporter.VerifyAsync(cancellationToken) : reporter.ReadAsync(cancellationToken));
-        var devices = view.Disks.Where(disk => disk is { State: "active", Online: true }).DistinctBy(disk => (disk.Node, disk.Device ?? disk.Path)).ToList();
+        var devices = view.Disks.Where(disk => disk is { State: "active", Online: true })
+            .OrderByDescending(disk => disk.AvailableBytes)
+            .DistinctBy(disk => (disk.Node, disk.Device ?? disk.Path))
+            .ToList();
         var total = devices.Exists(disk => disk.CapacityBytes is not null) ? devices.Sum(disk => disk.CapacityBytes) : null;
         var available = devices.Exists(disk => disk.AvailableBytes is not null) ? devices.Sum(disk => disk.AvailableBytes) : null;
         var metadata = store.Metadata.FreeBytes;

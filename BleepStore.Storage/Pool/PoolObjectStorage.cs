@@ -47,7 +47,8 @@ internal sealed class PoolObjectStorage : IObjectStorage
         {
             var layout = Context.Layout;
             var available = layout.Map.Disks.Where(entry => entry.State == DiskState.Active).Select(entry => layout.Find(entry.Id)?.Status).OfType<DiskStatus>()
-                .Where(status => status.IsOnline).DistinctBy(status => (status.Node, status.Device.Length > 0 ? status.Device : status.Path));
+                .Where(status => status is { IsOnline: true, AvailableBytes: > 0 })
+                .DistinctBy(status => (status.Node, status.Device.Length > 0 ? status.Device : status.Path));
             return available.Sum(status => Math.Max(0, status.AvailableBytes)) / layout.Code.Width * layout.Code.Data;
         }
     }

@@ -117,7 +117,9 @@ public sealed class PoolStatusTests : PoolTest
     {
         await StartAsync("..");
         await PutAsync("large");
+        Disks.ForEach(disk => disk.Status = disk.Status with { Device = "shared" });
         Disks[0].Status = Disks[0].Status with { WriteProblem = "It was remounted.", AvailableBytes = 0 };
+        Pool.FreeBytes.ShouldNotBeNull().ShouldBePositive();
 
         await Should.ThrowAsync<StorageUnavailableException>(() => WriteAsync(Large));
 
