@@ -25,7 +25,8 @@ internal sealed class OverviewRoutes(
 {
     public const string Path = "/admin/overview";
 
-    public static readonly TimeSpan PartTimeout = TimeSpan.FromSeconds(15);
+    // Verifying the disks of a healthy pool can take ten seconds.
+    public static readonly TimeSpan PartTimeout = TimeSpan.FromSeconds(20);
 
     private readonly long _started = time.GetTimestamp();
 

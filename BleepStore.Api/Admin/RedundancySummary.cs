@@ -12,11 +12,20 @@ internal sealed record RedundancySummary(string Level, string Summary)
 {
     public const string Unverified = "unverified";
 
+    /// <summary>How many more nodes can fail before the cluster loses its quorum or object data. Null outside a cluster.</summary>
+    public int? SpareNodes { get; init; }
+
     public static RedundancySummary Of(DisksView view, ClusterStatus? cluster, BleepStoreOptions options)
+    {
+        var nodes = Math.Min(view.Redundancy.Survives?.Nodes ?? int.MaxValue, CountSpareNodes(cluster, options));
+        return Describe(view, cluster, nodes, options) with { SpareNodes = cluster is null ? null : nodes };
+    }
+
+    private static RedundancySummary Describe(DisksView view, ClusterStatus? cluster, int nodes, BleepStoreOptions options)
     {
         if (view is not { Redundancy.Survives: { } survives, Repair: { } repair })
         {
-            return WithoutPool(cluster, options);
+            return WithoutPool(cluster, nodes, options);
         }
 
         if (repair.Unreadable.Blobs > 0)
@@ -26,7 +35,7 @@ internal sealed record RedundancySummary(string Level, string Summary)
 
         if (Array.Exists(view.Disks, disk => disk is { State: "active", Online: false }) || repair.UnderReplicated.Blobs > 0 || HasLostNode(cluster))
         {
-            return new("reduced", "Redundancy is reduced");
+            return Reduced(cluster, nodes);
         }
 
         if (repair.IsCounting || (options.Cluster is not null && cluster is null))
@@ -34,7 +43,7 @@ internal sealed record RedundancySummary(string Level, string Summary)
             return new(Unverified, "Redundancy is not verified yet");
         }
 
-        var (disks, nodes) = (Math.Min(survives.Disks, survives.Devices), Math.Min(survives.Nodes, CountSpareNodes(cluster, options)));
+        var disks = Math.Min(survives.Disks, survives.Devices);
         return disks == 0 ? new("none", survives.Disks == 0 ? "No redundancy" : "No redundancy, because disks share a device")
             : options.Metadata.Engine == MetadataEngine.Memory ? InMemory
             : nodes > 0 ? SurvivesNodes(nodes)
@@ -43,24 +52,30 @@ internal sealed record RedundancySummary(string Level, string Summary)
 
     private static RedundancySummary InMemory => new("none", "No redundancy: the data is lost when the server stops");
 
-    private static RedundancySummary WithoutPool(ClusterStatus? cluster, BleepStoreOptions options) => options switch
+    private static RedundancySummary WithoutPool(ClusterStatus? cluster, int nodes, BleepStoreOptions options) => options switch
     {
         { Metadata.Engine: MetadataEngine.Memory } => InMemory,
         { Storage.IsRemote: false } => new("none", "No redundancy"),
         { Cluster: not null } when cluster is null => new(Unverified, "Redundancy is not verified yet"),
-        { Cluster: not null } when HasLostNode(cluster) => new("reduced", "Redundancy is reduced"),
-        { Cluster: not null } when CountSpareNodes(cluster, options) is > 0 and var nodes => SurvivesNodes(nodes),
+        { Cluster: not null } when HasLostNode(cluster) => Reduced(cluster, nodes),
+        { Cluster: not null } when nodes > 0 => SurvivesNodes(nodes),
         { Cluster: not null } or { Metadata.IsOnDisk: true } => new("none", "No redundancy for the metadata"),
         _ => new("external", "Redundancy depends on the storage provider and the database"),
     };
+
+    private static RedundancySummary Reduced(ClusterStatus? cluster, int nodes)
+        => new("reduced", HasLostNode(cluster) && nodes == 0 ? "Redundancy is reduced: no other node can fail" : "Redundancy is reduced");
 
     private static RedundancySummary SurvivesNodes(int nodes) => new("protected", $"The store survives the loss of any {RedundancyText.Count(nodes, "node")}");
 
     private static bool HasLostNode(ClusterStatus? cluster) => cluster?.Nodes.Any(node => node.State == "unreachable") == true;
 
-    // An external etcd keeps its quorum without the nodes.
     private static int CountSpareNodes(ClusterStatus? cluster, BleepStoreOptions options)
-        => cluster is null ? 0
-            : options.Cluster?.Etcd is not null ? cluster.Nodes.Length - 1
-            : (cluster.Nodes.Count(node => node.State is "leader" or "follower") - 1) / 2;
+    {
+        var voters = cluster?.Nodes.Where(node => node.State is not ("learner" or "expected")).ToList() ?? [];
+
+        // An external etcd keeps its quorum without the nodes.
+        var needed = options.Cluster?.Etcd is null ? (voters.Count / 2) + 1 : 1;
+        return Math.Max(0, voters.Count(node => node.State != "unreachable") - needed);
+    }
 }

@@ -30,6 +30,14 @@ internal sealed class StatusCommand(CommandBuilder cli)
         {
             throw NoStatus(client);
         }
+        catch (StartException e) when (e.InnerException is HttpRequestException { StatusCode: HttpStatusCode.ServiceUnavailable })
+        {
+            throw new StartException(
+                ExitCodes.Failure,
+                $"The server at {client.Server} is unavailable: its database is down, its cluster has no quorum, or it is overloaded. "
+                    + "Run 'bleepstore health'. With server.admin_token, this command also works without the database.",
+                e);
+        }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
             throw new StartException(ExitCodes.Failure, $"The server at {client.Server} did not respond within {Timeout.TotalSeconds:0} seconds.", e);

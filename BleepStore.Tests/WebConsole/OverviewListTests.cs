@@ -33,6 +33,7 @@ public sealed class OverviewListTests(ConsoleFixture fixture) : ConsoleTest(fixt
 
         await Page.GetByLabel("Find buckets").FillAsync("T-15");
         await Page.GetByText("10 buckets").WaitForAsync();
+        (await FindBarriersAsync("buckets")).ShouldBeEmpty();
     }
 
     [Fact]

@@ -117,7 +117,7 @@ public sealed class StatusCommandTests
     [InlineData(null, false, 1, 0, "reduced", "reduced")]
     [InlineData(null, false, 1, 1, "unreadable", "cannot be read")]
     [InlineData("ok ok ok", false, 0, 0, "protected", "any 1 node")]
-    [InlineData("ok ok unreachable", false, 0, 0, "reduced", "reduced")]
+    [InlineData("ok ok unreachable", false, 0, 0, "reduced", "no other node can fail")]
     public void A_pool_is_protected_only_if_it_is_complete_and_a_cluster_keeps_its_quorum(
         string? nodes, bool isCounting, int underReplicated, int unreadable, string level, string text)
     {
@@ -126,6 +126,7 @@ public sealed class StatusCommandTests
 
         var summary = RedundancySummary.Of(view, nodes is null ? null : ClusterAssessmentTests.Assess(nodes), Load(""));
 
+        summary.SpareNodes.ShouldBe(nodes is null ? null : level is "protected" ? 1 : 0);
         summary.Level.ShouldBe(level);
         summary.Summary.ShouldContain(text);
     }

@@ -31,7 +31,7 @@ function render(status) {
         ['Nodes online', `${number(online)} of ${number(status.nodes.length)}`, undefined, online < status.nodes.length ? 'warn' : ''],
         ['Quorum', status.has_quorum ? 'Yes' : 'No', undefined, status.has_quorum ? '' : 'bad'],
         status.leader_id && ['Leader', status.leader_id],
-        typeof blobs === 'number' && ['Under-replicated', count(blobs, 'blob'), blobs > 0 && bytes(status.under_replicated_bytes), blobs > 0 ? 'warn' : ''],
+        typeof blobs === 'number' && ['Under-replicated', count(blobs, 'blob'), blobs > 0 ? bytes(status.under_replicated_bytes) : online < status.nodes.length && 'May be too low', blobs > 0 ? 'warn' : ''],
       )),
     messages('Problems', status.problems, 'bad'),
     messages('Warnings', status.warnings, 'warn'),

@@ -26,12 +26,12 @@ export const disks = ({ admin, signal }) => live(() => admin('GET', '/admin/over
 function redundancy({ redundancy: summary, disks: status, cluster }) {
   const { survives, object_data: objects, metadata } = status.redundancy, snapshot = status.metadata_snapshot, look = lookOf(summary);
   const note = status.repair?.is_counting ? 'Not verified yet' : 'Now, without losing object data';
-  const tolerance = (label, n) => [label, number(n), note, n === 0 ? 'warn' : ''];
+  const tolerance = (label, n, text = note) => [label, number(n), text, n === 0 ? 'warn' : ''];
   return h('section', { class: 'lines', 'aria-label': 'Redundancy' },
     verdict(look, look === 'good' || !look ? 'shield' : 'alert', summary.summary, ADVICE[summary.level]),
     survives && figures(
       tolerance('Disks that can fail', Math.min(survives.disks, survives.devices)),
-      cluster && tolerance('Nodes that can fail', survives.nodes),
+      cluster && tolerance('Nodes that can fail', summary.spare_nodes, 'Now, without an outage'),
       status.disks.some(disk => disk.zone) && tolerance('Zones that can fail', survives.zones),
       code(status.code),
     ),
