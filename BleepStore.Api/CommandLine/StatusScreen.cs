@@ -45,7 +45,7 @@ internal static class StatusScreen
             .Select((line, index) => (index == 0 ? section.Label : "").PadRight(LabelWidth) + line)));
     }
 
-    private static IEnumerable<string> Limit(string[] messages) => messages.Length <= MaxMessages
+    private static string[] Limit(string[] messages) => messages.Length <= MaxMessages
         ? messages
         : [.. messages.Take(MaxMessages - 1), $"... and {messages.Length - MaxMessages + 1} more. Use --json to see all."];
 

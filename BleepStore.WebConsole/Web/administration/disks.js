@@ -20,7 +20,7 @@ export const disks = ({ admin, signal }) => live(() => admin('GET', '/admin/over
   const send = (action, body) => admin('POST', DISKS + action, { body });
   const act = (label, subject, change, options) => button(label, attempt(async () => { if (await change()) await refresh(); }),
     { 'aria-label': subject && `${label}: ${subject}`, 'data-action': `${label} ${subject}`, ...options });
-  return [redundancy(overview), messages('Problems', overview.problems, 'bad'), capacity(overview), list(status, send, act), status.repair && repair(status.repair)];
+  return [redundancy(overview), messages('Problems', overview.problems, 'bad'), capacity(overview), list(overview, send, act), status.repair && repair(status.repair)];
 }, signal);
 
 function redundancy({ redundancy: summary, disks: status, cluster }) {
@@ -49,7 +49,7 @@ function code(text) {
   return ['Erasure code', [text, shards], data === 1 ? count(data + parity, 'replica') : `${data} data and ${count(parity, 'parity shard')}`];
 }
 
-function list(status, send, act) {
+function list({ disks: status, server }, send, act) {
   const add = () => askText({
     title: 'Add a disk', label: 'Path', action: 'Add', send: path => send('', { path: path.trim() }),
     hint: 'An empty directory on the server that serves this console, usually a mount point.',
@@ -60,7 +60,7 @@ function list(status, send, act) {
       disk.node && disk.node !== status.disks[i - 1]?.node && h('p', { class: 'divider' }, `Node ${disk.node}`, disk.zone && ` · zone ${disk.zone}`),
       status.code ? row(disk, actions(disk, send, act)) : backend(disk),
     ]),
-    h('div', { class: 'footer' }, status.code
+    (!!status.code || server.storage === 'local') && h('div', { class: 'footer' }, status.code
       ? [h('p', { class: 'soft' }, 'A new disk receives data at once.'), act('Add disk', undefined, add, { icon: 'plus' })]
       : h('p', { class: 'soft' }, 'This store has no disk pool. To use several disks with erasure coding, list them in storage.disks and restart the server.')),
   );
