@@ -18,6 +18,9 @@ internal static class SqliteLibrary
     /// <summary>The loaded version and its source, such as <c>3.40.1 (system)</c>.</summary>
     public static string Version => Loaded.Value;
 
+    /// <summary>True if the loaded library supports <see cref="SqliteSession"/>. The bundled library does.</summary>
+    public static bool HasSessions => Version is not null && NativeLibrary.TryGetExport(GetHandle(), SqliteSession.Export, out _);
+
     /// <summary>
     /// Returns the handle of the native library that SQLitePCLRaw uses. Use it to call functions that SQLitePCLRaw does not expose.
     /// </summary>
@@ -50,8 +53,8 @@ internal static class SqliteLibrary
         => NativeLibrary.TryLoad(BundledName, assembly, searchPath, out var handle) ? VersionOf(handle) : 0;
 
     /// <summary>
-    /// Loads the system library, or returns 0 if it is missing or older than the bundled one. If the versions are equal, the system library is
-    /// preferred because distributions backport fixes.
+    /// Loads the system library, or returns 0 if it is missing, is older than the bundled one, or has fewer features. If the versions are
+    /// equal, the system library is preferred because distributions backport fixes.
     /// </summary>
     private static nint LoadSystem(int bundledVersion)
     {
@@ -59,7 +62,7 @@ internal static class SqliteLibrary
         {
             if (NativeLibrary.TryLoad(name, Assembly.GetExecutingAssembly(), searchPath: null, out var handle))
             {
-                if (VersionOf(handle) >= bundledVersion)
+                if (VersionOf(handle) >= bundledVersion && (bundledVersion == 0 || NativeLibrary.TryGetExport(handle, SqliteSession.Export, out _)))
                 {
                     return handle;
                 }

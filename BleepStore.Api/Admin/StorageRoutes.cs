@@ -2,6 +2,8 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using BleepStore.Api.Configuration;
+using BleepStore.Api.Store;
+using BleepStore.Api.Store.Snapshots;
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Storage;
@@ -16,7 +18,13 @@ namespace BleepStore.Api.Admin;
 /// not reference.
 /// </summary>
 internal sealed class StorageRoutes(
-    StorageOwnership ownership, OrphanScanner scanner, IObjectStorage storage, BleepStoreOptions options, PoolObjectStorage? pool = null) : IAdminRoutes
+    StorageOwnership ownership,
+    OrphanScanner scanner,
+    IObjectStorage storage,
+    BleepStoreOptions options,
+    OpenedStore store,
+    PoolObjectStorage? pool = null,
+    MetadataSnapshots? snapshots = null) : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes =>
     [
@@ -36,7 +44,8 @@ internal sealed class StorageRoutes(
     private async ValueTask<AdminResponse> ShowAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         await ownership.VerifyAsync(cancellationToken);
-        return AdminResponse.Ok(OwnershipView.Of(options, ownership));
+        var kept = store.Protection is { } protection ? (await protection.InspectAsync(cancellationToken)).Kept : [];
+        return AdminResponse.Ok(OwnershipView.Of(options, ownership, kept));
     }
 
     private async ValueTask<AdminResponse> ClaimAsync(AdminRequest request, CancellationToken cancellationToken)
@@ -44,9 +53,14 @@ internal sealed class StorageRoutes(
         // Check the storage's health first, because an unmounted disk looks like storage that this database does not own. A claim would
         // then write a new ownership token to the empty mount point, and the token on the real disk would become invalid.
         await storage.CheckHealthAsync(cancellationToken);
-        return await ownership.ClaimAsync(cancellationToken)
-            ? AdminResponse.Ok(OwnershipView.Of(options, ownership))
-            : AdminResponse.Conflict($"Failed to claim the storage. {ownership.Mismatch}");
+        if (!await ownership.ClaimAsync(cancellationToken))
+        {
+            return AdminResponse.Conflict($"Failed to claim the storage. {ownership.Mismatch}");
+        }
+
+        // Only the owner may write snapshots and the log, so the metadata has no copy on the disks yet.
+        await (snapshots?.UpdateAsync(cancellationToken) ?? Task.CompletedTask);
+        return await ShowAsync(request, cancellationToken);
     }
 
     private async ValueTask<AdminResponse> PurgeAsync(AdminRequest request, CancellationToken cancellationToken)
@@ -98,8 +112,15 @@ internal sealed class StorageRoutes(
 /// <summary>The response of <c>/admin/storage</c>.</summary>
 internal sealed record OwnershipView(string Metadata, string Storage, bool Owned, string? Mismatch)
 {
-    public static OwnershipView Of(BleepStoreOptions options, StorageOwnership ownership)
-        => new(options.Metadata.Location, options.Storage.Location, ownership.Mismatch is null, ownership.Mismatch);
+    /// <summary>Describes the snapshots and logs that a claim has set aside, if any.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? KeptMetadata { get; init; }
+
+    public static OwnershipView Of(BleepStoreOptions options, StorageOwnership ownership, string[] kept)
+        => new(options.Metadata.Location, options.Storage.Location, ownership.Mismatch is null, ownership.Mismatch)
+        {
+            KeptMetadata = kept.Length > 0 ? Store.Snapshots.KeptMetadata.Describe(kept) : null,
+        };
 }
 
 /// <summary>One blob in an <c>/admin/orphans</c> response.</summary>

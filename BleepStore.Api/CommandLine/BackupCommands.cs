@@ -81,6 +81,11 @@ internal sealed class BackupCommands(CommandBuilder cli)
         HelpName = "BUCKET",
     };
     private readonly Option<bool> _overwrite = new("--overwrite") { Description = "Replace objects that have changed since the snapshot" };
+    private readonly Argument<string[]> _disks = new("DISK")
+    {
+        Description = "The empty disks of a server that is started with disk arguments (setting: storage.disks)",
+        Arity = ArgumentArity.ZeroOrMore,
+    };
 
     public IEnumerable<Command> All => [Backup(), Restore()];
 
@@ -113,17 +118,36 @@ internal sealed class BackupCommands(CommandBuilder cli)
         return command;
     }
 
-    private Command Restore() => WithTarget(
-        "restore",
-        "Restore a whole backup to an empty location, or restore a single bucket or prefix into a running server.",
-        isOptional: false,
-        [_snapshot, _bucket, _prefix, _toBucket, _overwrite, _dryRun, _endpoint, _region, _managedIdentity, _json, _url, _config, _data],
-        RestoreAsync);
+    private Command Restore()
+    {
+        var command = WithTarget(
+            "restore",
+            "Restore a whole backup to an empty location, or restore a single bucket or prefix into a running server.",
+            isOptional: false,
+            [_snapshot, _bucket, _prefix, _toBucket, _overwrite, _dryRun, _endpoint, _region, _managedIdentity, _json, _url, _config, _data],
+            RestoreAsync);
+        command.Arguments.Add(_disks);
+        command.Validators.Add(result =>
+        {
+            // Without the first check, the parser would treat an unknown option as a directory name.
+            if (Array.Find(result.GetValue(_disks) ?? [], disk => disk.StartsWith('-')) is { } unknown)
+            {
+                result.AddError($"Unrecognized command or argument '{unknown}'.");
+            }
+            else if (result.GetValue(_disks) is [_, ..] disks && (disks.Length == 1 || result.GetResult(_bucket) is not null))
+            {
+                result.AddError($"Unrecognized command or argument '{disks[0]}'. List at least two disks, and only to restore a whole store.");
+            }
+        });
+        return command;
+    }
 
     private async Task<int> RestoreAsync(BackupArguments arguments, ParseResult parsed, CancellationToken cancellationToken)
     {
         if (parsed.GetValue(_bucket) is not { } bucket)
         {
+            var disks = (parsed.GetValue(_disks) ?? []).Select((disk, index) => KeyValuePair.Create($"storage:disks:{index}", new SourcedValue(disk, _disks.Name)));
+            arguments = arguments with { Flags = arguments.Flags.Concat(disks).ToDictionary() };
             Option[] bucketOptions = [_prefix, _toBucket, _overwrite, _dryRun, _url];
             return Array.Find(bucketOptions, option => parsed.GetResult(option) is { Implicit: false }) is { } misplaced
                 ? throw new ConfigurationException($"{misplaced.Name} requires --bucket.")

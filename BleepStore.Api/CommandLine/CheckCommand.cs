@@ -20,8 +20,20 @@ internal static class CheckCommand
     {
         using var signals = new StopSignals(cancellationToken);
         var options = CommonOptions.Load(arguments.File, environment, arguments.Flags, errors);
-        await using var store = await StoreOpener.OpenForCheckAsync(
-            options, arguments.MayRepair, new HostEnvironmentValues { Variables = environment }, signals.Stop);
+        var host = new HostEnvironmentValues { Variables = environment };
+        var exitCode = await CheckAsync(arguments, options, host, output, errors, signals.Stop);
+        if (arguments.MayRepair && exitCode != ExitCodes.Interrupted)
+        {
+            await OfflineSnapshot.TakeAsync(options, host, errors, signals.Stop);
+        }
+
+        return exitCode;
+    }
+
+    private static async Task<int> CheckAsync(
+        CheckArguments arguments, BleepStoreOptions options, HostEnvironmentValues host, TextWriter output, TextWriter errors, CancellationToken stop)
+    {
+        await using var store = await StoreOpener.OpenForCheckAsync(options, arguments.MayRepair, host, stop);
         if (store.Ownership.Mismatch is { } mismatch)
         {
             await errors.WriteLineAsync($"bleepstore: warning: {mismatch}");
@@ -29,14 +41,14 @@ internal static class CheckCommand
 
         var report = new CheckReport(output, errors, arguments.IsJson);
         var time = TimeProvider.System;
-        var keys = FindKeys(options, environment, store.Metadata);
+        var keys = FindKeys(options, host.Variables, store.Metadata);
         var run = new CheckRun(arguments.Scrub is null ? "fsck" : "scrub", time.GetUtcNow(), report.Show)
         {
             Limitation = keys is null ? "root key not available; verifying only the storage checksums of encrypted objects" : null,
         };
         await using (report.ShowProgress(run, time))
         {
-            await RunAsync(arguments, store, keys, run, time, signals.Stop);
+            await RunAsync(arguments, store, keys, run, time, stop);
         }
 
         report.ShowSummary(run);

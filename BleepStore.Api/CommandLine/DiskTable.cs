@@ -41,6 +41,12 @@ internal static class DiskTable
             lines.Add($"Snapshot:    {Time(snapshot.Time)}, {Size(snapshot.Bytes)}, on {string.Join(", ", snapshot.Disks)}");
         }
 
+        if (view.MetadataLog is { } log)
+        {
+            lines.Add($"Log:         {Size(log.Bytes)} since the snapshot, on {(log.Disks.Length > 0 ? string.Join(", ", log.Disks) : "no disk")}");
+        }
+
+        lines.AddRange((view.MetadataNotes ?? []).Select(note => $"Note:        {note}"));
         if (view.ShardsCheckedAt is { } checkedAt)
         {
             lines.Add($"Checked:     {Time(checkedAt)}");

@@ -54,7 +54,13 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         try
         {
             var export = await LoadAsync(Path.GetFullPath(parsed.GetValue(_file)!), workspace, report, signals.Stop);
-            return await ImportAsync(parsed, options, export, workspace, report, signals.Stop);
+            var exitCode = await ImportAsync(parsed, options, export, workspace, report, signals.Stop);
+            if (!parsed.GetValue(_dryRun))
+            {
+                await OfflineSnapshot.TakeAsync(options, new HostEnvironmentValues { Variables = cli.Environment }, cli.Errors, signals.Stop);
+            }
+
+            return exitCode;
         }
         catch (OperationCanceledException) when (signals.Stop.IsCancellationRequested)
         {

@@ -1,6 +1,7 @@
 using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
 using BleepStore.Api.Store.Restore;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata.Records;
@@ -13,6 +14,8 @@ namespace BleepStore.Api.CommandLine;
 /// <summary>Restores an entire backup snapshot into the configured metadata and storage locations, which must be empty.</summary>
 internal static class RestoreCommand
 {
+    private const int RowsToFindPool = 10_000;
+
     public static async Task<int> RunAsync(
         BackupArguments arguments,
         string? selector,
@@ -31,14 +34,24 @@ internal static class RestoreCommand
             await errors.WriteLineAsync(warning);
         }
 
+        await WarnOfMissingPoolAsync(repository, manifest, options, errors, signals.Stop);
         var newKey = await RequireRootKeyAsync(repository, manifest, options, environment, signals.Stop);
         var report = new CheckReport(output, errors, arguments.IsJson);
         report.ShowSnapshot(manifest.Name, target.Name);
-        await using var destination = await RestoreTarget.OpenAsync(
-            options, new HostEnvironmentValues { Variables = environment }, manifest.StoreId, manifest.HighestBoot, signals.Stop);
-        return await BackupCommand.RunAsync("restore", report, RestoreAsync, signals.Stop);
+        var (host, isRestored, exitCode) = (new HostEnvironmentValues { Variables = environment }, false, 0);
+        await using (var opened = await RestoreTarget.OpenAsync(options, host, manifest.StoreId, manifest.HighestBoot, signals.Stop))
+        {
+            exitCode = await BackupCommand.RunAsync("restore", report, (run, token) => RestoreAsync(opened, run, token), signals.Stop);
+        }
 
-        async Task RestoreAsync(CheckRun run, CancellationToken token)
+        if (isRestored)
+        {
+            await OfflineSnapshot.TakeAsync(options, host, errors, signals.Stop);
+        }
+
+        return exitCode;
+
+        async Task RestoreAsync(RestoreTarget destination, CheckRun run, CancellationToken token)
         {
             RequireFreeSpace(manifest, destination);
             await new StoreRestore(repository, destination.Metadata, destination.Storage, TimeProvider.System).RunAsync(manifest, run, token);
@@ -48,12 +61,28 @@ internal static class RestoreCommand
             }
 
             await destination.FinishAsync();
+            isRestored = true;
             if (options.Cluster is not null)
             {
                 await errors.WriteLineAsync(
                     "bleepstore: List only this node in cluster.peers, and start the node. Then add the other nodes with 'bleepstore cluster add'.");
             }
         }
+    }
+
+    // A restore is also the way to convert a pool to a single directory, so this cannot be an error. A server rejects the old disks.
+    private static async Task WarnOfMissingPoolAsync(
+        BackupRepository repository, SnapshotManifest manifest, BleepStoreOptions options, TextWriter errors, CancellationToken cancellationToken)
+    {
+        if (options.Storage.Backend == StorageBackend.Local && !new DiskLocations(options).NeedsPool
+            && await repository.ReadRowsAsync(manifest.Metadata, cancellationToken).Take(RowsToFindPool).AnyAsync(IsInPool, cancellationToken))
+        {
+            await errors.WriteLineAsync(
+                $"bleepstore: warning: The backup is from a store with several disks, but no disks are listed, so it is restored to {options.Storage.Location}. "
+                + "To restore a pool, list its empty disks after TARGET or in storage.disks.");
+        }
+
+        static bool IsInPool(SnapshotRow row) => row.Record is ObjectRecord record && record.Segments.Any(segment => segment.Backend == Placement.BackendName);
     }
 
     /// <summary>

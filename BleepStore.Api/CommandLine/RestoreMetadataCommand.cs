@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using BleepStore.Api.Configuration;
+using BleepStore.Api.Disks;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
 using BleepStore.Api.Store.Snapshots;
@@ -12,13 +13,22 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
 {
     private readonly CommonOptions _common = new();
     private readonly Option<bool> _json = new("--json") { Description = "Print the result as JSON" };
+    private readonly Option<bool> _force = new("--force")
+    {
+        Description = "Restore even if acknowledged changes may be missing, because disks are missing or the log is corrupt",
+    };
+    private readonly Option<string?> _kept = new("--kept")
+    {
+        Description = "Restore the snapshot and log that a claim set aside in the directory metadata-kept/NAME",
+        HelpName = "NAME",
+    };
 
     public Command Create()
     {
         var command = cli.Create(
             "restore-metadata",
-            "Restore lost metadata and the root key from the newest metadata snapshot on the object data disks (offline).",
-            [_json, .. _common.All],
+            "Restore lost metadata and the root key from the metadata snapshot and log on the object data disks (offline).",
+            [_force, _kept, _json, .. _common.All],
             RunAsync);
         _common.AddDirectoryArgument(command);
         return command;
@@ -34,40 +44,58 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
                 + "Other servers keep no metadata snapshots. See docs/disaster-recovery.md.");
         }
 
+        if (parsed.GetValue(_kept) is { } name && (name.Length == 0 || !name.All(char.IsAsciiDigit)))
+        {
+            throw new ConfigurationException($"--kept must be the name of a directory in {KeptMetadata.Folder}, which is a number.");
+        }
+
         var environment = new HostEnvironmentValues { Variables = cli.Environment };
-        var (info, directory) = await new MetadataRecovery(options, environment, Warn).RunAsync(cancellationToken);
+        var recovery = new MetadataRecovery(options, environment, Warn) { IsForced = parsed.GetValue(_force), Kept = parsed.GetValue(_kept) };
+        var restored = await recovery.RunAsync(cancellationToken);
+        var info = restored.Info;
+        restored.Doubts.ForEach(Warn);
         try
         {
-            await StoreOpener.ClaimAsync(options, acceptEmptyStorage: false, environment, cancellationToken);
+            await StoreOpener.ClaimAsync(options, acceptEmptyStorage: false, environment, cancellationToken, restored.LeavesHistory);
         }
         catch (StartException e)
         {
             throw new StartException(
                 e.ExitCode,
-                $"The metadata was restored as of {DiskTable.Time(info.Time)}. {e.Message} "
+                $"The metadata was restored as of {DiskTable.Time(restored.Time)}. {e.Message} "
                     + "Fix the cause, and run 'bleepstore storage claim --offline'.",
                 e);
         }
 
-        if (!info.Files.ContainsKey(StagedSnapshot.KeyFile))
+        await OfflineSnapshot.TakeAsync(options, environment, cli.Errors, cancellationToken);
+        if (!info.Files.ContainsKey(SnapshotFiles.KeyFile))
         {
             Warn("The snapshot has no root key file. "
                 + $"Set {EncryptionOptions.RootKeyVariable} to the key that the server used before (ID {info.RootKeyId}).");
         }
 
-        const string OrphanAdvice = "To list that data, start the server, replace any failed disks, and run 'bleepstore orphans list'.";
-        var result = new RestoredMetadata(options.Metadata.Location, directory, info.Time, info.RootKeyId);
-        return await cli.PrintAsync(parsed.GetValue(_json)
-            ? JsonSerializer.Serialize(result, CommandJson.Output.GetTypeInfo(typeof(RestoredMetadata)))
-            : $"""
-                Restored the metadata as of {DiskTable.Time(info.Time)} from {DiskTable.Escape(directory)}.
-                Later changes are lost, including uploads, deletions, and changes to users and access keys.
-                The data of later uploads remains on the disks. {OrphanAdvice}
-                """);
+        var result = new RestoredMetadata(
+            options.Metadata.Location, restored.Directory, info.Time, info.RootKeyId, restored.Time, restored.Commits, restored.IsComplete);
+        return await cli.PrintAsync(
+            parsed.GetValue(_json) ? JsonSerializer.Serialize(result, CommandJson.Output.GetTypeInfo(typeof(RestoredMetadata))) : Describe(restored));
+    }
+
+    private static string Describe(RecoveredMetadata restored)
+    {
+        var log = restored.Info.Log is null ? "" : $" and {RedundancyText.Count(restored.Commits, "log record")}";
+        var summary = $"Restored the metadata as of {DiskTable.Time(restored.Time)} from {DiskTable.Escape(restored.Directory)}{log}.";
+        return restored.IsComplete ? $"{summary}{Environment.NewLine}Every acknowledged change in the log was restored." : $"""
+            {summary}
+            Any later changes are lost, including uploads, deletions, and changes to users and access keys.
+            The data of later uploads remains on the disks. To list it, start the server, replace any failed disks, and run 'bleepstore orphans list'.
+            """;
     }
 
     private void Warn(string message) => cli.Errors.WriteLine($"bleepstore: warning: {DiskTable.Escape(message)}");
 
     /// <summary>The JSON output of the command.</summary>
-    internal sealed record RestoredMetadata(string Metadata, string Snapshot, DateTimeOffset SnapshotTime, string RootKeyId);
+    /// <param name="Time">The time of the last restored change.</param>
+    /// <param name="Complete">True if every acknowledged change was restored.</param>
+    internal sealed record RestoredMetadata(
+        string Metadata, string Snapshot, DateTimeOffset SnapshotTime, string RootKeyId, DateTimeOffset Time, long LogRecords, bool Complete);
 }

@@ -38,6 +38,25 @@ internal static class DiskOptions
         return disks;
     }
 
+    /// <summary>Returns the absolute paths of the disks that are preferred for the metadata log.</summary>
+    public static ImmutableArray<string> ReadLogDisks(SettingReader settings, ImmutableArray<string> disks)
+    {
+        const string Key = "storage.metadata_log_disks";
+        ImmutableArray<string> paths =
+        [
+            .. settings.ReadPaths(Key).Select(
+                path => string.IsNullOrWhiteSpace(path) || path.Any(char.IsControl) ? "" : DiskDiscovery.Normalize(DataDirectory.ExpandHome(path))),
+        ];
+
+        // Commands run without the server's disk arguments, so an empty list of disks proves nothing.
+        if (paths.Any(path => path.Length == 0 || (!disks.IsEmpty && !disks.Contains(path))))
+        {
+            settings.Reject(Key, $"each entry must be one of {DisksKey}.");
+        }
+
+        return paths;
+    }
+
     public static PoolOptions ReadPool(SettingReader settings, StorageBackend backend)
     {
         var defaults = new PoolOptions();

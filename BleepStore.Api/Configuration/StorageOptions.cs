@@ -47,9 +47,15 @@ internal sealed record StorageOptions
     public PoolOptions Pool { get; init; } = new();
 
     /// <summary>
-    /// The interval between the metadata snapshots that a standalone server writes to its disks. Zero disables the snapshots.
+    /// The interval between the metadata snapshots that a standalone server writes to its disks. Zero disables the snapshots and the log.
     /// </summary>
     public TimeSpan MetadataSnapshotInterval { get; init; }
+
+    /// <summary>True if a standalone server logs each commit to its disks, so that a restore loses nothing.</summary>
+    public bool HasMetadataLog { get; init; }
+
+    /// <summary>The absolute paths of the pool's disks that are preferred for the metadata log.</summary>
+    public ImmutableArray<string> MetadataLogDisks { get; init; } = [];
 
     /// <summary>The maximum size in bytes of a blob stored in a pack (a file that holds many small blobs). Zero disables packs.</summary>
     public required long LocalPackThreshold { get; init; }
@@ -117,14 +123,17 @@ internal sealed record StorageOptions
                 ("gcp", StorageBackend.Gcp)));
         var isSnapshot = isPersistent && backend == StorageBackend.Memory;
         var blobsPath = folder.ReadBlobsPath(isUsed: backend == StorageBackend.Sqlite);
+        var disks = DiskOptions.ReadDisks(settings, backend);
         return new StorageOptions
         {
             Backend = isSnapshot ? StorageBackend.Sqlite : backend,
             IsMemorySnapshot = isSnapshot,
             LocalRoot = folder.ReadObjectsPath(isUsed: backend == StorageBackend.Local),
-            Disks = DiskOptions.ReadDisks(settings, backend),
+            Disks = disks,
             Pool = DiskOptions.ReadPool(settings, backend),
             MetadataSnapshotInterval = settings.Read("storage.metadata_snapshot_interval", TimeSpan.FromMinutes(5), SettingTypes.Duration),
+            HasMetadataLog = settings.Read("storage.metadata_log", true, SettingTypes.Flag),
+            MetadataLogDisks = DiskOptions.ReadLogDisks(settings, disks),
             LocalPackThreshold = settings.Read(
                 "storage.local.pack_threshold", PackOptions.DefaultThreshold, SettingTypes.Size(0, PackOptions.MaximumThreshold)),
             SqlitePath = isSnapshot ? snapshotPath : blobsPath,

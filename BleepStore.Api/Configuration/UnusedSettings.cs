@@ -58,6 +58,7 @@ internal static class UnusedSettings
         settings.WarnUnused("cluster.snapshot_interval", "cluster.snapshot_threshold controls log compaction");
         settings.WarnUnused("cluster.max_append_entries", "the server sizes its replication batches itself");
         settings.WarnUnused("storage.metadata_snapshot_interval", "a cluster replicates its metadata");
+        settings.WarnUnused("storage.metadata_log", "a cluster replicates its metadata");
         if (options.Cluster.Discovery is null)
         {
             settings.WarnUnused("cluster.dns", "cluster.discovery is static");
@@ -95,6 +96,7 @@ internal static class UnusedSettings
             settings.WarnUnused("storage.disk_timeout", otherBackend);
             settings.WarnUnused("storage.repair_rate", otherBackend);
             settings.WarnUnused("storage.metadata_snapshot_interval", otherBackend);
+            settings.WarnUnused("storage.metadata_log", otherBackend);
         }
 
         if (storage.IsMemorySnapshot)

@@ -46,10 +46,12 @@ internal sealed class DiskGauges : IGaugeSet
         {
             _meter.CreateObservableGauge(
                 "bleepstore_metadata_snapshot_age_seconds",
-                () => snapshots.Latest is { } latest
-                    ? [new Measurement<double>((time.GetUtcNow() - latest.CurrentAt).TotalSeconds)]
+                () => snapshots.Latest is not null
+                    ? [new Measurement<double>((time.GetUtcNow() - snapshots.CurrentAt).TotalSeconds)]
                     : Array.Empty<Measurement<double>>(),
                 description: "Time since the metadata snapshot was last known to contain all changes.");
+            _meter.CreateObservableGauge(
+                "bleepstore_metadata_log_copies", () => snapshots.Tolerance.Disks, description: "Disks from which every acknowledged change can be restored.");
         }
     }
 

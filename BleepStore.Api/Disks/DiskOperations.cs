@@ -20,7 +20,7 @@ internal static partial class DiskOperations
 
         services.AddSingleton<IGaugeSet, DiskGauges>();
         services.AddSingleton<IHealthCondition>(new DisksCondition(pool, store.Disks));
-        if (MetadataSnapshots.IsEnabled(options))
+        if (store.Protection is not null && MetadataProtection.HasSnapshots(options))
         {
             services.AddSingleton<MetadataSnapshots>();
             services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<MetadataSnapshots>());

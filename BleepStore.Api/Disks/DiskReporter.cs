@@ -64,6 +64,8 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
             problems.Add($"The counts may be outdated, because the metadata is unavailable: {e.Message}");
         }
 
+        var notes = store.Protection is { } protection ? await MetadataReport.ListNotesAsync(protection, options, cancellationToken) : [];
+
         // Skip unusable directories that the pool already reports as offline disks, so that none is listed twice.
         var unusable = (store.Disks?.Unusable ?? [])
             .Where(directory => !status.Disks.Any(disk => (disk.Status.Node, disk.Status.Path) == (directory.Node, directory.Path)))
@@ -79,16 +81,16 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
             {
                 Progress = status.Progress,
             },
-            snapshots?.Latest is { } latest
-                ? new(latest.Info.Time, latest.Bytes, [.. latest.Disks.Select(id => id.ToString())], (long)snapshots.Interval.TotalSeconds)
-                : null,
+            MetadataReport.DescribeSnapshot(snapshots),
             [
                 .. problems,
                 .. isCounting && status.Problems.IsEmpty ? [PoolStatus.Unconfirmed] : status.Problems,
                 .. unusable.Select(directory => $"{directory.Path} is not used: {directory.Problem}"),
-                .. FindSnapshotProblems(status),
+                .. snapshots?.ListProblems() ?? [],
             ])
         {
+            MetadataLog = MetadataReport.DescribeLog(store.Protection),
+            MetadataNotes = notes,
             ShardsCheckedAt = pool.Inventory.SearchedAt,
         };
     }
@@ -104,10 +106,7 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
             { Metadata.Engine: MetadataEngine.Memory } => "It is kept in memory and is lost when the server stops.",
             { Metadata.IsOnDisk: false } => $"It is stored in {options.Metadata.Location}, so its durability depends on that database.",
             _ when snapshots is null => $"It has one copy, in {options.Metadata.Location}, and does not survive the loss of that disk without a backup.",
-            _ when snapshots.Error is not null => $"It has one current copy, in {options.Metadata.Location}. Snapshots are failing. "
-                + "If the metadata disk is lost, all changes since the last snapshot are lost too.",
-            _ => RedundancyText.OfSnapshots(
-                options.Metadata.Location, snapshots.Interval + snapshots.Duration, snapshots.ListDevices(status!), snapshots.MetadataDevice),
+            _ => MetadataReport.DescribeRedundancy(options.Metadata.Location, snapshots, store.Protection!),
         };
         return new RedundancyView(
             status is not null ? RedundancyText.OfPool(status, isCluster: options.Cluster is not null)
@@ -115,7 +114,7 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
                 : options.Storage.Backend == StorageBackend.Memory ? "It is kept in memory and is lost when the server stops."
                 : $"It has one copy, in {options.Storage.Location}, and does not survive the loss of that disk without a backup.",
             inline > 0 ? $"{metadata} Objects of up to {ByteSizes.Describe(inline)} are stored in the metadata." : metadata,
-            status?.CurrentTolerance);
+            MetadataReport.Limit(status?.CurrentTolerance, snapshots));
     }
 
     private static DiskView Describe(string? id, string state, DiskStatus status, bool isSafeToRemove) => new(
@@ -149,18 +148,6 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
             : store.Pool is { } pool
                 ? [.. pool.Context.DiskSet.Nodes.Select(node => pool.Status.Disks.FirstOrDefault(disk => disk.Status.Node == node)?.Status.Zone)]
             : [.. options.Cluster!.All.Select(peer => peer.Zone)];
-
-    private IEnumerable<string> FindSnapshotProblems(PoolStatus status)
-    {
-        if (snapshots?.Error is { } error)
-        {
-            yield return $"The last metadata snapshot failed: {error}";
-        }
-        else if (snapshots?.Latest?.Disks.Length is { } copies && SnapshotDistributor.CountWanted(status) is var wanted && copies < wanted)
-        {
-            yield return $"The metadata snapshot is on {copies} of {wanted} disks. Check the free space and the server log.";
-        }
-    }
 
     private async ValueTask<string?> FindMetadataProblemAsync(CancellationToken cancellationToken)
     {

@@ -13,6 +13,12 @@ internal sealed record DisksView(
 {
     /// <summary>When this node last began a complete comparison of its disks with the metadata. Null if it has no pool or has not finished one.</summary>
     public DateTimeOffset? ShardsCheckedAt { get; init; }
+
+    /// <summary>Null if this server does not log its metadata.</summary>
+    public MetadataLogView? MetadataLog { get; init; }
+
+    /// <summary>Describes copies of the metadata on the disks that the server neither uses nor deletes.</summary>
+    public string[]? MetadataNotes { get; init; }
 }
 
 /// <summary>
@@ -61,7 +67,7 @@ internal sealed record DiskView(
 
 /// <summary>The failures that the store survives.</summary>
 /// <param name="Survives">
-/// How many disks, devices, nodes or zones can fail now without loss of object data. Null if the store has no pool.
+/// How many disks, devices, nodes or zones can fail now without loss of object data or, with a metadata log, of metadata. Null if the store has no pool.
 /// </param>
 internal sealed record RedundancyView(string ObjectData, string Metadata, FailureTolerance? Survives);
 

@@ -49,26 +49,6 @@ internal static class RedundancyText
         return string.Join(' ', sentences);
     }
 
-    /// <summary>Describes the failures that the metadata survives when it is protected by snapshots.</summary>
-    /// <param name="window">The maximum time by which the latest snapshot can lag behind the metadata.</param>
-    /// <param name="devices">The device that holds each snapshot copy.</param>
-    public static string OfSnapshots(string location, TimeSpan window, string[] devices, string metadataDevice)
-    {
-        if (devices.Length == 0)
-        {
-            return $"It has one copy, in {location}, and does not survive the loss of that disk. No disk with a snapshot is online.";
-        }
-
-        var (others, seconds) = (devices.Except([metadataDevice], StringComparer.Ordinal).Count(), (long)window.TotalSeconds + 1);
-        var age = seconds < 120 ? Count(seconds, "second") : Count((long)Math.Round(window.TotalMinutes), "minute");
-        var text = $"It is stored in {location}, with snapshots on {Count(devices.Length, "disk")}. "
-            + $"If the metadata is lost, 'bleepstore disk restore-metadata' recovers it, except for about the last {age} of changes."
-            + (devices.Length > 1 ? $" This works even if you also lose any {Count(devices.Length - 1, "snapshot disk")}." : "");
-        return others == devices.Length ? text
-            : others == 0 ? $"{text} All snapshots are on the same device as the metadata, so losing that device loses both."
-            : $"{text} Some copies share a device, so the metadata {Survives(others, "device")}.";
-    }
-
     /// <summary>Describes the failures that a cluster's metadata survives.</summary>
     /// <param name="zones">The zone of each voting member, or null for a member without a zone.</param>
     public static string OfQuorum(string?[] zones)
@@ -85,6 +65,6 @@ internal static class RedundancyText
             : $"{text} It {Survives(sizes.TakeWhile(size => (lost += size) <= spare).Count(), "zone")}.";
     }
 
-    private static string Survives(int count, string noun)
+    public static string Survives(int count, string noun)
         => count <= 0 ? $"does not survive the loss of a {noun}" : $"survives the loss of any {Count(count, noun)}";
 }

@@ -5,6 +5,7 @@ using BleepStore.Api.Observability.Tracing;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
+using BleepStore.Api.Store.Snapshots;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.S3.Authentication.Identities;
@@ -56,7 +57,12 @@ internal static class OpenedStoreRegistration
         services.AddSingleton(options.Deletion);
         services.AddSingleton(new ReadOnlyMode(options.Server.IsReadOnly));
         services.AddSingleton(store.RootKey);
-        services.AddSingleton(_ => RootKeyRotation.Of(options, environment, store.Metadata, store.RootKey));
+        services.AddSingleton(provider =>
+        {
+            var rotation = RootKeyRotation.Of(options, environment, store.Metadata, store.RootKey);
+            rotation.BeforeUse = provider.GetService<MetadataSnapshots>() is { } snapshots ? snapshots.SaveNextKeyAsync : null;
+            return rotation;
+        });
         services.AddSingleton(new BlobIdSource(store.Boot.Node, store.Boot.Boot, store.Boot.SequenceBase));
         services.AddSingleton(InlineLimit.Create(options.Storage.EffectiveInlineThreshold, store.Metadata.MaxInlineBytes));
         services.AddSingleton(environment.CrashPoints);

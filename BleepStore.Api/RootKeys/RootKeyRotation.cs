@@ -28,6 +28,12 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
     /// <summary>The key file, or null if the key comes from the environment or the store is in memory.</summary>
     public string? Path { get; } = path;
 
+    /// <summary>
+    /// Runs after the new key's file is written and before the key encrypts anything. It throws <see cref="RootKeyException"/> to abandon
+    /// the rotation.
+    /// </summary>
+    public Func<CancellationToken, Task>? BeforeUse { get; set; }
+
     public static RootKeyRotation Of(BleepStoreOptions options, HostEnvironmentValues environment, IMetadataStore metadata, RootKey rootKey)
         => new(metadata, rootKey, RootKeyFile.PathOf(options, environment, metadata), environment.CrashPoints, environment.Time);
 
@@ -104,10 +110,11 @@ internal sealed class RootKeyRotation(IMetadataStore metadata, RootKey rootKey, 
         try
         {
             await _guard.EnsureExclusiveAsync(force, cancellationToken);
+            await (BeforeUse?.Invoke(cancellationToken) ?? Task.CompletedTask);
         }
         catch (RootKeyException)
         {
-            // Another server has just started, so abandon the rotation. The new key can be deleted, because it has not encrypted anything yet.
+            // Another server has just started, or the key could not be saved. It can be deleted, because it has not encrypted anything yet.
             await _guard.ReleaseAsync(cancellationToken);
             RootKeyFile.RemoveNext(path);
             throw;

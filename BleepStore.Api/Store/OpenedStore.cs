@@ -1,3 +1,4 @@
+using BleepStore.Api.Store.Snapshots;
 using BleepStore.Cluster;
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Ownership;
@@ -22,6 +23,9 @@ internal sealed record OpenedStore(IMetadataStore Metadata, IObjectStorage Stora
     /// <summary>This node's disks, which <see cref="Pool"/> owns; null without a pool.</summary>
     public LocalDiskSet? Disks { get; init; }
 
+    /// <summary>The metadata's snapshots and log. Null unless the store is standalone and has a pool and an embedded database.</summary>
+    public MetadataProtection? Protection { get; init; }
+
     /// <summary>
     /// The disk pool's logger factory. The pool needs its own factory, because it is opened before the server's loggers exist.
     /// </summary>
@@ -34,6 +38,13 @@ internal sealed record OpenedStore(IMetadataStore Metadata, IObjectStorage Stora
 
     public async ValueTask DisposeAsync()
     {
+        // The metadata commits until it is closed, and its log is on the disks.
+        if (Protection is not null)
+        {
+            await Metadata.DisposeAsync();
+            await Protection.DisposeAsync();
+        }
+
         await Storage.DisposeAsync();
         await Metadata.DisposeAsync();
         Loggers?.Dispose();

@@ -91,6 +91,15 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
             CheckFirstStart(request, settings, locations, hasLegacyBlobs: backends.Contains(LocalObjectStorage.BackendName));
         }
 
+        if (options.Cluster is null && !request.AcceptsEmptyStorage && backends.Contains(Placement.BackendName))
+        {
+            await DiskMatch.RequireKnownAsync(settings, metadata, map, cancellationToken);
+        }
+        else if (options.Cluster is null && !request.AcceptsEmptyStorage && map is null && backends.Contains(LocalObjectStorage.BackendName))
+        {
+            DiskMatch.RequireSingleDirectory(settings, locations.SingleDirectory);
+        }
+
         return new PoolStorageFactory(await LocalDiskSet.OpenAsync(request.Environment.ConfigureDisks(settings), cancellationToken), settings.StoreId, request);
     }
 

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
+using BleepStore.Api.Store.Snapshots;
 using BleepStore.Cluster;
 using BleepStore.Common;
 using BleepStore.Maintenance.Ownership;
@@ -32,6 +33,12 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
 
     /// <summary>Creates the logger of the disk pool, if the store has one.</summary>
     public Func<ILogger> CreateLogger { get; init; } = static () => NullLogger.Instance;
+
+    /// <summary>Creates the logger of <see cref="Protection"/>.</summary>
+    public Func<ILogger> CreateSnapshotLogger { get; init; } = static () => NullLogger.Instance;
+
+    /// <summary>The copies of the metadata on the disks of a standalone pool. <see cref="CreateOwnershipAsync"/> sets it.</summary>
+    public MetadataProtection? Protection { get; private set; }
 
     /// <summary>
     /// Locks the storage. Rejects storage that belongs to another store. Also rejects empty storage if the metadata references blobs.
@@ -95,6 +102,11 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
             throw error;
         }
 
+        if (mustExistLocally)
+        {
+            await DiskMatch.RequireRestoredAsync(storageFactory, metadata, cancellationToken);
+        }
+
         return storageFactory;
     }
 
@@ -119,7 +131,8 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
             Predecessor = IsClusterConversion ? await IdentifyAsync(options.Metadata with { Engine = MetadataEngine.Sqlite }, cancellationToken) : null,
             HasUnknownBoots = storageFactory.HighestBoot > boots.Select(row => row.Boot).DefaultIfEmpty().Max(),
         };
-        return new StorageOwnership(metadata, metadata.IsDurable ? storageFactory.OwnerFile : null, settings, environment.Time);
+        Protection = pool is null ? null : await MetadataProtection.OpenAsync(options, environment, metadata, pool.Disks, CreateSnapshotLogger, cancellationToken);
+        return new StorageOwnership(metadata, metadata.IsDurable ? storageFactory.OwnerFile : null, settings, environment.Time) { History = Protection };
     }
 
     private void RequireNoPool(bool usesPool, DiskAccess access)

@@ -3,6 +3,7 @@ using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store.Restore;
+using BleepStore.Api.Store.Snapshots;
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
@@ -72,10 +73,14 @@ internal static class StoreOpener
         }
     }
 
-    /// <summary>Records that the configured storage belongs to the configured metadata database. The server must be stopped.</summary>
+    /// <summary>
+    /// Records that the configured storage belongs to the configured metadata database. The server must be stopped. Returns the names of
+    /// the sets of <see cref="KeptMetadata"/> as well.
+    /// </summary>
+    /// <param name="keepsHistory">See <see cref="MetadataProtection.KeepsHistory"/>.</param>
     /// <exception cref="StartException">The store cannot be opened or claimed.</exception>
-    public static async Task<StorageOwnership> ClaimAsync(
-        BleepStoreOptions options, bool acceptEmptyStorage, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    public static async Task<(StorageOwnership Ownership, string[] Kept)> ClaimAsync(
+        BleepStoreOptions options, bool acceptEmptyStorage, HostEnvironmentValues environment, CancellationToken cancellationToken, bool? keepsHistory = null)
     {
         RequireStandalone(options, "--offline");
         RequireExisting(options, mayLackStorage: acceptEmptyStorage);
@@ -91,7 +96,15 @@ internal static class StoreOpener
                 await BeginBootAsync(metadata, storageFactory, metadata.StoreId, registerServer: false, environment.Time, cancellationToken);
             }
 
-            return await ownership.ClaimAsync(cancellationToken) ? ownership : throw new IOException(ownership.Mismatch);
+            pairing.Protection?.KeepsHistory = keepsHistory;
+            if (keepsHistory == true && await ownership.VerifyAsync(cancellationToken))
+            {
+                await (pairing.Protection?.KeepAsync(cancellationToken) ?? ValueTask.CompletedTask);
+            }
+
+            return await ownership.ClaimAsync(cancellationToken)
+                ? (ownership, pairing.Protection is { } protection ? (await protection.InspectAsync(cancellationToken)).Kept : [])
+                : throw new IOException(ownership.Mismatch);
         }
         catch (Exception e) when (IsExpected(e))
         {

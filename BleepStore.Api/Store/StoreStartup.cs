@@ -8,6 +8,8 @@ using BleepStore.Api.Store.Snapshots;
 using BleepStore.Cluster;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
+using BleepStore.Metadata.Engines;
+using BleepStore.Metadata.Files;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
@@ -27,13 +29,22 @@ internal sealed partial class StoreStartup
     private IMetadataStore? _metadata;
     private StorageFactory? _storageFactory;
     private IObjectStorage? _storage;
+    private MetadataProtection? _protection;
     private ILoggerFactory? _poolLoggers;
 
     private StoreStartup(BleepStoreOptions options, HostEnvironmentValues environment, ClusterConversion? conversion)
         => (_options, _environment, _conversion) = (options, environment, conversion);
 
-    [SuppressMessage("Reliability", "CA2000", Justification = "The returned store owns these resources; the catch block closes them on failure.")]
+    private ILoggerFactory PoolLoggers => _poolLoggers ??= _environment.CreateLoggers(_options);
+
     public static async Task<OpenedStore> RunAsync(BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+        => await TryRunAsync(options, environment, mayReplay: true, cancellationToken)
+            ?? (await TryRunAsync(options, environment, mayReplay: false, cancellationToken))!;
+
+    /// <summary>Returns null if the database was closed again to replay a commit that a crash left only in the metadata log.</summary>
+    [SuppressMessage("Reliability", "CA2000", Justification = "The returned store owns these resources; the catch block closes them on failure.")]
+    private static async Task<OpenedStore?> TryRunAsync(
+        BleepStoreOptions options, HostEnvironmentValues environment, bool mayReplay, CancellationToken cancellationToken)
     {
         RequireRestored(options.Metadata);
         MetadataRecovery.RequireMetadata(options);
@@ -48,7 +59,16 @@ internal sealed partial class StoreStartup
             var (pairing, storage) = await startup.LockStorageAsync(metadata, cancellationToken);
             var rootKey = await startup.VerifyKeysAsync(metadata, cancellationToken);
             var ownership = await VerifyOwnershipAsync(pairing, storage, cancellationToken);
+            startup._protection = pairing.Protection;
+            if (ownership.Mismatch is null && pairing.Protection?.Start(isUnchanged: true) is { } tail && mayReplay)
+            {
+                await startup.ReplayAsync(tail);
+                await startup.CloseAsync();
+                return null;
+            }
+
             var store = await startup.BootAsync(metadata, storage, rootKey, cancellationToken);
+            await ProtectMetadataAsync(store, cancellationToken);
             await startup.FinishPendingChangesAsync(store, cancellationToken);
             await new StoreSeeding(metadata, rootKey, options, environment).SeedAsync(cancellationToken);
             if (store.Disks?.Disks.Any(disk => disk.Status.IsWritable) != false)
@@ -97,6 +117,29 @@ internal sealed partial class StoreStartup
             // The previous token stays valid, and the server must start so that clients can free space.
         }
     }
+
+    // A log is useless without a snapshot that it continues, so take one before any change is acknowledged.
+    private static async Task ProtectMetadataAsync(OpenedStore store, CancellationToken cancellationToken)
+    {
+        store.Protection?.FindLayout = () => store.Pool!.Context.Layout;
+        try
+        {
+            if (store.Protection is { Log.Tolerance.Disks: 0 } protection)
+            {
+                await protection.TakeSnapshotAsync(store.RootKey.Id, cancellationToken);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The server must start so that the pool can be repaired. It retries, reports the error, and rejects uploads until then.
+        }
+    }
+
+    [LoggerMessage(6002, LogLevel.Information, "Replayed a commit from the metadata log that the last shutdown had interrupted")]
+    private static partial void LogReplayed(ILogger logger);
+
+    [LoggerMessage(6003, LogLevel.Warning, "Failed to replay an unacknowledged commit from the metadata log; continuing without it: {Reason}")]
+    private static partial void LogNotReplayed(ILogger logger, string reason);
 
     [LoggerMessage(EventId = 4880, Message = "{Reason}")]
     private static partial void LogMigration(ILogger logger, LogLevel level, string reason);
@@ -152,7 +195,8 @@ internal sealed partial class StoreStartup
         {
             Cluster = _cluster,
             IsClusterConversion = _conversion is not null,
-            CreateLogger = () => (_poolLoggers = _environment.CreateLoggers(_options)).CreateLogger<PoolObjectStorage>(),
+            CreateLogger = () => PoolLoggers.CreateLogger<PoolObjectStorage>(),
+            CreateSnapshotLogger = () => PoolLoggers.CreateLogger<MetadataSnapshots>(),
         };
         _storageFactory = await pairing.OpenAsync(DiskAccess.Serve, cancellationToken);
         return (pairing, _storageFactory);
@@ -166,6 +210,25 @@ internal sealed partial class StoreStartup
         return rootKey;
     }
 
+    // The record may be on a single disk, so it is logged again in the new term.
+    private async Task ReplayAsync(LoggedCommit tail)
+    {
+        await _metadata!.DisposeAsync();
+        var logger = PoolLoggers.CreateLogger<MetadataSnapshots>();
+        using var locked = MetadataFiles.LockDirectory(_options.Metadata.Directory!);
+        var position = _protection!.Log!.BeginCommit(tail.Changes.Span);
+        _protection.Log.EndCommit(isCommitted: true);
+        try
+        {
+            SnapshotFiles.Replay(_options.Metadata.Engine, SnapshotFiles.DatabaseOf(_options.Metadata), [tail with { Position = position }]);
+            LogReplayed(logger);
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException)
+        {
+            LogNotReplayed(logger, e.Message);
+        }
+    }
+
     private async Task<OpenedStore> BootAsync(IMetadataStore metadata, StorageFactory storage, RootKey rootKey, CancellationToken cancellationToken)
     {
         // In-memory metadata has no lasting identity, so it adopts the store ID recorded in the storage.
@@ -176,6 +239,7 @@ internal sealed partial class StoreStartup
         {
             Cluster = _cluster,
             Disks = (storage as PoolStorageFactory)?.Disks,
+            Protection = _protection,
             Loggers = _poolLoggers,
         };
     }
@@ -194,7 +258,9 @@ internal sealed partial class StoreStartup
 
     private async ValueTask CloseAsync()
     {
-        foreach (var part in new IAsyncDisposable?[] { _storageFactory, _storage, _metadata }.OfType<IAsyncDisposable>())
+        // The metadata commits until it is closed, and its log is on the disks.
+        IAsyncDisposable?[] parts = [_protection is null ? null : _metadata, _protection, _storageFactory, _storage, _metadata];
+        foreach (var part in parts.OfType<IAsyncDisposable>())
         {
             await part.DisposeAsync();
         }

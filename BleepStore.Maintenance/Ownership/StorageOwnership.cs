@@ -26,10 +26,13 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
 
     public OwnershipSettings Settings => settings;
 
+    /// <summary>The copies of the metadata on the storage, or null if it cannot have any.</summary>
+    public IMetadataHistory? History { get; init; }
+
     public bool IsTracked => file is not null;
 
     /// <summary>The cause and remedy if the last check failed; otherwise null.</summary>
-    public string? Mismatch => _mismatch is { } cause ? $"{cause} {Remedy}" : null;
+    public string? Mismatch => _mismatch is { } cause ? $"{cause} {(History?.Advice is { } advice ? advice + " " : "")}{Remedy}" : null;
 
     /// <summary>Creates an instance that skips all checks. Use it for in-memory stores, which cannot be stale or copied.</summary>
     public static StorageOwnership Untracked(IMetadataStore metadata)
@@ -78,6 +81,8 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
                 return true;
             }
 
+            await (History?.KeepAsync(cancellationToken) ?? ValueTask.CompletedTask);
+
             // Earlier boots (server runs) may have written blobs that only another copy of the metadata references. Those blobs look
             // unreferenced to this database, but must not be deleted. Mark every known boot as swept (already cleaned up), so that the
             // search for unreferenced blobs skips them.
@@ -118,6 +123,7 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
             mismatch = settings.FindMismatch(marker, TokensOf(slots, marker));
         }
 
+        mismatch ??= History?.IsNewer == true ? "The metadata is older than its log." : null;
         _mismatch = mismatch ?? slots
             .Where(slot => slot.Key != marker.Slot && slot.Value.Conflict is not null)
             .Select(slot => $"The metadata is older than the storage of another cluster node ({slot.Key}).")

@@ -26,6 +26,9 @@ internal sealed record AddImportedVersion : MetadataCommand<WriteOutcome>
     /// <summary>The parts of a multipart object, already stored in the open upload <see cref="ObjectRecord.UploadId"/>.</summary>
     public ImmutableArray<PartRecord> Parts { get; init; } = [];
 
+    /// <inheritdoc/>
+    internal override bool IsUpload => true;
+
     public override int SizeBytes => 1024 + InlineBody.Length + (16 * Parts.Length);
 
     public override bool IsLarge => Parts.Length >= ManyRows;

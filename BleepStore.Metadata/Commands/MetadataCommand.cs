@@ -23,6 +23,9 @@ public abstract record MetadataCommand<TResult>
     /// </summary>
     public virtual bool FreesSpace => false;
 
+    /// <summary>Whether the command stores object data. It is acknowledged only if it survives the failure of one more drive.</summary>
+    internal virtual bool IsUpload => false;
+
     /// <summary>The row count at which a command is considered large.</summary>
     protected const int ManyRows = 100;
 

@@ -47,6 +47,9 @@ public sealed record PutObject : MetadataCommand<WriteOutcome>
     internal bool PrecedesQuota { get; set; }
 
     /// <inheritdoc/>
+    internal override bool IsUpload => true;
+
+    /// <inheritdoc/>
     public override int SizeBytes => 1024 + InlineBody.Length;
 
     /// <inheritdoc/>

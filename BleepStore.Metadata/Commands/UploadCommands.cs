@@ -62,6 +62,9 @@ public sealed record PutPart : MetadataCommand<WriteOutcome>
     public EventIntent? Event { get; init; }
 
     /// <inheritdoc/>
+    internal override bool IsUpload => true;
+
+    /// <inheritdoc/>
     public override int SizeBytes => 512 + InlineBody.Length;
 
     /// <inheritdoc/>
@@ -141,6 +144,9 @@ public sealed record CompleteUpload : MetadataCommand<WriteOutcome>
     public WriteCondition Condition { get; init; } = WriteCondition.None;
 
     public EventIntent? Event { get; init; }
+
+    /// <inheritdoc/>
+    internal override bool IsUpload => true;
 
     /// <inheritdoc/>
     public override int SizeBytes => 1024 + (16 * Parts.Length);

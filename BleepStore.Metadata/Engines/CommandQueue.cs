@@ -18,11 +18,25 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
     private (int Count, long Bytes)? _awaited;
     private bool _tookLarge;
     private Exception? _closed;
+    private volatile IChangeLog? _log;
+
+    /// <summary>The log of the commands' changes, if any. Uploads are rejected while it cannot protect them.</summary>
+    public IChangeLog? Log
+    {
+        get => _log;
+        set => _log = value;
+    }
 
     /// <summary>Queues a command and returns its result after it commits.</summary>
     public Task<TResult> EnqueueAsync<TResult>(MetadataCommand<TResult> command, CancellationToken cancellationToken)
     {
-        var pending = new PendingCommand<TResult>(command);
+        var log = command.IsUpload ? _log : null;
+        if (log is { AcceptsUploads: false })
+        {
+            return Task.FromException<TResult>(MetadataUnavailableException.NotLogged(outcomeUnknown: false));
+        }
+
+        var pending = new PendingCommand<TResult>(command, log);
         lock (_gate)
         {
             if (_closed is not null)

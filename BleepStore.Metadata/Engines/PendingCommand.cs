@@ -12,6 +12,9 @@ internal abstract class PendingCommand
     /// <summary>The trace span of the request that queued the command, if any.</summary>
     public Activity? Caller { get; } = Activity.Current;
 
+    /// <summary>True once the command's changes may be in the metadata log. Any failure then has an unknown outcome.</summary>
+    public bool IsLogged { get; set; }
+
     public abstract int SizeBytes { get; }
 
     public abstract bool FreesSpace { get; }
@@ -31,7 +34,8 @@ internal abstract class PendingCommand
 }
 
 /// <summary>A queued command with a typed result.</summary>
-internal sealed class PendingCommand<TResult>(MetadataCommand<TResult> command) : PendingCommand
+/// <param name="requiredLog">The log that must still accept uploads when the command is acknowledged, or null.</param>
+internal sealed class PendingCommand<TResult>(MetadataCommand<TResult> command, IChangeLog? requiredLog = null) : PendingCommand
 {
     private readonly TaskCompletionSource<TResult> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TResult? _result;
@@ -51,6 +55,12 @@ internal sealed class PendingCommand<TResult>(MetadataCommand<TResult> command) 
 
     public override void Complete()
     {
+        if (requiredLog is { AcceptsUploads: false })
+        {
+            Fail(MetadataUnavailableException.NotLogged(outcomeUnknown: true));
+            return;
+        }
+
         _cancellation.Unregister();
         _completion.TrySetResult(_result!);
     }
@@ -58,7 +68,7 @@ internal sealed class PendingCommand<TResult>(MetadataCommand<TResult> command) 
     public override void Fail(Exception error)
     {
         _cancellation.Unregister();
-        _completion.TrySetException(error);
+        _completion.TrySetException(IsLogged ? new MetadataUnavailableException(error.Message, outcomeUnknown: true, error) : error);
     }
 
     /// <summary>Removes the command from the queue if it is canceled before the writer thread dequeues it.</summary>

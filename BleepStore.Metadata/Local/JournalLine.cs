@@ -6,6 +6,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using BleepStore.Metadata.Engines;
 using BleepStore.Metadata.RecordEncoding;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Rows;
@@ -16,7 +17,8 @@ namespace BleepStore.Metadata.Local;
 /// Encodes one line of the <see cref="LocalRowStore"/> journal. A line is a JSON object with four fields. <c>crc</c> is a checksum of the
 /// rest of the line. <c>version</c> and <c>head</c> describe the head row, which holds the store's ID and format. A version of 0 means that
 /// the line does not change the head row. <c>rows</c> maps the key of each changed row to its new value, or to null if the row was deleted.
-/// A key is written as the row kind, a colon and the remaining key bytes, percent-encoded.
+/// A key is written as the row kind, a colon and the remaining key bytes, percent-encoded. If the commit is in the metadata log,
+/// a fifth field, <c>log</c>, follows the checksum and holds the <see cref="LogPosition"/>.
 /// </summary>
 internal static class JournalLine
 {
@@ -27,6 +29,11 @@ internal static class JournalLine
     private const int BodyStart = ChecksumStart + ChecksumLength + 2;
 
     private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
+
+    /// <summary>The number of bytes that <see cref="WithPosition"/> adds.</summary>
+    public static int PositionBytes => PositionField.Length + LogPosition.TextLength + 2;
+
+    private static ReadOnlySpan<byte> PositionField => "\"log\":\""u8;
 
     public static ReadOnlyMemory<byte> Write(HeadRow head, IEnumerable<KeyValuePair<RowKey, ReadOnlyMemory<byte>?>> rows)
     {
@@ -58,16 +65,34 @@ internal static class JournalLine
         buffer.Write("\n"u8);
         // The buffer is not shared, so the checksum can be patched in place.
         MemoryMarshal.TryGetArray(buffer.WrittenMemory, out var line);
-        Encoding.ASCII.GetBytes(Checksum(line.AsSpan()[BodyStart..^1]).ToString("x8", CultureInfo.InvariantCulture), line.AsSpan(ChecksumStart));
+        WriteChecksum(line);
         return line;
     }
+
+    /// <summary>Adds a position to the result of <see cref="Write"/>.</summary>
+    public static byte[] WithPosition(ReadOnlySpan<byte> line, LogPosition position)
+    {
+        byte[] marked = [.. line[..BodyStart], .. PositionField, .. Encoding.ASCII.GetBytes($"{position}\","), .. line[BodyStart..]];
+        WriteChecksum(marked);
+        return marked;
+    }
+
+    /// <summary>Returns the position on an intact line, or null if it has none.</summary>
+    public static LogPosition? FindPosition(ReadOnlySpan<byte> line)
+        => line.Length > BodyStart + PositionBytes && line[BodyStart..].StartsWith(PositionField)
+            ? LogPosition.Parse(Encoding.ASCII.GetString(line.Slice(BodyStart + PositionField.Length, LogPosition.TextLength)))
+            : null;
+
+    /// <summary>Verifies the checksum of a line without its terminator.</summary>
+    public static bool IsIntact(ReadOnlySpan<byte> line)
+        => line.Length > BodyStart
+            && uint.TryParse(line.Slice(ChecksumStart, ChecksumLength), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var checksum)
+            && checksum == Checksum(line[BodyStart..]);
 
     /// <summary>Parses a line without its terminator. Returns null if the line is incomplete or corrupt.</summary>
     public static (HeadRow Head, List<KeyValuePair<RowKey, ReadOnlyMemory<byte>?>> Rows)? Read(RecordWriter writer, ReadOnlyMemory<byte> line)
     {
-        if (line.Length <= BodyStart
-            || !uint.TryParse(line.Span.Slice(ChecksumStart, ChecksumLength), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var checksum)
-            || checksum != Checksum(line.Span[BodyStart..]))
+        if (!IsIntact(line.Span))
         {
             return null;
         }
@@ -83,6 +108,9 @@ internal static class JournalLine
 
         return (new HeadRow(root.GetProperty("version"u8).GetInt64(), root.GetProperty("head"u8).GetBytesFromBase64()), rows);
     }
+
+    private static void WriteChecksum(Span<byte> line)
+        => Encoding.ASCII.GetBytes(Checksum(line[BodyStart..^1]).ToString("x8", CultureInfo.InvariantCulture), line[ChecksumStart..]);
 
     private static uint Checksum(ReadOnlySpan<byte> bytes)
     {

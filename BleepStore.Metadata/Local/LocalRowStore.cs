@@ -10,24 +10,21 @@ namespace BleepStore.Metadata.Local;
 /// Keeps rows in memory and persists them in a human-readable journal. Each commit is one line, synced before it is acknowledged. The
 /// journal is rewritten at startup, so the store never relies on data that a previous process may have failed to sync.
 /// </summary>
-internal sealed class LocalRowStore : IRowStore
+internal sealed class LocalRowStore : IRowStore, ILoggedDatabase
 {
     public const string FileName = "metadata.jsonl";
 
-    private const int RowsPerLine = 1000;
     private const long MinCompactionBytes = 64L << 20;
-
-    // Version 0 marks a line that does not change the head row (the store's ID and format).
-    private static readonly HeadRow NoHead = new(0, ReadOnlyMemory<byte>.Empty);
 
     private readonly LockFile _lock;
     private readonly string _path;
     private readonly Lock _gate = new();
     private readonly Action<string> _fatal;
-    private State _state = new(null, new OrderedMap<RowKey, ReadOnlyMemory<byte>>(Comparer<RowKey>.Default, static value => value.Length));
+    private State _state = new(null, new OrderedMap<RowKey, ReadOnlyMemory<byte>>(Comparer<RowKey>.Default, static value => value.Length), null);
     private FileStream _journal;
     private long _lengthAfterCompaction;
     private Exception? _failure;
+    private volatile IChangeLog? _log;
 
     /// <summary>Loads and compacts the journal.</summary>
     /// <param name="directory">The journal directory, which is locked exclusively.</param>
@@ -119,6 +116,25 @@ internal sealed class LocalRowStore : IRowStore
     }
 
     /// <inheritdoc/>
+    public LogMark? ReadMark() => Read().Mark;
+
+    /// <inheritdoc/>
+    public void Attach(IChangeLog log) => _log = log;
+
+    /// <inheritdoc/>
+    public LogMark? CopyTo(string path, Action onProgress)
+    {
+        var state = Read();
+        using (var file = MetadataFiles.CreatePrivate(path, FileShare.Read))
+        {
+            JournalWriter.Write(file, state.Head, state.Rows, state.Mark, onProgress);
+        }
+
+        JournalReplay.Verify(path, onProgress);
+        return state.Mark;
+    }
+
+    /// <inheritdoc/>
     public ValueTask DisposeAsync()
     {
         _journal.Dispose();
@@ -131,42 +147,56 @@ internal sealed class LocalRowStore : IRowStore
             ? throw new RowStoreException(RowStoreFault.Rejected, "Failed to write the metadata journal.", failure)
             : Volatile.Read(ref _state);
 
+    private static LogMark? Advance(LogMark? mark, LogPosition? position)
+        => position is { } logged ? new LogMark(logged, IsCurrent: true) : mark is { IsCurrent: true } ? mark with { IsCurrent = false } : mark;
+
     private void Commit(HeadRow? head, IReadOnlyCollection<KeyValuePair<RowKey, RowChange>> changes)
     {
-        Append(JournalLine.Write(head ?? NoHead, changes.Select(change => KeyValuePair.Create(change.Key, change.Value.Value))));
-        var rows = _state.Rows;
+        var line = JournalLine.Write(head ?? JournalWriter.NoHead, changes.Select(change => KeyValuePair.Create(change.Key, change.Value.Value)));
+        var (log, end, rows) = (_log, _journal.Length, _state.Rows);
         foreach (var (key, change) in changes)
         {
             rows = change.Value is { } value ? rows.With(key, value) : rows.Without(key);
         }
 
-#pragma warning disable CA2000 // State has no resources to dispose.
-        Volatile.Write(ref _state, new State(head ?? _state.Head, rows));
-#pragma warning restore CA2000
-        CompactWhenDue();
-    }
-
-    private void Append(ReadOnlyMemory<byte> line)
-    {
-        var end = _journal.Length;
+        // A logged commit can no longer be rejected, so find out first whether it fits. Loading ignores this unterminated placeholder.
+        Append(log is null ? line.Span : new byte[line.Length + JournalLine.PositionBytes], end);
+        var position = log?.BeginCommit(line.Span);
         try
         {
-            _journal.Position = end;
-            _journal.Write(line.Span);
-        }
-        catch (IOException e) when (DurableFile.IsFull(e))
-        {
-            _journal.SetLength(end);
-            throw new RowStoreException(RowStoreFault.Full, "Not enough free space to write metadata.", e);
+            if (position is { } logged)
+            {
+                RandomAccess.Write(_journal.SafeFileHandle, JournalLine.WithPosition(line.Span, logged), end);
+            }
+
+            DurableFile.Sync(_journal.SafeFileHandle, _path);
+#pragma warning disable CA2000 // State has no resources to dispose.
+            Volatile.Write(ref _state, new State(head ?? _state.Head, rows, Advance(_state.Mark, position)));
+#pragma warning restore CA2000
         }
         catch (IOException e)
         {
             throw Fail(e);
         }
+        finally
+        {
+            log?.EndCommit(isCommitted: _failure is null);
+        }
 
+        CompactWhenDue();
+    }
+
+    private void Append(ReadOnlySpan<byte> line, long end)
+    {
         try
         {
-            DurableFile.Sync(_journal.SafeFileHandle, _path);
+            _journal.Position = end;
+            _journal.Write(line);
+        }
+        catch (IOException e) when (DurableFile.IsFull(e))
+        {
+            _journal.SetLength(end);
+            throw new RowStoreException(RowStoreFault.Full, "Not enough free space to write metadata.", e);
         }
         catch (IOException e)
         {
@@ -219,22 +249,7 @@ internal sealed class LocalRowStore : IRowStore
         var file = MetadataFiles.CreatePrivate(path, FileShare.Read);
         try
         {
-            // Write the head row only on the last line, where it marks the file as complete.
-            var (head, rows) = (_state.Head, _state.Rows);
-            for (var next = 0; next < rows.Count; next += RowsPerLine)
-            {
-                var first = next;
-                var batch = Enumerable.Range(first, Math.Min(RowsPerLine, rows.Count - first))
-                    .Select(index => KeyValuePair.Create(rows[index].Key, (ReadOnlyMemory<byte>?)rows[index].Value));
-                file.Write(JournalLine.Write(NoHead, batch).Span);
-            }
-
-            if (head is not null)
-            {
-                file.Write(JournalLine.Write(head, []).Span);
-            }
-
-            DurableFile.Sync(file.SafeFileHandle, path);
+            JournalWriter.Write(file, _state.Head, _state.Rows, _state.Mark, static () => { });
             DurableFile.Rename(path, _path, overwrite: true);
             _lengthAfterCompaction = file.Length;
             return file;
@@ -251,7 +266,7 @@ internal sealed class LocalRowStore : IRowStore
         using var file = MetadataFiles.OpenPrivate(_path, FileMode.Open, FileShare.Read);
         using var lines = new JournalReader(file);
         var writer = new RecordWriter();
-        var (head, rows) = (_state.Head, _state.Rows);
+        var (head, rows, mark) = _state;
         while (lines.Next() is { } line)
         {
             if (JournalLine.Read(writer, line) is not { } read)
@@ -267,6 +282,7 @@ internal sealed class LocalRowStore : IRowStore
                 break;
             }
 
+            mark = Advance(mark, JournalLine.FindPosition(line.Span));
             head = read.Head.Version == 0 ? head : read.Head;
             foreach (var (key, value) in read.Rows)
             {
@@ -274,11 +290,11 @@ internal sealed class LocalRowStore : IRowStore
             }
         }
 
-        _state = new State(head, rows);
+        _state = new State(head, rows, mark);
     }
 
     /// <summary>An immutable snapshot of all rows.</summary>
-    private sealed record State(HeadRow? Head, OrderedMap<RowKey, ReadOnlyMemory<byte>> Rows) : IRowReader
+    private sealed record State(HeadRow? Head, OrderedMap<RowKey, ReadOnlyMemory<byte>> Rows, LogMark? Mark) : IRowReader
     {
         public bool Satisfies(RowCondition condition)
             => Rows.TryFind(condition.Key, out var value)

@@ -1,3 +1,4 @@
+using System.Runtime.ExceptionServices;
 using BleepStore.Metadata.Files;
 using SQLitePCL;
 
@@ -10,6 +11,8 @@ namespace BleepStore.Metadata.Sqlite;
 internal static class ChecksumMigration
 {
     private const int PagesPerStep = 256;
+    private const int PagesPerSync = 32 * PagesPerStep;
+    private const int InstructionsPerStep = 10_000;
     private static readonly TimeSpan BusyTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Atomically replaces a closed database with a copy that has checksums. The caller must hold the directory lock.</summary>
@@ -56,24 +59,19 @@ internal static class ChecksumMigration
     }
 
     /// <summary>Writes a durable copy with checksums. The source may be in use.</summary>
-    public static void Copy(string path, string target, CancellationToken cancellationToken = default)
+    /// <param name="onProgress">Called after each step. It may throw to cancel.</param>
+    public static void Copy(string path, string target, Action? onProgress = null)
     {
         File.Delete(target + "-journal");
 
         // On macOS, the lock that an open FileStream holds conflicts with SQLite's locks.
         MetadataFiles.CreatePrivate(target, FileShare.ReadWrite).Dispose();
-        using (var database = SqliteDatabase.Open(path, BusyTimeout))
-        {
-            using var interrupt = cancellationToken.Register(() => raw.sqlite3_interrupt(database.Handle));
-            ChecksumVfs.ReserveTrailers(database);
-            database.Prepare("VACUUM INTO ?").Bind(Path.GetFullPath(target)).Run();
-        }
-
+        VacuumInto(path, target, onProgress);
         using var file = MetadataFiles.OpenPrivate(target, FileMode.Open, FileShare.ReadWrite);
         var (buffer, number) = (new byte[PagesPerStep * PageChecksum.PageBytes], 0u);
         while (file.ReadAtLeast(buffer, buffer.Length, throwOnEndOfStream: false) is > 0 and var length)
         {
-            cancellationToken.ThrowIfCancellationRequested();
+            onProgress?.Invoke();
             if (number == 0 && !PageChecksum.HasSpaceForTrailers(buffer))
             {
                 throw new IOException("the database has an unsupported page layout");
@@ -86,9 +84,51 @@ internal static class ChecksumMigration
 
             file.Position -= length;
             file.Write(buffer, 0, length);
+            if (number % PagesPerSync == 0)
+            {
+                DurableFile.Sync(file.SafeFileHandle, target);
+            }
         }
 
         DurableFile.Sync(file.SafeFileHandle, target);
+    }
+
+    private static void VacuumInto(string path, string target, Action? onProgress)
+    {
+        using var database = SqliteDatabase.Open(path, BusyTimeout);
+        ExceptionDispatchInfo? canceled = null;
+        raw.sqlite3_progress_handler(database.Handle, InstructionsPerStep, OnStep, null);
+        ChecksumVfs.ReserveTrailers(database);
+        try
+        {
+            // The caller syncs the copy after the read transaction has ended, so that a slow target does not keep the WAL from being reset.
+            database.Execute("PRAGMA synchronous=OFF");
+            database.Prepare("VACUUM INTO ?").Bind(Path.GetFullPath(target)).Run();
+        }
+        catch (SqliteException) when (canceled is not null)
+        {
+            canceled.Throw();
+        }
+        finally
+        {
+            // If this is the last connection, closing it checkpoints the WAL, which must be synced.
+            raw.sqlite3_progress_handler(database.Handle, 0, null, null);
+            database.Execute("PRAGMA synchronous=FULL");
+        }
+
+        int OnStep(object state)
+        {
+            try
+            {
+                onProgress?.Invoke();
+                return 0;
+            }
+            catch (OperationCanceledException e)
+            {
+                canceled = ExceptionDispatchInfo.Capture(e);
+                return 1;
+            }
+        }
     }
 
     private static long? FindFreeBytes(string directory)

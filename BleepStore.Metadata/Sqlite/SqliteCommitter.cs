@@ -127,6 +127,13 @@ internal sealed class SqliteCommitter
 
     private void RunIndividually(PendingCommand pending)
     {
+        // A retry could reject the command. Its caller would then delete a blob that the logged attempt refers to.
+        if (pending is { IsLogged: true, FreesSpace: false })
+        {
+            pending.Fail(new IOException("The metadata could not be written."));
+            return;
+        }
+
         if (_reserve.IsMissing && !pending.FreesSpace)
         {
             pending.Fail(new MetadataFullException("Not enough free space to write metadata. Only operations that free space are allowed."));
@@ -160,11 +167,12 @@ internal sealed class SqliteCommitter
     /// </summary>
     private Exception? TryCommit(ReadOnlySpan<PendingCommand> commands, out int applied)
     {
-        var transaction = _writer.Transaction;
+        var (transaction, log) = (_writer.Transaction, _queue.Log);
         var committing = false;
         applied = 0;
         try
         {
+            using var session = log is null ? null : _writer.RecordChanges();
             transaction.Begin();
             var started = _time.GetTimestamp();
             do
@@ -177,9 +185,17 @@ internal sealed class SqliteCommitter
             while (applied < commands.Length && _time.GetElapsedTime(started) < _batchTime);
 
             transaction.Flush();
+            var changes = session is null ? [] : session.Finish();
             committing = true;
             _crashPoint("commit.before");
-            transaction.Commit();
+            if (changes.IsEmpty)
+            {
+                transaction.Commit();
+            }
+            else
+            {
+                CommitLogged(log!, changes, commands[..applied]);
+            }
         }
 #pragma warning disable CA1031 // The batch is retried command by command, so only the faulty command fails.
         catch (Exception error)
@@ -196,6 +212,28 @@ internal sealed class SqliteCommitter
         }
 
         return null;
+    }
+
+    // Log first, because background work deletes blobs as soon as it sees the committed rows.
+    private void CommitLogged(IChangeLog log, ReadOnlySpan<byte> changes, ReadOnlySpan<PendingCommand> commands)
+    {
+        foreach (var pending in commands)
+        {
+            pending.IsLogged = true;
+        }
+
+        var (position, isCommitted) = (log.BeginCommit(changes), false);
+        try
+        {
+            _crashPoint("commit.logged");
+            _writer.WriteMark(position);
+            _writer.Transaction.Commit();
+            isCommitted = true;
+        }
+        finally
+        {
+            log.EndCommit(isCommitted);
+        }
     }
 
     private Exception Undo(Exception error, bool committing, ReadOnlySpan<PendingCommand> commands)

@@ -17,6 +17,8 @@ public sealed partial class SqliteMetadataStore
         live._writer?.CountSnapshots(1);
     }
 
+    internal ILoggedDatabase Logging => new SqliteLogging(_path, _writer, _queue);
+
     /// <inheritdoc/>
     public async ValueTask<IMetadataStore> OpenSnapshotAsync(CancellationToken cancellationToken)
     {

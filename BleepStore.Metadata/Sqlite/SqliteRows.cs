@@ -131,7 +131,8 @@ internal sealed class SqliteRows(SqliteDatabase database)
 
     public SqliteStatement PutLifecyclePlace { get; } = database.Prepare("INSERT OR REPLACE INTO lifecycle_place (id, record) VALUES (1, ?)");
 
-    public SqliteStatement DeleteLifecyclePlace { get; } = database.Prepare("DELETE FROM lifecycle_place");
+    // Without a WHERE clause, SQLite may truncate the table, which the metadata log would not see.
+    public SqliteStatement DeleteLifecyclePlace { get; } = database.Prepare("DELETE FROM lifecycle_place WHERE id = 1");
 
     public SqliteStatement HighestBoot { get; } = database.Prepare("SELECT ifnull(max(boot), 0) FROM boots WHERE node = ?");
 

@@ -74,6 +74,12 @@ internal sealed class SqliteWriter : IDisposable
 
     public SqliteTransaction Transaction { get; }
 
+    /// <summary>Starts recording the rows that <see cref="Transaction"/> changes.</summary>
+    public SqliteSession RecordChanges() => new(_database);
+
+    /// <inheritdoc cref="SqliteLogging.WriteMark"/>
+    public void WriteMark(LogPosition position) => SqliteLogging.WriteMark(_database, position);
+
     public bool HasChecksums => ChecksumVfs.IsEnabled(_database);
 
     /// <summary>

@@ -37,6 +37,7 @@ internal static class StandaloneConversion
         }
 
         await StoreOpener.ClaimAsync(options.AsStandalone(), acceptEmptyStorage: false, environment, cancellationToken);
+        await OfflineSnapshot.TakeAsync(options.AsStandalone(), environment, Console.Error, cancellationToken);
     }
 
     // Run this check before opening the store. If no cluster exists, opening the store would create one. If the cluster has other nodes,

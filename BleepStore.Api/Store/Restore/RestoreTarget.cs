@@ -14,7 +14,7 @@ internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage st
     // Blob IDs contain the boot number, which increases at each server start. Two stores may be restored from the same backup and later
     // back up to the same repository, where their blob IDs must not collide. Each restored store therefore advances its boot number by a
     // random amount.
-    private const int MinBootIncrement = 1 << 10;
+    public const int MinBootIncrement = 1 << 10;
     private const int MaxBootIncrement = 1 << 20;
 
     public IMetadataStore Metadata => metadata;

@@ -1,7 +1,11 @@
+using System.Globalization;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
+using BleepStore.Api.Store.MetadataLogs;
 using BleepStore.Common;
+using BleepStore.Maintenance.Ownership;
+using BleepStore.Maintenance.Pool;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Files;
@@ -9,17 +13,38 @@ using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Api.Store.Snapshots;
 
-/// <summary>Restores the metadata and the root key of a stopped server from the newest intact snapshot on its disks.</summary>
+/// <summary>The result of a <see cref="MetadataRecovery"/>.</summary>
+/// <param name="Time">The time of the last restored change.</param>
+/// <param name="Commits">The number of commits that were replayed from the log.</param>
+/// <param name="Doubts">The reasons why changes that the log should have had may be missing.</param>
+internal sealed record RecoveredMetadata(SnapshotInfo Info, string Directory, DateTimeOffset Time, long Commits, List<string> Doubts)
+{
+    /// <summary>True if every acknowledged change was restored.</summary>
+    public bool IsComplete { get; init; }
+
+    /// <summary>True if the disks may hold something newer, which must not be deleted.</summary>
+    public bool LeavesHistory { get; init; }
+}
+
+/// <summary>Restores the metadata and the root key of a stopped server from the newest intact snapshot on its disks and the log after it.</summary>
 /// <param name="warn">Receives the reason why a disk or a snapshot was skipped.</param>
 internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmentValues environment, Action<string> warn)
 {
-    private readonly string _database = StagedSnapshot.DatabaseOf(options.Metadata);
+    private readonly string _database = SnapshotFiles.DatabaseOf(options.Metadata);
     private readonly string _workspace = Path.Join(options.Metadata.Directory, "snapshot.restoring");
 
-    private string RestoredFile => Path.Join(_workspace, StagedSnapshot.FileNameOf(options.Metadata.Engine));
+    private string RestoredFile => Path.Join(_workspace, SnapshotFiles.FileNameOf(options.Metadata.Engine));
+
+    /// <summary>True to restore even if acknowledged changes may be missing.</summary>
+    public bool IsForced { get; init; }
+
+    /// <summary>The name of a set of <see cref="KeptMetadata"/> to restore, or null.</summary>
+    public string? Kept { get; init; }
 
     /// <summary>Prevents a server from starting with new, empty metadata when its disks already hold the object data of a store.</summary>
     /// <exception cref="StartException">The metadata is missing.</exception>
@@ -30,42 +55,47 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
         {
             throw new StartException(
                 ExitCodes.StoreUnavailable,
-                $"{disk} belongs to an existing store, but the metadata {StagedSnapshot.DatabaseOf(options.Metadata)} is missing. "
+                $"{disk} belongs to an existing store, but the metadata {SnapshotFiles.DatabaseOf(options.Metadata)} is missing. "
                 + "Check that the metadata disk is mounted and that the 'data' setting is correct. "
                 + "If the metadata is lost, run 'bleepstore disk restore-metadata' with the same configuration and disks as the server.");
         }
     }
 
-    /// <summary>Returns the snapshot that was restored and its directory.</summary>
-    /// <exception cref="StartException">Metadata exists, a server is running, or there is no intact snapshot.</exception>
-    public async Task<(SnapshotInfo Info, string Directory)> RunAsync(CancellationToken cancellationToken)
+    /// <exception cref="StartException">Metadata exists, a server is running, there is no intact snapshot, or changes may be missing.</exception>
+    public async Task<RecoveredMetadata> RunAsync(CancellationToken cancellationToken)
     {
-        var roots = new List<StorageRoot>();
+        using var disks = new RecoveryDisks(Kept, warn);
         try
         {
-            var listed = DisksOf(options) is [_, ..] disks
-                ? disks
+            var listed = DisksOf(options) is [_, ..] paths
+                ? paths
                 : throw new ConfigurationException("No disks are listed. Pass the server's configuration, or its disks as arguments.");
             RequireNoMetadata();
-            var snapshots = FindSnapshots(LockDisks(listed, roots));
+            disks.Add(listed);
 
             // A disk that was added while the server was running may be missing from the configuration, so also search the disks that the
             // newest snapshot lists.
-            var remembered = NewestFirst(snapshots).Take(1).SelectMany(newest => newest.Info.Disks).Select(disk => disk.Path);
-            snapshots.AddRange(FindSnapshots(LockDisks([.. remembered.Except(listed, StringComparer.Ordinal)], roots)));
-            if (snapshots.Count == 0)
+            disks.Add(disks.Snapshots.Take(1).SelectMany(newest => newest.Info.Disks).Where(disk => !disks.Present.Contains(disk.Id))
+                .Select(disk => disk.Path).Except(listed, StringComparer.Ordinal).ToList());
+            if (disks.KeptNames.Where(name => name != Kept).ToList() is [_, ..] others)
+            {
+                warn(KeptMetadata.Describe(others));
+            }
+
+            if (disks.Snapshots.Count == 0)
             {
                 throw new StartException(
-                    ExitCodes.StoreUnavailable, "The disks hold no metadata snapshot. Check that all disks are mounted, or restore a backup.");
+                    ExitCodes.StoreUnavailable,
+                    $"The disks hold no {(Kept is null ? "" : "such ")}metadata snapshot. Check that all disks are mounted, or restore a backup.");
             }
 
             using var metadataLock = MetadataFiles.LockDirectory(options.Metadata.Directory!);
             RequireNoMetadata();
-            foreach (var snapshot in NewestFirst(snapshots))
+            foreach (var (info, directory) in disks.Snapshots)
             {
-                if (await TryRestoreAsync(snapshot.Info, snapshot.Directory, cancellationToken))
+                if (await TryRestoreAsync(disks, info, directory, cancellationToken) is { } restored)
                 {
-                    return snapshot;
+                    return restored;
                 }
             }
 
@@ -76,20 +106,16 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
         {
             throw new StartException(ExitCodes.StoreUnavailable, $"Failed to restore the metadata. {e.Message}", e);
         }
-        finally
-        {
-            roots.ForEach(root => root.Dispose());
-        }
     }
 
     private static string[] DisksOf(BleepStoreOptions options)
         => new DiskLocations(options) is { NeedsPool: true } locations ? [.. options.Storage.Disks.IsEmpty ? locations.All : options.Storage.Disks] : [];
 
     private static bool HasMetadata(MetadataOptions metadata)
-        => StagedSnapshot.DatabaseOf(metadata) is var path && (new FileInfo(path) is { Exists: true, Length: > 0 } || SqliteDatabase.HasWal(path));
+        => SnapshotFiles.DatabaseOf(metadata) is var path && (new FileInfo(path) is { Exists: true, Length: > 0 } || SqliteDatabase.HasWal(path));
 
-    private static IEnumerable<(SnapshotInfo Info, string Directory)> NewestFirst(List<(SnapshotInfo Info, string Directory)> snapshots)
-        => snapshots.OrderByDescending(snapshot => (snapshot.Info.Boot, snapshot.Info.Sequence, snapshot.Info.Time));
+    private static bool IsSameKey(string existing, string saved)
+        => File.Exists(saved) && File.ReadAllText(existing).Trim().Equals(File.ReadAllText(saved).Trim(), StringComparison.OrdinalIgnoreCase);
 
     private void RequireNoMetadata()
     {
@@ -98,64 +124,11 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
             throw new StartException(
                 ExitCodes.StoreUnavailable,
                 $"Metadata already exists at {_database}. "
-                + "If it is corrupt, stop the server and move the database and its -wal file to another directory. Then run this command again.");
+                + "If it is corrupt or outdated, stop the server and move the database and its -wal file to another directory. Then run this command again.");
         }
     }
 
-    /// <summary>Locks the usable disks and adds them to <paramref name="roots"/>. Returns only the newly added disks.</summary>
-    private List<StorageRoot> LockDisks(string[] disks, List<StorageRoot> roots)
-    {
-        var first = roots.Count;
-        foreach (var disk in disks.Where(disk => !roots.Exists(root => CanonicalPath.Of(root.Path) == CanonicalPath.Of(disk))))
-        {
-            try
-            {
-                roots.Add(StorageRoot.IsThere(disk)
-                    ? StorageRoot.Inspect(new PhysicalFileSystem(), disk)
-                    : throw new IOException("It is empty or not mounted."));
-            }
-            catch (Exception e) when (e is IOException and not StoreLockedException or UnauthorizedAccessException or InvalidDataException)
-            {
-                warn($"Skipped the disk {disk}, which may hold a newer snapshot. {e.Message}");
-            }
-        }
-
-        return roots.Find(root => root.StoreId != roots[0].StoreId) is { } foreign
-            ? throw new StartException(
-                ExitCodes.StoreUnavailable,
-                $"{roots[0].Path} and {foreign.Path} belong to different stores. Unmount the disk that does not belong to the store you are restoring.")
-            : roots[first..];
-    }
-
-    private List<(SnapshotInfo Info, string Directory)> FindSnapshots(List<StorageRoot> roots)
-    {
-        var snapshots = new List<(SnapshotInfo Info, string Directory)>();
-        foreach (var root in roots)
-        {
-            try
-            {
-                foreach (var directory in new SnapshotFolder(root.Path).List())
-                {
-                    if (SnapshotFolder.FindInfo(directory) is { } info && info.StoreId == root.StoreId)
-                    {
-                        snapshots.Add((info, directory));
-                    }
-                    else
-                    {
-                        warn($"Skipped the snapshot {directory}. Its snapshot.json is corrupt, or is from another store or a newer release.");
-                    }
-                }
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                warn($"Skipped the disk {root.Path}, which may hold a newer snapshot. {e.Message}");
-            }
-        }
-
-        return snapshots;
-    }
-
-    private async Task<bool> TryRestoreAsync(SnapshotInfo info, string directory, CancellationToken cancellationToken)
+    private async Task<RecoveredMetadata?> TryRestoreAsync(RecoveryDisks disks, SnapshotInfo info, string directory, CancellationToken cancellationToken)
     {
         if (!info.Files.ContainsKey(Path.GetFileName(RestoredFile)))
         {
@@ -165,20 +138,30 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
         Directory.CreateDirectory(_workspace);
         try
         {
-            if (!await TryPrepareAsync(info, directory, cancellationToken))
+            if (await TryPrepareAsync(disks, info, directory, cancellationToken) is not var (result, map))
             {
-                return false;
+                return null;
+            }
+
+            if (result.Doubts.Count > 0 && !IsForced)
+            {
+                throw new StartException(
+                    ExitCodes.DamageFound,
+                    string.Create(CultureInfo.InvariantCulture, $"The metadata can be restored only as of {result.Time.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC. ")
+                    + $"{string.Join(' ', result.Doubts)} Attach any missing disks and try again, or pass --force to accept the loss. Nothing was changed.");
             }
 
             // Move the database into place last, so that an interrupted restore can simply be repeated.
             RestoreKeys(info);
             if (new DiskLocations(options).ListPath is { } list && !File.Exists(list))
             {
-                new KnownDisks(DiskFiles.Format, info.StoreId, [.. info.Disks]).Write(new PhysicalFileSystem(), list);
+                var known = map?.Disks.Where(entry => entry is { IsGone: false, State: not DiskState.Drained })
+                    .Select(entry => new KnownDisk(entry.Id, entry.Path, entry.HasLegacyBlobs));
+                new KnownDisks(DiskFiles.Format, info.StoreId, [.. known ?? info.Disks]).Write(new PhysicalFileSystem(), list);
             }
 
             DurableFile.Move(RestoredFile, _database, overwrite: true);
-            return true;
+            return result;
         }
         finally
         {
@@ -186,43 +169,105 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
         }
     }
 
-    /// <summary>Copies the snapshot to the workspace and verifies it. Returns false if it is corrupt or unreadable.</summary>
-    private async Task<bool> TryPrepareAsync(SnapshotInfo info, string directory, CancellationToken cancellationToken)
+    /// <summary>Copies the snapshot to the workspace, replays the log and verifies the result. Returns null if it is corrupt or unreadable.</summary>
+    private async Task<(RecoveredMetadata Result, PoolMap? Map)?> TryPrepareAsync(
+        RecoveryDisks disks, SnapshotInfo info, string directory, CancellationToken cancellationToken)
     {
+        var log = disks.OpenLog(info.StoreId);
         try
         {
-            // Delete files left by an interrupted restore. Otherwise, SQLite would replay a leftover WAL into the new copy.
-            Array.ForEach(Directory.GetFiles(_workspace), File.Delete);
-            var names = RootKeyFile.Suffixes.Select(suffix => StagedSnapshot.KeyFile + suffix).Append(Path.GetFileName(RestoredFile));
-            foreach (var name in names.Where(info.Files.ContainsKey))
-            {
-#pragma warning disable CA2000 // The using declaration disposes it.
-                await using var source = File.OpenRead(Path.Join(directory, name));
-#pragma warning restore CA2000
-                SnapshotFolder.CopyVerified(source, Path.Join(_workspace, name), info.Files[name], cancellationToken.ThrowIfCancellationRequested);
-            }
-
+            CopyFiles(info, directory, cancellationToken);
+            var (time, commits) = Replay(info, log, cancellationToken);
             await using var metadata = await MetadataStoreFactory.OpenAsync(
                 options.Metadata with { SqlitePath = RestoredFile, LocalRoot = _workspace },
                 environment with { MetadataReserveBytes = 0 },
                 isReadOnly: false,
                 cancellationToken);
             await metadata.VerifyAsync(cancellationToken);
+            var map = await new MetadataPoolCatalog(metadata, environment.Time).ReadMapAsync(cancellationToken) is { } text ? PoolMap.Parse(text) : null;
+            var ledger = await new OwnershipLedger(metadata, environment.Time).ReadAsync(cancellationToken);
 
-            // At startup, crash recovery deletes the unreferenced blobs of earlier boots (server runs). That would include all blobs
-            // written after the snapshot. To keep those blobs, mark each boot as already cleaned up.
-            foreach (var boot in (await metadata.ListBootsAsync(StoreOpener.Node, cancellationToken)).Where(boot => !boot.Swept))
+            // The server commits each new ownership token before it writes the token to the disks. A claim has since replaced the token of
+            // kept metadata.
+            var hasLaterToken = Kept is null && ledger.Values.SelectMany(slot => slot.Tokens).Select(token => token.Generation).DefaultIfEmpty().Max() < disks.OwnerGeneration;
+            var doubts = ListDoubts(disks, info, log, map, hasLaterToken).ToList();
+            var isComplete = doubts.Count == 0 && info.Log is not null;
+            if (!isComplete)
             {
-                await metadata.ExecuteAsync(new MarkBootSwept { Time = environment.Time.GetUtcNow(), Node = boot.Node, Boot = boot.Boot }, cancellationToken);
+                await KeepLaterBlobsAsync(metadata, cancellationToken);
             }
 
-            return true;
+            var leavesHistory = Kept is not null || doubts.Count > 0 || (!isComplete && disks.Snapshots[0].Info.Order != info.Order);
+            return (new RecoveredMetadata(info, directory, time, commits, doubts) { IsComplete = isComplete, LeavesHistory = leavesHistory }, map);
         }
         catch (Exception e) when (e is InvalidDataException or MetadataFormatException or UnauthorizedAccessException
-            || (e is IOException error && !DurableFile.IsFull(error)))
+            || (e is IOException error and not SqliteException { IsFull: true } && !DurableFile.IsFull(error)))
         {
             warn($"Skipped the snapshot {directory}. {e.Message}");
-            return false;
+            return null;
+        }
+    }
+
+    private static IEnumerable<string> ListDoubts(RecoveryDisks disks, SnapshotInfo info, LogChain log, PoolMap? map, bool hasLaterToken)
+    {
+        if (disks.Snapshots.Exists(copy => copy.Info.Order == info.Order && SnapshotFolder.IsInvalid(copy.Directory)))
+        {
+            yield return "The pool was full, so the data of objects that were deleted or overwritten since then is gone.";
+        }
+
+        // With the log turned off, the loss of the changes after the snapshot is expected.
+        if ((log.Newest?.Quorum ?? info.Quorum) is not { } quorum)
+        {
+            yield break;
+        }
+
+        if (log.HasGap || hasLaterToken)
+        {
+            yield return "The server made later changes, but their log records are missing or corrupt.";
+        }
+
+        var missing = map?.Disks.Where(entry => entry is { IsGone: false, State: DiskState.Active or DiskState.Draining } && !disks.Present.Contains(entry.Id)).ToList();
+        if (missing is [_, ..] && quorum.IsMetBy([.. missing.Select(entry => entry.Device)]))
+        {
+            yield return $"The missing disks {string.Join(", ", missing.Select(entry => entry.Path))} may hold later changes.";
+        }
+    }
+
+    private void CopyFiles(SnapshotInfo info, string directory, CancellationToken cancellationToken)
+    {
+        // Delete files left by an interrupted restore. Otherwise, SQLite would replay a leftover WAL into the new copy.
+        Array.ForEach(Directory.GetFiles(_workspace), File.Delete);
+        var names = RootKeyFile.Suffixes.Select(suffix => SnapshotFiles.KeyFile + suffix).Append(Path.GetFileName(RestoredFile));
+        foreach (var name in names.Where(info.Files.ContainsKey))
+        {
+            using var source = File.OpenRead(Path.Join(directory, name));
+            SnapshotFolder.CopyVerified(source, Path.Join(_workspace, name), info.Files[name], cancellationToken.ThrowIfCancellationRequested);
+        }
+    }
+
+    private (DateTimeOffset Time, long Commits) Replay(SnapshotInfo info, LogChain log, CancellationToken cancellationToken)
+    {
+        var (time, commits) = (info.Time, 0L);
+        if (info.Log is { } position)
+        {
+            SnapshotFiles.Replay(options.Metadata.Engine, RestoredFile, log.Read(position).Select(commit =>
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                (time, commits) = (commit.Time, commits + 1);
+                return commit;
+            }));
+        }
+
+        return (time, commits);
+    }
+
+    // At startup, crash recovery deletes the unreferenced blobs of earlier boots (server runs). That would include the blobs of all changes
+    // that were not restored. To keep those blobs, mark each boot as already cleaned up.
+    private async Task KeepLaterBlobsAsync(IMetadataStore metadata, CancellationToken cancellationToken)
+    {
+        foreach (var boot in (await metadata.ListBootsAsync(StoreOpener.Node, cancellationToken)).Where(boot => !boot.Swept))
+        {
+            await metadata.ExecuteAsync(new MarkBootSwept { Time = environment.Time.GetUtcNow(), Node = boot.Node, Boot = boot.Boot }, cancellationToken);
         }
     }
 
@@ -233,15 +278,21 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
             return;
         }
 
+        // The snapshot was taken during a key rotation, and a key file outside the data directory has outlived the rotation.
+        if (File.Exists(options.RootKeyPath) && IsSameKey(options.RootKeyPath, Path.Join(_workspace, SnapshotFiles.KeyFile + RootKeyFile.Suffixes[0])))
+        {
+            return;
+        }
+
         var missing = new List<(string Name, string Target)>();
-        var keyFiles = RootKeyFile.Suffixes.Select(suffix => (StagedSnapshot.KeyFile + suffix, options.RootKeyPath + suffix));
+        var keyFiles = RootKeyFile.Suffixes.Select(suffix => (SnapshotFiles.KeyFile + suffix, options.RootKeyPath + suffix));
         foreach (var (name, target) in keyFiles.Where(key => info.Files.ContainsKey(key.Item1)))
         {
             if (!File.Exists(target))
             {
                 missing.Add((name, target));
             }
-            else if (!File.ReadAllText(target).Trim().Equals(File.ReadAllText(Path.Join(_workspace, name)).Trim(), StringComparison.OrdinalIgnoreCase))
+            else if (!IsSameKey(target, Path.Join(_workspace, name)))
             {
                 throw new StartException(
                     ExitCodes.StoreUnavailable, $"{target} is not the root key of the snapshot. Move the file away, and run this command again.");

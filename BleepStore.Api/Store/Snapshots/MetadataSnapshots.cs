@@ -1,81 +1,74 @@
-using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
+using BleepStore.Api.Store.MetadataLogs;
 using BleepStore.Common;
 using BleepStore.Metadata;
-using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.ServiceDefaults;
 using BleepStore.Storage;
-using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;
-using BleepStore.Storage.Pool.Disks;
-using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Api.Store.Snapshots;
 
-/// <summary>The latest snapshot that this process has written.</summary>
-/// <param name="CurrentAt">The latest time at which the snapshot was known to contain all changes.</param>
-/// <param name="Drained">
-/// The disks that were already drained (emptied for removal) when the snapshot began. No object in the snapshot needs data from them.
-/// </param>
-internal sealed record SavedSnapshot(SnapshotInfo Info, long Bytes, ImmutableArray<DiskId> Disks, ImmutableArray<DiskId> Drained, DateTimeOffset CurrentAt);
-
 /// <summary>
-/// Writes snapshots of a standalone server's metadata to the disks of its pool. Every object in the latest snapshot must stay readable.
-/// Therefore, when an object is deleted or a blob is moved, the old data is kept until a newer snapshot exists. If the pool is too full for
-/// a new snapshot, the old data is freed anyway.
+/// Takes the metadata snapshots of a running server. Without the log, a restore returns to the latest snapshot, so the data of deleted
+/// objects and the old copies of moved shards are kept until a newer snapshot exists.
 /// </summary>
 [SuppressMessage("Usage", "CA2213", Justification = "The semaphore never allocates a wait handle, and the pin ends with the registry.")]
 internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCondition
 {
-    // The pause between snapshots is at least the duration of the last snapshot times a factor. This limits the share of time spent on
-    // snapshots of a large database. IntervalFactor applies to regular snapshots. DeletionFactor applies to snapshots that are taken early
-    // to free the space of deleted objects.
+    // The pause between regular snapshots is at least this multiple of their duration, which limits their cost in a large store.
     private const int IntervalFactor = 20;
-    private const int DeletionFactor = 100;
+
+    // A small database would otherwise be outgrown by its log all the time.
+    private const long MinLogBytes = 64 << 20;
+    private const long MinLogBytesWhenFull = 256 << 10;
+    private const int TicksPerInspection = 10;
 
     private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MaxAge = TimeSpan.FromDays(1);
 
     private readonly OpenedStore _store;
+    private readonly MetadataProtection _protection;
     private readonly PoolObjectStorage _pool;
     private readonly BleepStoreOptions _options;
     private readonly ReaderRegistry _readers;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly SnapshotDistributor _distributor;
     private readonly string? _keyPath;
     private readonly SemaphoreSlim _gate = new(1);
     private ReaderRegistry.Registration _pin;
-    private volatile SavedSnapshot? _latest;
     private volatile string? _error;
-    private (long EndedAt, string Circumstances)? _attempt;
-    private long _changes;
+    private (long EndedAt, TimeSpan Duration, string Circumstances)? _attempt;
+    private long _changes = -1;
     private long _durationTicks;
+    private long _currentAtTicks;
 
     public MetadataSnapshots(
         OpenedStore store, BleepStoreOptions options, HostEnvironmentValues environment, ReaderRegistry readers, ILogger<MetadataSnapshots> logger)
     {
-        (_store, _pool, _options, _readers, _time, _logger) = (store, store.Pool!, options, readers, environment.Time, logger);
+        (_store, _protection, _pool, _options, _readers, _time, _logger) = (store, store.Protection!, store.Pool!, options, readers, environment.Time, logger);
         _keyPath = RootKeyFile.PathOf(options, environment, store.Metadata);
-        MetadataDevice = DiskDevice.Of(CanonicalPath.Of(options.Metadata.Directory!));
-        _distributor = new SnapshotDistributor(MetadataDevice, _time, logger);
+        if (Latest is { IsComplete: true } atStartup)
+        {
+            (_attempt, _currentAtTicks) = ((_time.GetTimestamp(), TimeSpan.Zero, DescribeCircumstances()), atStartup.Info.Time.UtcTicks);
+        }
 
-        // Any snapshots on the disks are from an earlier run and may refer to objects that have since been deleted. Free no data until this
-        // run has taken its own snapshot.
-        _pin = readers.Enter(publishedSequence: 0);
-        _pool.Context.ReleaseCutoff = DateTimeOffset.MinValue;
+        // The snapshots of an earlier run may refer to objects that have since been deleted.
+        Hold(sequence: 0, DateTimeOffset.MinValue);
     }
 
     public string Name => "metadata_snapshot";
 
-    public string MetadataDevice { get; }
+    public bool HasLog => MetadataProtection.HasLog(_options);
 
-    public SavedSnapshot? Latest => _latest;
+    public SavedSnapshot? Latest => _protection.Latest;
+
+    /// <summary>The latest time at which <see cref="Latest"/> was known to contain all changes.</summary>
+    public DateTimeOffset CurrentAt => new(Volatile.Read(ref _currentAtTicks), TimeSpan.Zero);
 
     /// <summary>The reason why the last attempt failed, or null.</summary>
     public string? Error => _error;
@@ -86,68 +79,88 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
     /// <summary>The time that the last snapshot took.</summary>
     public TimeSpan Duration => TimeSpan.FromTicks(Volatile.Read(ref _durationTicks));
 
-    /// <summary>Returns true if these options enable snapshots. Snapshots also require a disk pool.</summary>
-    public static bool IsEnabled(BleepStoreOptions options)
-        => options is { Cluster: null, Metadata.IsOnDisk: true, Server.IsReadOnly: false } && options.Storage.MetadataSnapshotInterval > TimeSpan.Zero;
+    /// <summary>The failures that every acknowledged change survives.</summary>
+    public MetadataTolerance Tolerance => _protection.Log?.Tolerance ?? default;
 
-    public string? FindProblem()
-        => _error is not null ? "The last metadata snapshot failed. Run 'bleepstore disk list' for details."
-            : _latest?.Disks.Length < SnapshotDistributor.CountWanted(_pool.Status)
-                ? "The metadata snapshot has too few copies. Run 'bleepstore disk list' for details."
-            : null;
+    private bool HasTooFewCopies => Latest?.Copies.Disks.Count < _protection.Disks.Wanted;
 
-    /// <summary>
-    /// Returns the device of each online disk that holds the latest snapshot. Until the first snapshot has been written, returns the
-    /// devices that will hold that snapshot.
-    /// </summary>
-    public string[] ListDevices(PoolStatus status)
+    public string? FindProblem() => ListProblems().Any() ? "The metadata snapshot or log is failing or has too few copies. Run 'bleepstore disk list' for details." : null;
+
+    /// <summary>Returns sentences for operators. They may contain paths.</summary>
+    public IEnumerable<string> ListProblems()
     {
-        var holders = _latest is { } latest ? status.Disks.Where(disk => disk.Status.IsOnline && latest.Disks.Contains(disk.Id))
-            : _distributor.Choose(SnapshotDistributor.FindUsable(status), [], SnapshotDistributor.CountWanted(status), []);
-        return [.. holders.Select(disk => disk.Status.Device)];
+        var disks = _protection.Disks;
+        if (_error is { } error)
+        {
+            yield return $"The last metadata snapshot failed: {error}";
+        }
+        else if (Latest?.Copies.Disks.Count is { } copies && copies < disks.Wanted)
+        {
+            yield return $"The metadata snapshot is on {copies} of {disks.Wanted} disks. Check the free space and the server log.";
+        }
+
+        if (HasLog && Tolerance.Disks is var survives && survives < disks.Parity)
+        {
+            yield return $"The metadata has {survives} of {disks.Parity} complete copies on the disks."
+                + (_protection.Log is { AcceptsUploads: false } ? " Uploads are rejected until it has one." : "");
+        }
     }
 
     /// <summary>Takes a snapshot unless the latest one is current. A failure is logged and reported by <see cref="Error"/>.</summary>
     public async Task UpdateAsync(CancellationToken cancellationToken)
     {
         await _gate.WaitAsync(cancellationToken);
-        var (status, now, cutoff, circumstances) = (_pool.Status, _time.GetUtcNow(), _pool.Context.ReleaseClock.GetCutoff(), "");
+        var (started, now, cutoff, circumstances) = (_time.GetTimestamp(), _time.GetUtcNow(), _pool.Context.ReleaseClock.GetCutoff(), "");
         try
         {
-            circumstances = DescribeCircumstances(status);
+            await RefreshLogAsync(cancellationToken);
+            circumstances = DescribeCircumstances();
             var changes = (await _store.Metadata.ReadActivityAsync(cancellationToken)).Changes;
-            if (_latest is { } latest && changes == _changes && circumstances == _attempt?.Circumstances
-                && FindProblem() is null && now - latest.Info.Time < MaxAge)
+            if (Latest is not { } latest || changes != _changes || circumstances != _attempt?.Circumstances || ListProblems().Any()
+                || now - latest.Info.Time >= MaxAge || _protection.Log?.Bytes > 0)
             {
-                _latest = latest with { CurrentAt = now };
-            }
-            else
-            {
-                await TakeAsync(status, now, cancellationToken);
+                await TakeAsync(cutoff, cancellationToken);
                 (_changes, _error) = (changes, null);
             }
 
-            Hold(_latest!.Info.Sequence, cutoff);
+            Volatile.Write(ref _currentAtTicks, now.UtcTicks);
+            Hold(Latest!.Info.Sequence, cutoff);
         }
         catch (Exception e) when (!cancellationToken.IsCancellationRequested)
         {
-            Fail(e, isFull: e is StorageFullException or MetadataFullException || IsNearlyFull(status));
+            await FailAsync(e, cancellationToken);
         }
         finally
         {
-            _attempt = (_time.GetTimestamp(), circumstances);
+            _attempt = (_time.GetTimestamp(), _time.GetElapsedTime(started), circumstances);
             _gate.Release();
         }
     }
 
-    /// <summary>Takes the last snapshot, after all other services have stopped.</summary>
+    /// <summary>Saves the new key of a rotation on the disks. Logged secrets could otherwise not be decrypted after a restore.</summary>
+    /// <exception cref="RootKeyException">The key is not on enough disks.</exception>
+    public async Task SaveNextKeyAsync(CancellationToken cancellationToken)
+    {
+        await UpdateAsync(cancellationToken);
+        if (_error is not null || Latest is not { IsComplete: true })
+        {
+            throw new RootKeyException($"The root key was not rotated, because the new key could not be saved in a metadata snapshot. {_error}".TrimEnd());
+        }
+    }
+
+    /// <summary>Takes the last snapshot, after all other services have stopped. A complete log makes that unnecessary.</summary>
     public async Task FinishAsync(CancellationToken abort)
     {
+        if (HasLog && !ListProblems().Any() && Latest is not null && DescribeCircumstances() == _attempt?.Circumstances)
+        {
+            return;
+        }
+
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(abort);
         var update = UpdateAsync(timeout.Token);
         try
         {
-            await _time.WaitAsync(update, Max(_options.Server.ShutdownTimeout, MinPause), abort);
+            await _time.WaitAsync(update, Max(_options.Server.ShutdownTimeout, RetryPause), abort);
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {
@@ -158,11 +171,17 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        while (!stoppingToken.IsCancellationRequested)
+        for (var tick = 1; !stoppingToken.IsCancellationRequested; tick++)
         {
             try
             {
-                if (await IsDueAsync(stoppingToken))
+                if (tick % TicksPerInspection == 0)
+                {
+                    await _protection.InspectAsync(stoppingToken);
+                }
+
+                await RefreshLogAsync(stoppingToken);
+                if (IsDue())
                 {
                     await UpdateAsync(stoppingToken);
                 }
@@ -178,109 +197,96 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
 
     private static TimeSpan Max(TimeSpan first, TimeSpan second) => first > second ? first : second;
 
-    private static bool IsNearlyFull(PoolStatus status)
-        => SnapshotDistributor.FindUsable(status) is var usable
-            && usable.Count(disk => disk.Status.AvailableBytes > disk.Status.TotalBytes / 100) < Math.Min(usable.Count, status.Code.Width);
+    private Task RefreshLogAsync(CancellationToken cancellationToken)
+        => _protection.Log is { } log ? Task.Run(log.Refresh, cancellationToken).WaitAsync(cancellationToken) : Task.CompletedTask;
 
-    /// <summary>
-    /// Returns a string that summarizes the state of the root key and the disks, and whether this metadata database owns the storage. If
-    /// the string changes, a new snapshot is needed immediately.
-    /// </summary>
-    private string DescribeCircumstances(PoolStatus status)
-        => $"{_store.RootKey.Id} {_keyPath is not null && RootKeyFile.IsRotating(_keyPath)} {status.Code} {_store.Ownership.Mismatch is null} "
-            + string.Join(' ', status.Disks.Select(disk => $"{disk.Id}:{disk.State}:{disk.Status.IsOnline}"));
+    /// <summary>Summarizes the root keys, the disks and the ownership of the storage. If the result changes, a snapshot is needed at once.</summary>
+    private string DescribeCircumstances()
+        => $"{_store.RootKey.Id} {_keyPath is not null && RootKeyFile.IsRotating(_keyPath)} {_pool.Status.Code} {_store.Ownership.Mismatch is null} "
+            + $"{_protection.Log?.Revision ?? 0} {string.Join(' ', _pool.Status.Disks.Select(disk => $"{disk.Id}:{disk.State}:{disk.Status.IsOnline}"))}";
 
-    private async ValueTask<bool> IsDueAsync(CancellationToken cancellationToken)
+    private bool IsDue()
     {
-        var status = _pool.Status;
-        if (_attempt is not var (endedAt, circumstances))
+        if (_attempt is not var (endedAt, duration, circumstances))
         {
             return true;
         }
 
         var pause = _time.GetElapsedTime(endedAt);
-        if (pause >= Interval || (circumstances != DescribeCircumstances(status) && pause >= Duration))
-        {
-            return true;
-        }
-
-        if (FindProblem() is not null && pause >= Max(RetryPause, IntervalFactor * Duration))
-        {
-            return true;
-        }
-
-        // The space of deleted objects is not freed until the next snapshot, so take a snapshot early if objects have been deleted.
-        return _error is null && _latest is { } latest && pause >= Max(MinPause, IsNearlyFull(status) ? Duration : DeletionFactor * Duration)
-            && !(await _store.Metadata.ReadGarbageAsync(
-                (latest.Info.Sequence, int.MaxValue), _store.Metadata.PublishedSequence, limit: 1, cancellationToken)).IsEmpty;
+        return pause >= Interval
+            || (circumstances != DescribeCircumstances() && pause >= Duration)
+            || (_error is not null || HasTooFewCopies ? pause >= Max(RetryPause, 2 * duration) : HasOutgrownSnapshot());
     }
 
-    private async Task TakeAsync(PoolStatus status, DateTimeOffset now, CancellationToken cancellationToken)
+    private bool HasOutgrownSnapshot()
     {
-        // Another copy of the metadata database may have claimed the disks. In that case, this copy is outdated and must not overwrite the
-        // new owner's snapshots.
+        var isFull = _protection.Log?.Disks.Any(disk => _pool.Context.Layout.Find(disk.Id)?.Status.IsFull == true) == true;
+        return _protection.Log?.Bytes > Math.Max(Latest?.Bytes ?? 0, isFull ? MinLogBytesWhenFull : MinLogBytes);
+    }
+
+    private async Task TakeAsync(DateTimeOffset cutoff, CancellationToken cancellationToken)
+    {
+        // If another copy of the database owns the disks, this one must not replace the owner's snapshots.
         if (!await _store.Ownership.VerifyAsync(cancellationToken))
         {
             throw new IOException("The metadata does not own the storage. Run 'bleepstore storage status'.");
         }
 
-        RequireStagingSpace();
+        if (_protection.Log is null)
+        {
+            _protection.Start(isUnchanged: false);
+        }
+
+        if (_protection.Log is { Bytes: 0 } && Latest is null)
+        {
+            // The database learns its position in a new log from its first logged commit.
+            await _store.Ownership.RenewAsync(cancellationToken);
+        }
+
         if (_pool.Context.ReleaseCutoff == DateTimeOffset.MaxValue)
         {
-            // After a snapshot failed for lack of space, the server stopped keeping the data of deleted objects. Resume keeping it, because
-            // an object in the new snapshot could be deleted at any moment.
-            Hold(_store.Metadata.PublishedSequence, _pool.Context.ReleaseClock.GetCutoff());
+            // Resume keeping deleted data, because an object in the new snapshot could be deleted at any moment.
+            Hold(_store.Metadata.PublishedSequence, cutoff);
         }
 
-        var started = _time.GetTimestamp();
-        using var staged = await StagedSnapshot.CreateAsync(_store, _options.Metadata, _keyPath, now, cancellationToken);
-        var staging = _time.GetElapsedTime(started);
-        var disks = await _distributor.WriteAsync(staged, status, _latest?.Disks ?? [], cancellationToken);
+        var (started, isFirst) = (_time.GetTimestamp(), Latest is null || _error is not null);
+        var saved = await _protection.TakeSnapshotAsync(_store.RootKey.Id, cancellationToken);
 
         // Cap the duration, because time spent waiting for a hung disk does not predict the cost of the next snapshot.
-        Volatile.Write(ref _durationTicks, Math.Min(_time.GetElapsedTime(started).Ticks, 10 * staging.Ticks));
-        Log.Saved(_logger, _latest is null || _error is not null ? LogLevel.Information : LogLevel.Debug, staged.Bytes, disks.Length);
-        _latest = new SavedSnapshot(
-            staged.Info, staged.Bytes, disks, [.. status.Disks.Where(disk => disk.State == DiskState.Drained).Select(disk => disk.Id)], now);
+        var limit = TimeSpan.FromSeconds(1 + (saved.Bytes >> 20));
+        Volatile.Write(ref _durationTicks, Math.Min(_time.GetElapsedTime(started).Ticks, limit.Ticks));
+        Log.Saved(_logger, isFirst ? LogLevel.Information : LogLevel.Debug, saved.Bytes, saved.Copies.Disks.Count);
     }
 
-    private void RequireStagingSpace()
+    private async Task FailAsync(Exception error, CancellationToken cancellationToken)
     {
-        var directory = _options.Metadata.Directory!;
-        var space = DiskSpace.Measure(directory, new DriveInfo(directory).AvailableFreeSpace);
-        if (!new FreeSpaceGuard(() => space, () => space, _options.Storage.MinFree, _time)
-            .CanAddBytes(new FileInfo(StagedSnapshot.DatabaseOf(_options.Metadata)).Length))
+        var reason = error.Message;
+        if (!HasLog && error is StorageFullException && await _protection.InvalidateSnapshotsAsync(cancellationToken))
         {
-            throw new StorageFullException($"{directory} has too little free space for a temporary copy of the metadata.");
+            reason += " To free space, the data of deleted objects is being removed, even if the previous snapshot refers to it.";
+            Hold(long.MaxValue, DateTimeOffset.MaxValue);
         }
-    }
 
-    private void Fail(Exception error, bool isFull)
-    {
-        var reason = isFull
-            ? $"{error.Message} To free space, the data of deleted objects is being removed, even if the previous snapshot refers to it."
-            : error.Message;
         if (reason != _error)
         {
             Log.Failed(_logger, reason);
         }
 
         _error = reason;
-        if (isFull)
-        {
-            Hold(long.MaxValue, DateTimeOffset.MaxValue);
-        }
     }
 
     /// <summary>
-    /// Prevents cleanup of the data of objects deleted after the metadata sequence number <paramref name="sequence"/>. Also keeps the old
-    /// copies of shards that were moved after <paramref name="cutoff"/>.
+    /// Without the log, keeps the data of objects deleted after <paramref name="sequence"/>, and the old copies of shards moved after
+    /// <paramref name="cutoff"/>.
     /// </summary>
     private void Hold(long sequence, DateTimeOffset cutoff)
     {
-        using var previous = _pin;
-        _pin = _readers.Enter(sequence);
-        _pool.Context.ReleaseCutoff = cutoff;
+        if (!HasLog)
+        {
+            using var previous = _pin;
+            _pin = _readers.Enter(sequence);
+            _pool.Context.ReleaseCutoff = cutoff;
+        }
     }
 
     private static partial class Log

@@ -2,7 +2,9 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using BleepStore.Api.Store.MetadataLogs;
 using BleepStore.Common;
+using BleepStore.Metadata.Engines;
 using BleepStore.Metadata.Files;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool.Disks;
@@ -12,8 +14,7 @@ namespace BleepStore.Api.Store.Snapshots;
 /// <summary>Describes a metadata snapshot. It is stored as <c>snapshot.json</c> next to the snapshot's files.</summary>
 /// <param name="Time">The snapshot contains every change that was acknowledged before this time.</param>
 /// <param name="Boot">
-/// The boot number, which increases at each server start. Snapshots are ordered by this number and <paramref name="Sequence"/>, not by the
-/// clock.
+/// The boot number, which increases at each server start. See <see cref="Order"/>.
 /// </param>
 /// <param name="Files">The SHA-256 hash of each file, by name.</param>
 /// <param name="Disks">The disks that the node used, including those that the configuration does not list.</param>
@@ -21,6 +22,19 @@ internal sealed record SnapshotInfo(
     int Format, string StoreId, DateTimeOffset Time, uint Boot, long Sequence, string RootKeyId, Dictionary<string, string> Files, KnownDisk[] Disks)
 {
     public const int CurrentFormat = 1;
+
+    /// <summary>The log term of the process that took the snapshot. It is 0 in snapshots that predate the log.</summary>
+    public long Term { get; init; }
+
+    /// <summary>The last commit in the snapshot, or null if the log does not continue it.</summary>
+    public LogPosition? Log { get; init; }
+
+    /// <summary>The log's quorum when the snapshot began, or null if the log was off.</summary>
+    public LogQuorum? Quorum { get; init; }
+
+    /// <summary>Sorts snapshots by age. The clock decides only between snapshots of the same state.</summary>
+    [JsonIgnore]
+    public (uint, long, long, DateTimeOffset) Order => (Boot, Term, Sequence, Time);
 }
 
 /// <summary>
@@ -33,6 +47,7 @@ internal sealed partial class SnapshotFolder(string disk)
 
     private const string InfoFile = "snapshot.json";
     private const string UnfinishedName = "unfinished";
+    private const string InvalidSuffix = ".incomplete";
     private const int MaxInfoBytes = 1 << 20;
     private const int BufferBytes = 1 << 20;
 
@@ -66,13 +81,20 @@ internal sealed partial class SnapshotFolder(string disk)
         {
             using var file = File.OpenRead(Path.Join(directory, InfoFile));
             return file.Length <= MaxInfoBytes && JsonSerializer.Deserialize(file, Json.Default.SnapshotInfo) is { Format: SnapshotInfo.CurrentFormat } info
-                && Path.GetFileName(directory) == NameOf(info) ? info : null;
+                && Path.GetFileName(directory) == NameOf(info) + (IsInvalid(directory) ? InvalidSuffix : "") ? info : null;
         }
         catch (Exception e) when (e is JsonException or IOException or UnauthorizedAccessException)
         {
             return null;
         }
     }
+
+    /// <summary>Returns true if data that the snapshot refers to may have been deleted.</summary>
+    public static bool IsInvalid(string directory) => directory.EndsWith(InvalidSuffix, StringComparison.Ordinal);
+
+    /// <summary>Returns the path of a snapshot's database within a disk.</summary>
+    public static string DatabasePathOf(SnapshotInfo info)
+        => Path.Join(Name, NameOf(info), info.Files.Keys.FirstOrDefault(name => !name.StartsWith(SnapshotFiles.KeyFile, StringComparison.Ordinal)));
 
     /// <summary>Lists the directories of the complete snapshots.</summary>
     public string[] List() => Directory.Exists(_path) ? [.. Directory.GetDirectories(_path).Where(path => Path.GetFileName(path) != UnfinishedName)] : [];
@@ -81,9 +103,23 @@ internal sealed partial class SnapshotFolder(string disk)
     public long MeasureBytes()
         => Directory.Exists(_path) ? new DirectoryInfo(_path).EnumerateFiles("*", SearchOption.AllDirectories).Sum(file => file.Length) : 0;
 
+    /// <summary>Durably adds a verified copy of another disk's snapshot.</summary>
+    public void CopyFrom(SnapshotFolder other, SnapshotInfo info, Action onProgress) => Write(
+        directory =>
+        {
+            foreach (var (name, hash) in info.Files)
+            {
+                using var source = File.OpenRead(Path.Join(other._path, NameOf(info), name));
+                CopyVerified(source, Path.Join(directory, name), hash, onProgress);
+            }
+
+            return info;
+        },
+        onProgress);
+
     /// <summary>Durably adds a snapshot, and keeps the older ones.</summary>
-    /// <param name="open">Opens one of the snapshot's files by name.</param>
-    public void Write(SnapshotInfo info, Func<string, Stream> open, Action onProgress)
+    /// <param name="fill">Durably writes the snapshot's files to a directory, and describes them.</param>
+    public SnapshotInfo Write(Func<string, SnapshotInfo> fill, Action onProgress)
     {
         if (!StorageRoot.IsThere(disk))
         {
@@ -96,22 +132,27 @@ internal sealed partial class SnapshotFolder(string disk)
         CreatePrivateDirectory(unfinished);
         try
         {
-            foreach (var (name, hash) in info.Files)
-            {
-                using var source = open(name);
-                CopyVerified(source, Path.Join(unfinished, name), hash, onProgress);
-            }
-
+            var info = fill(unfinished);
             using var description = new MemoryStream(JsonSerializer.SerializeToUtf8Bytes(info, Json.Default.SnapshotInfo));
             CopyVerified(description, Path.Join(unfinished, InfoFile), Convert.ToHexStringLower(SHA256.HashData(description.ToArray())), onProgress);
             DurableFile.SyncDirectory(unfinished);
             onProgress();
             DurableFile.MoveDirectory(unfinished, Path.Join(_path, NameOf(info)));
             DurableFile.SyncDirectory(disk);
+            return info;
         }
         finally
         {
             Delete(unfinished);
+        }
+    }
+
+    /// <summary>Marks the snapshots from <paramref name="firstTerm"/> on as invalid. It renames them, which works on a full disk.</summary>
+    public void Invalidate(long firstTerm)
+    {
+        foreach (var directory in List().Where(directory => !IsInvalid(directory) && FindInfo(directory)?.Term >= firstTerm))
+        {
+            DurableFile.MoveDirectory(directory, directory + InvalidSuffix);
         }
     }
 

@@ -24,7 +24,7 @@ export const disks = ({ admin, signal }) => live(() => admin('GET', '/admin/over
 }, signal);
 
 function redundancy({ redundancy: summary, disks: status, cluster }) {
-  const { survives, object_data: objects, metadata } = status.redundancy, snapshot = status.metadata_snapshot, look = lookOf(summary);
+  const { survives, object_data: objects, metadata } = status.redundancy, snapshot = status.metadata_snapshot, log = status.metadata_log, look = lookOf(summary);
   const note = status.repair?.is_counting ? 'Not verified yet' : 'Now, without losing object data';
   const tolerance = (label, n, text = note) => [label, number(n), text, n === 0 ? 'warn' : ''];
   return h('section', { class: 'lines', 'aria-label': 'Redundancy' },
@@ -39,6 +39,8 @@ function redundancy({ redundancy: summary, disks: status, cluster }) {
       ['Object data', objects],
       ['Metadata', metadata],
       ['Last snapshot', snapshot && `${date(snapshot.time)}, ${bytes(snapshot.bytes)}, on ${count(snapshot.disks.length, 'disk')}`],
+      ['Metadata log', log && `${bytes(log.bytes)} since the snapshot, on ${count(log.disks.length, 'disk')}`],
+      ['Other metadata', status.metadata_notes?.join(' ') || undefined],
       ['Shards checked', date(status.shards_checked_at)],
     ]));
 }

@@ -1,0 +1,17 @@
+namespace BleepStore.Api.Store.MetadataLogs;
+
+/// <summary>The copies of a log record that must be durable before its commit.</summary>
+/// <param name="Devices">The number of different devices among those disks, not counting <paramref name="MetadataDevice"/>.</param>
+internal sealed record LogQuorum(int Disks, int Devices, string MetadataDevice)
+{
+    /// <summary>The database is one copy, so the last of <c>m+1</c> log disks is not needed and can be slow.</summary>
+    public static LogQuorum Of(MetadataDisks disks, IReadOnlyCollection<MetadataDisk> holders)
+    {
+        var (all, needed) = (disks.Measure(holders), Math.Max(1, disks.Parity));
+        return new LogQuorum(Math.Min(all.Disks, needed), Math.Min(all.Devices, needed), disks.MetadataDevice);
+    }
+
+    /// <param name="devices">The device of each disk.</param>
+    public bool IsMetBy(IReadOnlyCollection<string> devices)
+        => devices.Count >= Disks && (Devices == 0 || devices.Where(device => device != MetadataDevice).Distinct(StringComparer.Ordinal).Count() >= Devices);
+}

@@ -1,0 +1,54 @@
+using System.Collections.Concurrent;
+using BleepStore.Storage.Pool.Disks;
+
+namespace BleepStore.Api.Store.MetadataLogs;
+
+/// <summary>Tracks which disks hold a file that a restore needs: a snapshot or a log segment. Thread-safe.</summary>
+/// <param name="path">The path within each disk.</param>
+internal sealed class StoredCopies(string path)
+{
+    private readonly ConcurrentDictionary<MetadataDisk, long> _reached = new();
+    private long _neededIndex;
+
+    /// <summary>A copy is complete once it contains the log record with this index. It is 0 for a snapshot and for an empty segment.</summary>
+    public long NeededIndex
+    {
+        get => Volatile.Read(ref _neededIndex);
+        set => Volatile.Write(ref _neededIndex, value);
+    }
+
+    /// <summary>The online disks with a complete copy.</summary>
+    public List<MetadataDisk> Disks
+        => NeededIndex is var needed ? [.. _reached.Where(copy => copy.Value >= needed && copy.Key.IsOnline).Select(copy => copy.Key)] : [];
+
+    public static StoredCopies Of(string path, IEnumerable<MetadataDisk> disks)
+    {
+        var copies = new StoredCopies(path);
+        foreach (var disk in disks)
+        {
+            copies.Add(disk, index: 0);
+        }
+
+        return copies;
+    }
+
+    /// <summary>Records that a disk's copy is durable up to a log record.</summary>
+    public void Add(MetadataDisk disk, long index) => _reached[disk] = index;
+
+    /// <summary>Forgets a disk's copy if the file no longer exists or the disk has failed. Returns true in that case. Blocks.</summary>
+    public bool ForgetIfLost(MetadataDisk disk)
+    {
+        try
+        {
+            using var file = _reached.ContainsKey(disk) ? disk.Files.OpenFile(Path.Join(disk.Path, path), writable: false) : null;
+            return file is null && _reached.TryRemove(disk, out _);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return !DiskHealth.IsProcessError(e) && _reached.TryRemove(disk, out _);
+        }
+    }
+
+    /// <summary>Forgets the copies on failed disks. Returns true if there were any.</summary>
+    public bool ForgetOffline() => _reached.Keys.Where(disk => !disk.IsOnline).Count(disk => _reached.TryRemove(disk, out _)) > 0;
+}

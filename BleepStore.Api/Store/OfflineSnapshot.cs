@@ -1,0 +1,48 @@
+using BleepStore.Api.Configuration;
+using BleepStore.Api.RootKeys;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store.Snapshots;
+using BleepStore.Metadata;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Status;
+
+namespace BleepStore.Api.Store;
+
+/// <summary>Saves the changes of an offline command on the disks of a pool. Such commands do not write to the metadata log.</summary>
+internal static class OfflineSnapshot
+{
+    /// <summary>
+    /// Takes a metadata snapshot of a closed store, unless the disks already have its state or belong to other metadata. A failure is only
+    /// reported, because the command itself has succeeded.
+    /// </summary>
+    public static async Task TakeAsync(BleepStoreOptions options, HostEnvironmentValues environment, TextWriter errors, CancellationToken cancellationToken)
+    {
+        if (!MetadataProtection.HasSnapshots(options) || !new DiskLocations(options).HasPool)
+        {
+            return;
+        }
+
+        try
+        {
+            await using var metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, environment, isReadOnly: false, cancellationToken);
+            var pairing = new StoragePairing(options, metadata, environment) { IsReadOnly = true };
+            await using var storage = await pairing.OpenAsync(DiskAccess.Repair, cancellationToken);
+            var ownership = await pairing.CreateOwnershipAsync(storage, cancellationToken);
+            if (pairing.Protection is { IsSaved: false } protection && await ownership.VerifyAsync(cancellationToken))
+            {
+                var saved = await protection.TakeSnapshotAsync(RootKeyFile.Open(options, environment.Variables, mayCreate: false).Id, cancellationToken);
+                if (!saved.IsComplete)
+                {
+                    throw new IOException("Too few disks accepted a copy.");
+                }
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or MetadataFormatException or RootKeyException
+            or PoolChangeException or StartException)
+        {
+            await errors.WriteLineAsync(
+                $"bleepstore: warning: Failed to save a metadata snapshot. The server takes one at its next start. {e.Message.ReplaceLineEndings(" ")}");
+        }
+    }
+}

@@ -1,0 +1,95 @@
+using System.Security.Cryptography;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Store.MetadataLogs;
+using BleepStore.Metadata.Engines;
+using BleepStore.Storage;
+using BleepStore.Storage.Pool.Disks;
+
+namespace BleepStore.Api.Store.Snapshots;
+
+/// <summary>Copies the metadata to one disk, and from there to the others. The metadata's own drive needs no free space.</summary>
+internal sealed class CheckpointWriter(BleepStoreOptions options, ILoggedDatabase database, DiskCalls calls)
+{
+    // The first sync of a copy may have to write most of it.
+    private const long SlowestBytesPerSecond = 20 << 20;
+
+    /// <summary>Returns the snapshot and the disks that hold it. Older snapshots are kept.</summary>
+    /// <param name="info">The description without the files and the log position.</param>
+    /// <param name="previous">The disks to prefer.</param>
+    /// <exception cref="StorageFullException">No disk has enough free space.</exception>
+    /// <exception cref="IOException">No copy could be written.</exception>
+    public async Task<(SnapshotInfo Info, long Bytes, List<MetadataDisk> Disks)> WriteAsync(
+        SnapshotInfo info, string? keyPath, MetadataDisks disks, List<MetadataDisk> previous, CancellationToken cancellationToken)
+    {
+        var (candidates, written, errors) = (disks.Usable.ToList(), new List<MetadataDisk>(), new List<Exception>());
+        var (keys, bytes) = (SnapshotFiles.ReadKeys(keyPath), new FileInfo(SnapshotFiles.DatabaseOf(options.Metadata)).Length);
+        while (written.Count < disks.Wanted && candidates.Count > 0)
+        {
+            var targets = disks.Choose(candidates, written, written.Count == 0 ? 1 : disks.Wanted - written.Count, disk => previous.Contains(disk) ? 0 : 1);
+            var results = await Task.WhenAll(targets.Select(disk => written.Count == 0 ? CreateAsync(disk) : CopyAsync(written[0], disk)));
+            written.AddRange(targets.Where((_, index) => results[index] is null));
+            errors.AddRange(results.OfType<Exception>());
+            candidates.RemoveAll(targets.Contains);
+        }
+
+        return written.Count > 0
+            ? (info, bytes, written)
+            : throw errors.Find(error => error is StorageFullException) ?? new IOException(errors.FirstOrDefault()?.Message ?? "No disk is online.");
+
+        async Task<Exception?> CreateAsync(MetadataDisk disk)
+        {
+            // Abandoned work may finish later, so it must not assign the shared variables.
+            var (template, created) = (info, (info, bytes));
+            var error = await calls.TryRunAsync(
+                disk, onProgress => created = Create(disk, template, keys, onProgress), cancellationToken, TimeSpan.FromSeconds(bytes / SlowestBytesPerSecond));
+            (info, bytes) = error is null ? created : (info, bytes);
+            return error;
+        }
+
+        Task<Exception?> CopyAsync(MetadataDisk source, MetadataDisk disk) => calls.TryRunAsync(
+            disk, onProgress => RequireSpace(disk, bytes).CopyFrom(new SnapshotFolder(source.Path), info, onProgress), cancellationToken);
+    }
+
+    private (SnapshotInfo Info, long Bytes) Create(MetadataDisk disk, SnapshotInfo info, Dictionary<string, byte[]> keys, Action onProgress)
+    {
+        var (name, bytes) = (SnapshotFiles.FileNameOf(options.Metadata.Engine), 0L);
+        var created = RequireSpace(disk, bytes: 1).Write(Fill, onProgress);
+        return (created, bytes);
+
+        SnapshotInfo Fill(string directory)
+        {
+            // The live database may be much larger than its copy, so check the space as the copy grows.
+            var (path, limit) = (Path.Join(directory, name), FindSpace(disk));
+            var mark = database.CopyTo(path, () =>
+            {
+                onProgress();
+                if (new FileInfo(path) is { Exists: true } file && file.Length > limit)
+                {
+                    throw Full();
+                }
+            });
+            using var copy = File.OpenRead(path);
+            var files = new Dictionary<string, string>(StringComparer.Ordinal) { [name] = SnapshotFolder.Hash(copy, onProgress) };
+            foreach (var (key, content) in keys)
+            {
+                using var source = new MemoryStream(content);
+                SnapshotFolder.CopyVerified(source, Path.Join(directory, key), files[key] = Convert.ToHexStringLower(SHA256.HashData(content)), onProgress);
+            }
+
+            bytes = copy.Length;
+            return info with { Files = files, Log = info.Quorum is not null && mark is { IsCurrent: true } ? mark.Position : null };
+        }
+    }
+
+    private static StorageFullException Full() => new("The disks have too little free space for a snapshot.");
+
+    private SnapshotFolder RequireSpace(MetadataDisk disk, long bytes) => bytes <= FindSpace(disk) ? new SnapshotFolder(disk.Path) : throw Full();
+
+    // A full pool still needs snapshots, because they are what frees the space of the log. They may therefore use half of the reserve.
+    private long FindSpace(MetadataDisk disk)
+    {
+        var free = disk.Files.FreeBytes(disk.Path);
+        var reserve = DiskSpaceBudget.ReserveOf(new DriveInfo(disk.Path).TotalSize, options.Storage.MinFree);
+        return Math.Min(free, Math.Max(free - reserve, free / 2) + new SnapshotFolder(disk.Path).MeasureBytes());
+    }
+}

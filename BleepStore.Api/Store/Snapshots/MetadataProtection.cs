@@ -1,0 +1,256 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Security.Cryptography;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.RootKeys;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store.MetadataLogs;
+using BleepStore.Maintenance.Ownership;
+using BleepStore.Maintenance.Pool;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Engines;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Status;
+
+namespace BleepStore.Api.Store.Snapshots;
+
+/// <summary>The latest snapshot that this process has written.</summary>
+/// <param name="IsComplete">False if fewer copies were written than the disks allow.</param>
+/// <param name="Drained">
+/// The disks that were already drained (emptied for removal) when the snapshot began. No object in the snapshot needs data from them.
+/// </param>
+internal sealed record SavedSnapshot(SnapshotInfo Info, long Bytes, StoredCopies Copies, bool IsComplete, ImmutableArray<DiskId> Drained);
+
+/// <summary>
+/// The copies of a standalone server's metadata on the disks of its pool: snapshots, and the log of the commits since the latest one.
+/// <see cref="MetadataSnapshots"/> decides when a running server takes a snapshot.
+/// </summary>
+internal sealed class MetadataProtection : IMetadataHistory, IAsyncDisposable
+{
+    private readonly BleepStoreOptions _options;
+    private readonly IMetadataStore _metadata;
+    private readonly ILoggedDatabase _database;
+    private readonly LocalDiskSet _disks;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly DiskCalls _calls;
+    private readonly string? _keyPath;
+    private readonly string _device;
+
+    // Null once the database has become the owner of the disks.
+    private volatile DiskHistory? _history;
+    private volatile MetadataLog? _log;
+    private volatile SavedSnapshot? _latest;
+    private long _term;
+    private long _keptTerm;
+
+    private MetadataProtection(
+        BleepStoreOptions options, HostEnvironmentValues environment, IMetadataStore metadata, LocalDiskSet disks, PoolMap map, ILogger logger)
+    {
+        (_options, _metadata, _database, _disks, _time, _logger) = (options, metadata, SnapshotFiles.FindDatabase(metadata)!, disks, environment.Time, logger);
+        (_calls, _keyPath) = (new DiskCalls(_time, logger), RootKeyFile.PathOf(options, environment, metadata));
+        _device = DiskDevice.Of(CanonicalPath.Of(options.Metadata.Directory!));
+        var layout = new PoolLayout(DiskRegistration.Apply(map, disks), disks.Disks, disks.Nodes);
+        FindLayout = () => layout;
+    }
+
+    /// <summary>Returns the current layout. The log starts before the pool is open, so the pool replaces this function.</summary>
+    public Func<PoolLayout> FindLayout { get; set; }
+
+    public MetadataDisks Disks => MetadataDisks.Of(FindLayout(), _device);
+
+    /// <summary>Null if the log is turned off, or if the database does not own the disks.</summary>
+    public MetadataLog? Log => _log;
+
+    public SavedSnapshot? Latest => _latest;
+
+    /// <summary>True if a claim sets aside what the disks hold, false if it never does, and null to decide by their content.</summary>
+    public bool? KeepsHistory { get; set; }
+
+    /// <summary>True if the disks can restore the database as it was when it was opened.</summary>
+    public bool IsSaved => _history?.FindCopies(HasKeys) is [_, ..] copies && copies.TrueForAll(file => file.Disks.Count >= Math.Max(1, Disks.Wanted - 1));
+
+    public bool IsNewer => _history?.IsNewer == true;
+
+    public string? Advice => _history is { IsContained: false, Time: { } time }
+        ? string.Create(
+            CultureInfo.InvariantCulture,
+            $"The disks hold a metadata snapshot or log from {time.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC that {(IsNewer ? "is" : "may be")} newer. To use it, ")
+            + "stop the server, move the data directory away, and run 'bleepstore disk restore-metadata'. A claim keeps it on the disks."
+        : null;
+
+    /// <summary>Returns true if a server with these options takes snapshots, provided that it has a disk pool.</summary>
+    public static bool HasSnapshots(BleepStoreOptions options)
+        => options is { Cluster: null, Metadata.IsOnDisk: true, Server.IsReadOnly: false } && options.Storage.MetadataSnapshotInterval > TimeSpan.Zero;
+
+    /// <summary>Returns true if a server with these options logs its commits, provided that it has a disk pool.</summary>
+    public static bool HasLog(BleepStoreOptions options) => HasSnapshots(options) && options.Storage.HasMetadataLog;
+
+    /// <summary>Reads what the disks hold, and changes nothing. Returns null unless the store is standalone and has an embedded database.</summary>
+    public static async Task<MetadataProtection?> OpenAsync(
+        BleepStoreOptions options,
+        HostEnvironmentValues environment,
+        IMetadataStore metadata,
+        LocalDiskSet disks,
+        Func<ILogger> createLogger,
+        CancellationToken cancellationToken)
+    {
+        if (options.Cluster is not null || SnapshotFiles.FindDatabase(metadata) is not { } database)
+        {
+            return null;
+        }
+
+        var map = await new MetadataPoolCatalog(metadata, environment.Time).ReadMapAsync(cancellationToken) is { } text ? PoolMap.Parse(text) : PoolMap.Empty;
+        var kept = long.TryParse(await metadata.FindPropertyAsync(KeptMetadata.Property, cancellationToken), CultureInfo.InvariantCulture, out var term) ? term : 0;
+        var (mark, logger) = (database.ReadMark(), createLogger());
+        var history = await DiskHistory.ReadAsync(
+            MetadataDisks.ListOnline(disks.Disks), metadata.StoreId, mark, kept, new DiskCalls(environment.Time, logger), cancellationToken);
+
+        // The clock only keeps the term from repeating one that an earlier start used on disks that are now offline.
+        long[] used = [history.HighestTerm, mark?.Position.Term ?? 0, kept, environment.Time.GetUtcNow().ToUnixTimeMilliseconds()];
+        return new MetadataProtection(options, environment, metadata, disks, map, logger) { _history = history, _keptTerm = kept, _term = used.Max() + 1 };
+    }
+
+    /// <summary>
+    /// Starts logging, if the log is enabled. The database must own the disks. Returns the commit that a crash left in the log but not in the
+    /// database, if any.
+    /// </summary>
+    /// <param name="isUnchanged">True if no command has run since the store was opened and none is running.</param>
+    public LoggedCommit? Start(bool isUnchanged)
+    {
+        if (Interlocked.Exchange(ref _history, null) is var history && (_log is not null || !HasLog(_options)))
+        {
+            return null;
+        }
+
+        // After a commit that was not logged, begin a chain that continues no other. Only a new snapshot can be the start of that chain.
+        var mark = _database.ReadMark();
+        var isContinued = isUnchanged && mark is { IsCurrent: true } && mark == history?.Mark;
+        var position = isContinued ? mark!.Position : new LogPosition(0, mark?.Position.Index ?? 0, BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)));
+        var start = new LogStart(_metadata.StoreId, _term, position, isContinued ? history!.FindCopies(HasKeys) : [])
+        {
+            PreferredDisks = _options.Storage.MetadataLogDisks,
+        };
+        _database.Attach(_log = new MetadataLog(start, () => Disks, _time, _logger));
+        return isContinued ? history!.Tail : null;
+    }
+
+    /// <summary>Writes a snapshot, and then deletes what it makes obsolete. The database must own the disks. Calls must not overlap.</summary>
+    /// <exception cref="IOException">No copy could be written.</exception>
+    public async Task<SavedSnapshot> TakeSnapshotAsync(string rootKeyId, CancellationToken cancellationToken)
+    {
+        var (log, layout, disks) = (_log, FindLayout(), Disks);
+        var cut = log is null ? null : await Task.Run(log.Cut, cancellationToken);
+        ImmutableArray<DiskId> drained = [.. layout.Map.Disks.Where(entry => entry.State == DiskState.Drained).Select(entry => entry.Id)];
+        KnownDisk[] known =
+            [.. _disks.Disks.ExceptBy(drained, disk => disk.Id).Select(disk => new KnownDisk(disk.Id, disk.Status.Path, disk.Status.HasLegacyBlobs))];
+        var boot = (await _metadata.ListBootsAsync(StoreOpener.Node, cancellationToken)).Select(row => row.Boot).Append(_disks.HighestBoot).Max();
+
+        // The time is part of the snapshot's name, which must be new even if nothing has changed.
+        var time = _time.GetUtcNow() is var now && _latest?.Info.Time >= now ? _latest.Info.Time.AddTicks(1) : now;
+        var template = new SnapshotInfo(SnapshotInfo.CurrentFormat, _metadata.StoreId, time, boot, _metadata.PublishedSequence, rootKeyId, [], known)
+        {
+            Term = cut?.First.Term ?? _term,
+            Quorum = log?.Quorum,
+        };
+        var (info, bytes, written) = await new CheckpointWriter(_options, _database, _calls)
+            .WriteAsync(template, _keyPath, disks, _latest?.Copies.Disks ?? [], cancellationToken);
+        if (log is not null && info.Log is null)
+        {
+            throw new IOException("The metadata has had no commit since its log was started.");
+        }
+
+        var saved = new SavedSnapshot(info, bytes, StoredCopies.Of(SnapshotFolder.DatabasePathOf(info), written), written.Count >= disks.Wanted, drained);
+        if (cut is not null)
+        {
+            await Task.Run(() => log!.Truncate(cut, saved.Copies), CancellationToken.None);
+        }
+
+        // If too few copies were written, keep the log and the older snapshots on the other disks, which then still count as copies.
+        var firstNeeded = saved.IsComplete ? cut?.First ?? new SegmentId(long.MaxValue, 0) : default;
+        await RunOnAsync(
+            saved.IsComplete ? MetadataDisks.ListOnline(_disks.Disks.Where(disk => disk.Status.IsWritable)) : written,
+            (disk, onProgress) => DeleteObsolete(disk, info, firstNeeded, onProgress),
+            cancellationToken);
+        return _latest = saved;
+    }
+
+    /// <summary>Marks all snapshots as referring to data that may have been deleted. Returns false if a disk could not be updated.</summary>
+    public Task<bool> InvalidateSnapshotsAsync(CancellationToken cancellationToken)
+        => RunOnAsync(MetadataDisks.ListOnline(_disks.Disks), (disk, _) => new SnapshotFolder(disk.Path).Invalidate(_keptTerm), cancellationToken);
+
+    /// <summary>Checks that the disks still have the snapshot and the log. Returns the names of the kept sets, and whether any copy exists.</summary>
+    public async Task<(string[] Kept, bool HasCopies)> InspectAsync(CancellationToken cancellationToken)
+    {
+        var found = await Task.WhenAll(MetadataDisks.ListOnline(_disks.Disks).Select(async disk =>
+        {
+            (string[] Kept, bool HasCopies) result = ([], false);
+            try
+            {
+                await _disks.Disks.OfType<LocalDisk>().First(local => local.Id == disk.Id).UseRootAsync(_ => result = Inspect(disk), cancellationToken)
+                    .AsTask().WaitAsync(MetadataLog.StallTimeout, TimeProvider.System, cancellationToken);
+            }
+            catch (Exception e) when (e is IOException or TimeoutException or InvalidOperationException)
+            {
+                // The pool reports a disk that has failed, hangs or was removed.
+            }
+
+            return result;
+        }));
+        return ([.. found.SelectMany(disk => disk.Kept).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)], found.Any(disk => disk.HasCopies));
+    }
+
+    public async ValueTask KeepAsync(CancellationToken cancellationToken)
+    {
+        if (KeepsHistory ?? (_history?.IsContained != true || !_disks.Unusable.IsEmpty))
+        {
+            // The property makes every later cleanup keep these files too, on the disks that are offline now.
+            var stored = await _metadata.FindPropertyAsync(KeptMetadata.Property, cancellationToken);
+            await _metadata.ExecuteAsync(
+                new UpdateProperty { Time = _time.GetUtcNow(), Name = KeptMetadata.Property, Expected = stored, Value = KeptMetadata.NameOf(_term) },
+                cancellationToken);
+            _keptTerm = _term;
+            await RunOnAsync(MetadataDisks.ListOnline(_disks.Disks), (disk, _) => KeptMetadata.Keep(disk, _keptTerm), cancellationToken);
+        }
+
+        _history = null;
+    }
+
+    public ValueTask DisposeAsync() => _log?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    private (string[] Kept, bool HasCopies) Inspect(MetadataDisk disk)
+    {
+        if (_log is { } log)
+        {
+            log.Verify(disk);
+        }
+        else
+        {
+            _latest?.Copies.ForgetIfLost(disk);
+        }
+
+        return (KeptMetadata.List(disk.Path), new SnapshotFolder(disk.Path).List().Length > 0 || SegmentId.List(disk.Files, disk.Path).Count > 0);
+    }
+
+    private bool HasKeys(SnapshotInfo info)
+        => SnapshotFiles.ReadKeys(_keyPath).Values.All(key => info.Files.ContainsValue(Convert.ToHexStringLower(SHA256.HashData(key))));
+
+    private void DeleteObsolete(MetadataDisk disk, SnapshotInfo latest, SegmentId firstNeeded, Action onProgress)
+    {
+        KeptMetadata.Keep(disk, _keptTerm);
+        new SnapshotFolder(disk.Path).KeepOnly(latest, onProgress);
+        foreach (var segment in SegmentId.List(disk.Files, disk.Path).Where(segment => segment.IsBefore(firstNeeded)))
+        {
+            onProgress();
+            disk.Files.Delete(Path.Join(disk.Path, segment.RelativePath));
+        }
+    }
+
+    private async Task<bool> RunOnAsync(IEnumerable<MetadataDisk> disks, Action<MetadataDisk, Action> work, CancellationToken cancellationToken)
+        => Array.TrueForAll(
+            await Task.WhenAll(disks.Select(disk => _calls.TryRunAsync(disk, onProgress => work(disk, onProgress), cancellationToken))), error => error is null);
+}

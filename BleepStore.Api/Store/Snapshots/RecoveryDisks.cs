@@ -1,0 +1,91 @@
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store.MetadataLogs;
+using BleepStore.Maintenance.Ownership;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Local;
+using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+
+namespace BleepStore.Api.Store.Snapshots;
+
+/// <summary>The locked disks of a stopped server, and the copies of its metadata that they hold. All methods block.</summary>
+/// <param name="kept">The name of a set of <see cref="KeptMetadata"/> to read instead of the current files, or null.</param>
+/// <param name="warn">Receives the reason why a disk or a snapshot was skipped.</param>
+internal sealed class RecoveryDisks(string? kept, Action<string> warn) : IDisposable
+{
+    private readonly PhysicalFileSystem _files = new();
+    private readonly List<StorageRoot> _roots = [];
+    private readonly List<string> _directories = [];
+    private readonly List<SegmentId> _segments = [];
+    private readonly List<(SnapshotInfo Info, string Directory)> _snapshots = [];
+
+    /// <summary>All copies of all snapshots, newest first.</summary>
+    public List<(SnapshotInfo Info, string Directory)> Snapshots => [.. _snapshots.OrderByDescending(snapshot => snapshot.Info.Order)];
+
+    /// <summary>The disks that could be read.</summary>
+    public HashSet<DiskId> Present { get; } = [];
+
+    /// <summary>The names of the sets of <see cref="KeptMetadata"/>.</summary>
+    public SortedSet<string> KeptNames { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The highest generation of an ownership token on any disk.</summary>
+    public long OwnerGeneration { get; private set; }
+
+    /// <summary>Locks and lists more disks. Skips those that are unusable or already known.</summary>
+    /// <exception cref="StartException">The disks belong to different stores.</exception>
+    public void Add(IEnumerable<string> disks)
+    {
+        foreach (var disk in disks.Where(disk => !_roots.Exists(root => CanonicalPath.Of(root.Path) == CanonicalPath.Of(disk))))
+        {
+            try
+            {
+                _roots.Add(StorageRoot.IsThere(disk) ? StorageRoot.Inspect(_files, disk) : throw new IOException("It is empty or not mounted."));
+                Read(_roots[^1]);
+            }
+            catch (Exception e) when (e is IOException and not StoreLockedException or UnauthorizedAccessException or InvalidDataException)
+            {
+                warn($"Skipped the disk {disk}. {e.Message}");
+            }
+        }
+
+        if (_roots.Find(root => root.StoreId != _roots[0].StoreId) is { } foreign)
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"{_roots[0].Path} and {foreign.Path} belong to different stores. Unmount the disk that does not belong to the store you are restoring.");
+        }
+    }
+
+    public LogChain OpenLog(string storeId) => new(_files, _directories, _segments, storeId);
+
+    public void Dispose() => _roots.ForEach(root => root.Dispose());
+
+    private void Read(StorageRoot root)
+    {
+        var path = kept is null ? root.Path : KeptMetadata.PathOf(root.Path, kept);
+        foreach (var directory in new SnapshotFolder(path).List())
+        {
+            if (SnapshotFolder.FindInfo(directory) is { } info && info.StoreId == root.StoreId)
+            {
+                _snapshots.Add((info, directory));
+            }
+            else
+            {
+                warn($"Skipped the snapshot {directory}. Its snapshot.json is corrupt, or is from another store or a newer release.");
+            }
+        }
+
+        _segments.AddRange(SegmentId.List(_files, path));
+        _directories.Add(path);
+        KeptNames.UnionWith(KeptMetadata.List(root.Path));
+        if (new LocalOwnerFile(root).Read() is { } content && OwnerMarker.TryParse(content) is { } owner)
+        {
+            OwnerGeneration = Math.Max(OwnerGeneration, owner.Token.Generation);
+        }
+
+        if (DiskIdentity.Read(_files, root.Path) is { } identity)
+        {
+            Present.Add(identity.Id);
+        }
+    }
+}
