@@ -5,7 +5,9 @@ using BleepStore.Api.Store;
 using BleepStore.Api.Store.Restore;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Snapshots;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.Storage.Pool.Layout;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Targets;
 
@@ -82,7 +84,7 @@ internal static class RestoreCommand
                 + "To restore a pool, list its empty disks after TARGET or in storage.disks.");
         }
 
-        static bool IsInPool(SnapshotRow row) => row.Record is ObjectRecord record && record.Segments.Any(segment => segment.Backend == Placement.BackendName);
+        static bool IsInPool(SnapshotRow row) => row.Segments.Any(segment => segment.Backend == Placement.BackendName);
     }
 
     /// <summary>

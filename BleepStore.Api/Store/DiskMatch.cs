@@ -3,7 +3,6 @@ using BleepStore.Maintenance.Pool;
 using BleepStore.Metadata;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
-using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
 

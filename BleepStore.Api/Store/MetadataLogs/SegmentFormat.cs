@@ -68,7 +68,7 @@ internal static partial class SegmentFormat
 
     public static byte[] Encode(SegmentHeader header)
     {
-        var json = JsonSerializer.SerializeToUtf8Bytes(header, Json.Default.SegmentHeader);
+        var json = JsonSerializer.SerializeToUtf8Bytes(header, SegmentJson.Default.SegmentHeader);
         byte[] bytes = [.. Magic, 0, 0, 0, 0, .. SHA256.HashData(json).AsSpan(0, sizeof(ulong)), .. json];
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(Magic.Length), json.Length);
         return bytes;
@@ -93,7 +93,7 @@ internal static partial class SegmentFormat
 
         try
         {
-            return JsonSerializer.Deserialize(json, Json.Default.SegmentHeader) is { Format: SegmentHeader.CurrentFormat } header
+            return JsonSerializer.Deserialize(json, SegmentJson.Default.SegmentHeader) is { Format: SegmentHeader.CurrentFormat } header
                 ? (header, start.Length + length)
                 : throw new JsonException("The format is unknown.");
         }
@@ -144,5 +144,5 @@ internal static partial class SegmentFormat
     [JsonSourceGenerationOptions(
         PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
     [JsonSerializable(typeof(SegmentHeader))]
-    private sealed partial class Json : JsonSerializerContext;
+    private sealed partial class SegmentJson : JsonSerializerContext;
 }

@@ -75,7 +75,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
 
             // A disk that was added while the server was running may be missing from the configuration, so also search the disks that the
             // newest snapshot lists.
-            disks.Add(disks.Snapshots.Take(1).SelectMany(newest => newest.Info.Disks).Where(disk => !disks.Present.Contains(disk.Id))
+            disks.Add(disks.Snapshots.Take(1).SelectMany(newest => disks.Locate(newest.Info.Disks))
                 .Select(disk => disk.Path).Except(listed, StringComparer.Ordinal).ToList());
             if (disks.KeptNames.Where(name => name != Kept).ToList() is [_, ..] others)
             {
@@ -157,7 +157,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
             {
                 var known = map?.Disks.Where(entry => entry is { IsGone: false, State: not DiskState.Drained })
                     .Select(entry => new KnownDisk(entry.Id, entry.Path, entry.HasLegacyBlobs));
-                new KnownDisks(DiskFiles.Format, info.StoreId, [.. known ?? info.Disks]).Write(new PhysicalFileSystem(), list);
+                new KnownDisks(DiskFiles.Format, info.StoreId, [.. disks.Locate([.. known ?? info.Disks])]).Write(new PhysicalFileSystem(), list);
             }
 
             DurableFile.Move(RestoredFile, _database, overwrite: true);
@@ -189,7 +189,8 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
 
             // The server commits each new ownership token before it writes the token to the disks. A claim has since replaced the token of
             // kept metadata.
-            var hasLaterToken = Kept is null && ledger.Values.SelectMany(slot => slot.Tokens).Select(token => token.Generation).DefaultIfEmpty().Max() < disks.OwnerGeneration;
+            var hasLaterToken = Kept is null && ledger.Values.SelectMany(slot => slot.Tokens).All(token => token.Generation < disks.OwnerGeneration)
+                && disks.OwnerGeneration > 0;
             var doubts = ListDoubts(disks, info, log, map, hasLaterToken).ToList();
             var isComplete = doubts.Count == 0 && info.Log is not null;
             if (!isComplete)
@@ -226,7 +227,8 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
             yield return "The server made later changes, but their log records are missing or corrupt.";
         }
 
-        var missing = map?.Disks.Where(entry => entry is { IsGone: false, State: DiskState.Active or DiskState.Draining } && !disks.Present.Contains(entry.Id)).ToList();
+        var missing = map?.Disks.Where(entry => entry is { IsGone: false, State: DiskState.Active or DiskState.Draining })
+            .ExceptBy(disks.Present.Keys, entry => entry.Id).ToList();
         if (missing is [_, ..] && quorum.IsMetBy([.. missing.Select(entry => entry.Device)]))
         {
             yield return $"The missing disks {string.Join(", ", missing.Select(entry => entry.Path))} may hold later changes.";

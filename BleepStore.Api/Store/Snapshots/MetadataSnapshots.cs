@@ -40,7 +40,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
     private readonly ILogger _logger;
     private readonly string? _keyPath;
     private readonly SemaphoreSlim _gate = new(1);
-    private ReaderRegistry.Registration _pin;
+    private ReaderRegistry.Registration? _pin;
     private volatile string? _error;
     private (long EndedAt, TimeSpan Duration, string Circumstances)? _attempt;
     private long _changes = -1;

@@ -22,8 +22,8 @@ internal sealed class RecoveryDisks(string? kept, Action<string> warn) : IDispos
     /// <summary>All copies of all snapshots, newest first.</summary>
     public List<(SnapshotInfo Info, string Directory)> Snapshots => [.. _snapshots.OrderByDescending(snapshot => snapshot.Info.Order)];
 
-    /// <summary>The disks that could be read.</summary>
-    public HashSet<DiskId> Present { get; } = [];
+    /// <summary>The paths of the disks that could be read.</summary>
+    public Dictionary<DiskId, string> Present { get; } = [];
 
     /// <summary>The names of the sets of <see cref="KeptMetadata"/>.</summary>
     public SortedSet<string> KeptNames { get; } = new(StringComparer.Ordinal);
@@ -56,6 +56,20 @@ internal sealed class RecoveryDisks(string? kept, Action<string> warn) : IDispos
         }
     }
 
+    /// <summary>
+    /// Updates the paths of the disks that the metadata lists. If all disks have moved, this may be a copy of the pool. The old paths of the
+    /// missing disks may then hold the original, so those disks are omitted.
+    /// </summary>
+    public KnownDisk[] Locate(KnownDisk[] listed)
+    {
+        var isInPlace = Array.Exists(listed, disk => Present.GetValueOrDefault(disk.Id) == disk.Path);
+        return
+        [
+            .. listed.Where(disk => isInPlace || Present.ContainsKey(disk.Id))
+                .Select(disk => disk with { Path = Present.GetValueOrDefault(disk.Id, disk.Path) }),
+        ];
+    }
+
     public LogChain OpenLog(string storeId) => new(_files, _directories, _segments, storeId);
 
     public void Dispose() => _roots.ForEach(root => root.Dispose());
@@ -85,7 +99,7 @@ internal sealed class RecoveryDisks(string? kept, Action<string> warn) : IDispos
 
         if (DiskIdentity.Read(_files, root.Path) is { } identity)
         {
-            Present.Add(identity.Id);
+            Present[identity.Id] = root.Path;
         }
     }
 }

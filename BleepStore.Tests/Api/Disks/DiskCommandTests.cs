@@ -200,13 +200,6 @@ public sealed class DiskCommandTests
     public void Cluster_metadata_survives_the_losses_that_leave_a_quorum(string zones, string expected)
         => RedundancyText.OfQuorum([.. zones.Select(zone => zone == '-' ? null : $"{zone}")]).ShouldEndWith(expected);
 
-    [Theory]
-    [InlineData("abc", "except for about the last 5 minutes of changes. This works even if you also lose any 2 snapshot disks.")]
-    [InlineData("aam", "Some copies share a device, so the metadata survives the loss of any 1 device.")]
-    [InlineData("mm", "on the same device as the metadata, so losing that device loses both.")]
-    public void Snapshots_count_only_devices_other_than_that_of_the_metadata(string devices, string expected)
-        => RedundancyText.OfSnapshots("metadata.db", TimeSpan.FromMinutes(5), [.. devices.Select(device => $"{device}")], "m").ShouldEndWith(expected);
-
     [Fact]
     public void A_cluster_states_the_disks_nodes_and_zones_that_object_data_survives()
     {

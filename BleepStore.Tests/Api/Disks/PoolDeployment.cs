@@ -3,7 +3,9 @@ using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Startup;
+using BleepStore.Api.Store.MetadataLogs;
 using BleepStore.Api.Store.Snapshots;
+using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;
 using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
@@ -49,6 +51,9 @@ internal sealed class PoolDeployment : IAsyncDisposable
 
     public Dictionary<string, string> Settings { get; }
 
+    /// <summary>Adjusts the server's options at each start.</summary>
+    public Action<TestServerOptions>? Configure { get; set; }
+
     public TestServer Server => _server ?? throw new InvalidOperationException("The server is stopped.");
 
     public PoolObjectStorage Pool => Server.Services.GetRequiredService<PoolObjectStorage>();
@@ -57,6 +62,13 @@ internal sealed class PoolDeployment : IAsyncDisposable
 
     /// <summary>The directories of the snapshots on all disks.</summary>
     public string[] SnapshotDirectories => [.. Disks.SelectMany(disk => new SnapshotFolder(disk).List())];
+
+    /// <summary>The segment files of the metadata log on all disks, oldest first.</summary>
+    public string[] LogFiles =>
+    [
+        .. Disks.SelectMany(disk => SegmentId.List(new PhysicalFileSystem(), disk), (disk, id) => Path.Join(disk, id.RelativePath))
+            .OrderBy(Path.GetFileName, StringComparer.Ordinal),
+    ];
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -75,9 +87,14 @@ internal sealed class PoolDeployment : IAsyncDisposable
         {
             options.Set(key, value);
         }
+
+        Configure?.Invoke(options);
     });
 
-    /// <summary>Stops the background snapshots after the first one, so that the test decides when the next is taken.</summary>
+    public BleepStoreOptions LoadOptions()
+        => Settings.Aggregate(new TestServerOptions(), (options, setting) => options.Set(setting.Key, setting.Value)).Load(ownedDirectory: null);
+
+    /// <summary>Stops the background snapshots after this run's first one, so that the test decides when the next is taken.</summary>
     public async Task PauseSnapshotsAsync()
     {
         await TestTimeout.UntilAsync(() => Snapshots.Latest is not null);

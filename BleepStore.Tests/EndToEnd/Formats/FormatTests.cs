@@ -41,16 +41,25 @@ public sealed class FormatTests
     public async Task A_six_disk_pool_opens_intact_and_survives_the_loss_of_two_disks(string name)
     {
         using var fixture = new FormatFixture(name);
-        var settings = new Dictionary<string, string?>(fixture.GetSettings())
-        {
-            ["BLEEPSTORE__STORAGE__DISKS"] = string.Join(',', Enumerable.Range(1, 6).Select(number => fixture.Join($"d{number}"))),
-        };
-        settings.Remove("BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR");
+        var settings = GetPoolSettings(fixture);
         await VerifyRecordsAsync(OpenSqlite(fixture), hasEvents: true);
         await fixture.VerifyUpgradeAsync(settings);
 
         Directory.Delete(fixture.Join("d2"), recursive: true);
         Directory.Delete(fixture.Join("d5"), recursive: true);
+        await using var server = await ServerProcess.StartAsync(new ServerProcessOptions { Environment = settings }, Token);
+        await fixture.VerifyResponsesAsync(server);
+    }
+
+    [Fact]
+    public async Task The_metadata_of_a_pool_is_restored_from_its_log()
+    {
+        using var fixture = new FormatFixture("pool-2/killed");
+        var settings = GetPoolSettings(fixture);
+        Directory.Delete(fixture.Join("metadata"), recursive: true);
+
+        (await FormatFixture.RunAsync(settings, "disk", "restore-metadata")).ShouldMatch(@"(?s) [1-9]\d+ log records.*Every acknowledged change");
+
         await using var server = await ServerProcess.StartAsync(new ServerProcessOptions { Environment = settings }, Token);
         await fixture.VerifyResponsesAsync(server);
     }
@@ -254,6 +263,16 @@ public sealed class FormatTests
     // Loading a dump creates a copy of the database, which must claim the storage. The first fixtures predate that check.
     private static Task ClaimCopyAsync(string name, Dictionary<string, string?> settings)
         => name.Contains("-1/", StringComparison.Ordinal) ? Task.CompletedTask : FormatFixture.RunAsync(settings, "storage", "claim", "--offline");
+
+    private static Dictionary<string, string?> GetPoolSettings(FormatFixture fixture)
+    {
+        var settings = new Dictionary<string, string?>(fixture.GetSettings())
+        {
+            ["BLEEPSTORE__STORAGE__DISKS"] = string.Join(',', Enumerable.Range(1, 6).Select(number => fixture.Join($"d{number}"))),
+        };
+        settings.Remove("BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR");
+        return settings;
+    }
 
     private static SqliteMetadataStore OpenSqlite(FormatFixture fixture) => new(new SqliteMetadataOptions { Path = fixture.Join("metadata"), IsReadOnly = true });
 

@@ -4,8 +4,8 @@ using BleepStore.Tests.Faults.Crash.Recording;
 namespace BleepStore.Tests.Faults.Crash;
 
 /// <summary>
-/// Power loss on a server with several disks, during writes, repair, a drain and a change of the code. <c>BLEEPSTORE_CRASH_DISKS</c> sets the number
-/// of simulated losses, and <c>BLEEPSTORE_SEED</c> the seed.
+/// Power loss on a server with several disks, during writes, repair, a drain and a change of the code. Every second loss also destroys the metadata.
+/// <c>BLEEPSTORE_CRASH_DISKS</c> sets the number of simulated losses, and <c>BLEEPSTORE_SEED</c> the seed.
 /// </summary>
 public sealed class PoolCrashTests(PoolCrashTests.Recorded recorded, ITestOutputHelper output) : IClassFixture<PoolCrashTests.Recorded>
 {
@@ -31,10 +31,12 @@ public sealed class PoolCrashTests(PoolCrashTests.Recorded recorded, ITestOutput
         (fault is null ? "" : recorded.Bench.Keep(fault)).ShouldBeEmpty();
     }
 
-    [Fact]
-    public async Task A_server_that_does_not_sync_the_packs_of_one_disk_is_detected()
+    [Theory]
+    [InlineData("disk3/packs/")]
+    [InlineData("/metadata-log/")]
+    public async Task A_server_that_does_not_sync_some_files_is_detected(string path)
     {
-        var trace = TraceMutants.WithoutSyncs(recorded.Bench.Recording.Trace, sync => !sync.IsDirectory && sync.Path.Contains("disk3/packs/", StringComparison.Ordinal));
+        var trace = TraceMutants.WithoutSyncs(recorded.Bench.Recording.Trace, sync => !sync.IsDirectory && sync.Path.Contains(path, StringComparison.Ordinal));
         CrashFault? fault = null;
         for (var losses = 0; fault is null && losses < LossesPerMutant; losses += LossesPerAttempt)
         {

@@ -14,6 +14,9 @@ namespace BleepStore.Tests.Faults.Crash.Recording;
 /// <summary>Opens a data directory as the next start would after a power loss, and verifies it against the acknowledged requests.</summary>
 internal sealed class CrashDisk(string directory, History history, long moment)
 {
+    /// <summary>True to delete the database and the root key before the check, and restore them from the pool.</summary>
+    public bool LosesMetadata { get; init; }
+
     /// <summary>Two levels deep and without sibling directories, whose syncs could hide a missing one.</summary>
     public static string MetadataPath(string data) => Path.Combine(data, "store", "metadata", "metadata.db");
 
@@ -29,6 +32,11 @@ internal sealed class CrashDisk(string directory, History history, long moment)
         if (history.HasPool)
         {
             options.Set("storage.disks", string.Join(',', PoolRecording.DisksOf(directory)));
+        }
+
+        if (LosesMetadata && history.BucketAnswered <= moment)
+        {
+            await RestoreMetadataAsync(options, cancellationToken);
         }
 
         await using (var store = await StoreOpener.OpenAsync(options.Load(ownedDirectory: null), options.ToEnvironment(), cancellationToken))
@@ -51,6 +59,18 @@ internal sealed class CrashDisk(string directory, History history, long moment)
         {
             StoreAudit.NothingIsTemporary(root);
         }
+    }
+
+    private async Task RestoreMetadataAsync(TestServerOptions options, CancellationToken cancellationToken)
+    {
+        Array.ForEach(Directory.GetFiles(Path.GetDirectoryName(MetadataPath(directory))!), File.Delete);
+        File.Delete(RootKeyPath(directory));
+
+        // List the disk that was added later as well, because the metadata records the paths of the recording.
+        var disks = Directory.GetDirectories(Path.GetDirectoryName(MetadataPath(directory))!).Where(disk => File.Exists(Path.Join(disk, DiskIdentity.FileName)));
+        var loaded = options.Load(ownedDirectory: null);
+        var recovery = new MetadataRecovery(loaded with { Storage = loaded.Storage with { Disks = [.. disks] } }, options.ToEnvironment(), _ => { });
+        (await recovery.RunAsync(cancellationToken)).IsComplete.ShouldBeTrue();
     }
 
     /// <summary>Verifies that every wrapped secret can be unwrapped, and that none needs a previous root key after startup.</summary>

@@ -134,7 +134,10 @@ internal sealed class CrashSimulator : IDisposable
             loss.SaveTo(disk, model);
             try
             {
-                var check = new CrashDisk(disk, Recording.History, moment ?? trace[point.Record].End);
+                var check = new CrashDisk(disk, Recording.History, moment ?? trace[point.Record].End)
+                {
+                    LosesMetadata = Recording.History.HasPool && point.Number % 2 == 1,
+                };
                 await check.CheckAsync(cancellationToken);
                 if (point.Number % StartsAgain == 0)
                 {

@@ -1,0 +1,237 @@
+using System.Text;
+using BleepStore.Api.Store.MetadataLogs;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Engines;
+using BleepStore.Metadata.Sqlite;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Tests.Metadata;
+using BleepStore.Tests.Storage;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
+
+namespace BleepStore.Tests.Api.Disks;
+
+/// <summary>The metadata log on failing, slow and corrupt disks.</summary>
+public sealed class MetadataLogTests : IAsyncDisposable
+{
+    private const string StoreId = "store";
+
+    private static readonly LogPosition Start = new(1, 10, 99);
+
+    private readonly TemporaryDirectory _home = new();
+    private readonly FakeTimeProvider _time = new();
+    private readonly List<MetadataDisk> _disks = [];
+    private MetadataLog? _log;
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private MetadataLog Log => _log!;
+
+    public async ValueTask DisposeAsync()
+    {
+        await (_log?.DisposeAsync() ?? ValueTask.CompletedTask);
+        _home.Dispose();
+    }
+
+    [Theory]
+    [InlineData("mmaabc", "2 4 5", 2)]
+    [InlineData("mab", "0 1 2", 2)]
+    [InlineData("aam", "0 1 2", 1)]
+    [InlineData("mmm", "0 1 2", 0)]
+    public void The_log_avoids_the_metadata_device_and_counts_only_other_devices(string devices, string holders, int survivedDevices)
+    {
+        Open(devices);
+        Commit("a");
+
+        string.Join(' ', Log.Disks.Select(disk => _disks.IndexOf(disk)).Order()).ShouldBe(holders);
+        Log.Tolerance.ShouldBe(new MetadataTolerance(2, survivedDevices));
+    }
+
+    [Fact]
+    public async Task One_hung_disk_delays_nothing_and_two_make_the_log_move()
+    {
+        using var release = new ManualResetEventSlim();
+        Open("abcde");
+        Hang(0);
+        Commit("a");
+        Log.Revision.ShouldBe(0);
+
+        Hang(1);
+        var commit = Task.Run(() => Commit("b"), Token);
+        await TestTimeout.UntilAsync(() =>
+        {
+            _time.Advance(MetadataLog.StallTimeout / 2);
+            return commit.IsCompleted;
+        });
+
+        await commit;
+        Log.Revision.ShouldBeGreaterThan(0);
+        Read(2, 3, 4).ShouldBe(("a b", false));
+        release.Set();
+
+        void Hang(int disk) => FilesOf(disk).Intercept = operation => operation == FileOperation.Sync && !release.Wait(TestTimeout.Limit) ? DiskErrors.Input() : null;
+    }
+
+    [Theory]
+    [InlineData((int)FileOperation.Write)]
+    [InlineData((int)FileOperation.Sync)]
+    public void A_failing_disk_is_replaced_at_once(int failing)
+    {
+        Open("abcde");
+        Commit("a");
+        Array.ForEach([0, 1], disk => FilesOf(disk).Intercept = operation => operation == (FileOperation)failing ? DiskErrors.Input() : null);
+
+        Commit("b");
+        Commit("c");
+        Log.Refresh();
+
+        Log.Disks.ShouldBe(_disks[2..], ignoreOrder: true);
+        Read(0, 1, 2, 3, 4).ShouldBe(("a b c", false));
+    }
+
+    [Fact]
+    public async Task Without_a_working_disk_uploads_fail_but_deletes_commit_until_a_snapshot_restores_the_log()
+    {
+        await using var fixture = await new SqliteFixture().WithBucketAsync();
+        Open("abc");
+        fixture.Store.Logging.Attach(Log);
+        await fixture.PutAsync("first");
+        Array.ForEach([0, 1, 2], disk => FilesOf(disk).Intercept = operation => operation == FileOperation.Write ? DiskErrors.Full() : null);
+
+        (await Should.ThrowAsync<MetadataUnavailableException>(() => fixture.PutAsync("second"))).OutcomeUnknown.ShouldBeTrue();
+        (await Should.ThrowAsync<MetadataUnavailableException>(() => fixture.PutAsync("third"))).OutcomeUnknown.ShouldBeFalse();
+        await fixture.Store.ExecuteAsync(fixture.Delete(["first"]), Token);
+
+        Array.ForEach([0, 1, 2], disk => FilesOf(disk).Intercept = null);
+        _time.Advance(MetadataLog.RetryPause);
+        Log.Refresh();
+        (Log.Disks.Count, Log.AcceptsUploads, Log.Tolerance.Disks).ShouldBe((3, false, 0));
+        Log.Truncate(Log.Cut(), StoredCopies.Of("snapshot", _disks));
+        await fixture.PutAsync("fourth");
+        Log.Tolerance.Disks.ShouldBe(2);
+    }
+
+    [Fact]
+    public async Task A_commit_that_fails_after_it_was_logged_has_an_unknown_outcome_and_is_superseded()
+    {
+        await using var fixture = await new SqliteFixture().WithBucketAsync();
+        await fixture.Store.DisposeAsync();
+        var (options, fails) = (fixture.Options, false);
+        await using var store = new SqliteMetadataStore(options, point => _ = point == "commit.logged" && fails ? throw new IOException("Injected.") : 0);
+        Open("abc");
+        store.Logging.Attach(Log);
+        await store.ExecuteAsync(fixture.NewPut("first"), Token);
+        var mark = store.Logging.CopyTo(_home.Join("metadata.db"), () => { })!;
+
+        fails = true;
+        (await Should.ThrowAsync<MetadataUnavailableException>(async () => await store.ExecuteAsync(fixture.NewPut("lost"), Token))).OutcomeUnknown.ShouldBeTrue();
+        fails = false;
+        await store.ExecuteAsync(fixture.NewPut("second", inlineBytes: 100), Token);
+        await store.ExecuteAsync(fixture.Delete(["first"]), Token);
+
+        SqliteLogging.Replay(_home.Join("metadata.db"), OpenChain(0, 1, 2).Read(mark.Position));
+        await using var restored = new SqliteMetadataStore(options with { Path = _home.Path });
+        (await restored.ListObjectsAsync(fixture.BucketId, new ListQuery("", "", After: null, 10), Token)).Objects.ShouldHaveSingleItem().Key.ShouldBe("second");
+        restored.Logging.ReadMark().ShouldBe(store.Logging.ReadMark());
+        await restored.ExecuteAsync(fixture.NewPut("unlogged"), Token);
+        restored.Logging.ReadMark()!.IsCurrent.ShouldBeFalse();
+    }
+
+    [Fact]
+    public async Task A_higher_term_wins_over_a_longer_chain()
+    {
+        Open("abc");
+        var first = Commit("a");
+        Array.ForEach(["b", "c", "d"], text => Commit(text));
+        await Log.DisposeAsync();
+
+        Open("", term: 3, first);
+        Commit("x");
+
+        Read(0, 1, 2).ShouldBe(("a x", false));
+    }
+
+    [Fact]
+    public async Task Each_record_is_read_from_any_intact_copy_and_a_torn_end_is_not_a_gap()
+    {
+        Open("abc");
+        Array.ForEach(["first", "second", "third"], text => Commit(text));
+        await CloseAsync();
+
+        Corrupt(0, "first");
+        Corrupt(1, "second");
+        Read(0, 1).ShouldBe(("first second third", false));
+        Read(1).ShouldBe(("first", true));
+
+        Corrupt(2, "third");
+        Read(2).ShouldBe(("first second", false));
+        Corrupt(2, "BLEEPLOG");
+        Read(2).ShouldBe(("", false));
+        Read(1, 2).ShouldBe(("first second third", false));
+    }
+
+    [Fact]
+    public async Task A_missing_segment_ends_the_chain_and_is_reported()
+    {
+        Open("abc");
+        Commit("a");
+        var middle = Log.Cut().First;
+        Commit("b");
+        Log.Cut();
+        Commit("c");
+        await CloseAsync();
+
+        Read(0).ShouldBe(("a b c", false));
+        File.Delete(Path.Join(_disks[0].Path, middle.RelativePath));
+        Read(0).ShouldBe(("a", true));
+    }
+
+    private void Open(string devices, long term = 2, LogPosition? position = null)
+    {
+        _disks.AddRange(devices.Select((device, index) => new MetadataDisk(
+            new DiskId((uint)index + 1),
+            Directory.CreateDirectory(_home.Join($"d{index}")).FullName,
+            $"{device}",
+            new FaultyFileSystem(new PhysicalFileSystem()),
+            new DiskHealth(new DiskErrorCounter()))));
+        var start = new LogStart(StoreId, term, position ?? Start, [StoredCopies.Of("snapshot", _disks)]);
+        _log = new MetadataLog(start, () => new MetadataDisks(Parity: 2, [.. _disks], "m"), _time, NullLogger.Instance);
+    }
+
+    private async Task CloseAsync()
+    {
+        await TestTimeout.UntilAsync(() => Enumerable.Range(1, 2).All(disk => Read(disk) == Read(0)));
+        await Log.DisposeAsync();
+    }
+
+    private FaultyFileSystem FilesOf(int disk) => (FaultyFileSystem)_disks[disk].Files;
+
+    private LogPosition Commit(string text)
+    {
+        var position = Log.BeginCommit(Encoding.ASCII.GetBytes(text));
+        Log.EndCommit(isCommitted: true);
+        return position;
+    }
+
+    private LogChain OpenChain(params int[] disks)
+    {
+        var (files, paths) = (new PhysicalFileSystem(), disks.Select(disk => _disks[disk].Path).ToList());
+        return new LogChain(files, paths, paths.SelectMany(path => SegmentId.List(files, path)), StoreId);
+    }
+
+    private (string Records, bool HasGap) Read(params int[] disks)
+    {
+        var chain = OpenChain(disks);
+        return (string.Join(' ', chain.Read(Start).Select(commit => Encoding.ASCII.GetString(commit.Changes.Span))), chain.HasGap);
+    }
+
+    private void Corrupt(int disk, string text)
+    {
+        var path = Directory.GetFiles(Path.Join(_disks[disk].Path, SegmentId.Folder)).ShouldHaveSingleItem();
+        var content = File.ReadAllBytes(path);
+        content[content.AsSpan().IndexOf(Encoding.ASCII.GetBytes(text))] ^= 1;
+        File.WriteAllBytes(path, content);
+    }
+}

@@ -1,0 +1,217 @@
+using System.Net;
+using Amazon.S3;
+using BleepStore.Api.RootKeys;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
+using BleepStore.Api.Store.MetadataLogs;
+using BleepStore.Api.Store.Snapshots;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Tests.Storage;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace BleepStore.Tests.Api.Disks;
+
+/// <summary>A single node whose metadata is lost, outdated or paired with the wrong disks.</summary>
+[Slow]
+public sealed class MetadataRestoreTests
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData("sqlite")]
+    [InlineData("local")]
+    public async Task Every_acknowledged_change_survives_the_loss_of_the_data_directory_and_a_log_disk(string engine)
+    {
+        await using var store = new PoolDeployment(disks: 6, "4+2") { Settings = { ["metadata.engine"] = engine } };
+        await store.StartAsync();
+        await store.PauseSnapshotsAsync();
+        await store.PutAsync("inline-encrypted", 100, isEncrypted: true);
+        await store.PutAsync("deleted", 300_000);
+        await store.Server.Services.GetRequiredService<RootKeyRotation>().RotateAsync(force: false, Token);
+        await store.PutAsync("inline", 100);
+        await store.PutAsync("encrypted", 300_000, isEncrypted: true);
+        await store.Server.Client.DeleteObjectAsync(PoolDeployment.Bucket, "deleted", Token);
+        ((int)(await store.ListAsync())["metadata_log"]!["survives"]!["disks"]!).ShouldBe(2);
+        await store.StopAsync(isClean: false);
+
+        var holders = store.LogFiles[^3..].Select(file => Path.GetFullPath(Path.Join(file, "..", ".."))).ToArray();
+        if (!OperatingSystem.IsWindows())
+        {
+            File.GetUnixFileMode(store.LogFiles[^1]).ShouldBe(UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        }
+
+        Directory.Delete(store.Data, recursive: true);
+        store.Unmount(holders[0]);
+        (await Should.ThrowAsync<StartException>(store.StartAsync)).Message.ShouldContain("bleepstore disk restore-metadata");
+        (await store.RunAsync(ExitCodes.Success, "disk", "restore-metadata")).ShouldContain("Every acknowledged change");
+
+        // A second missing disk could hold the only copies of later records.
+        Directory.Delete(store.Data, recursive: true);
+        store.Unmount(holders[1]);
+        (await store.RunAsync(ExitCodes.DamageFound, "disk", "restore-metadata")).ShouldContain("may hold later changes");
+        await store.RunAsync(ExitCodes.Success, "disk", "restore-metadata", "--force");
+
+        await store.StartAsync();
+        await store.ShouldHaveAsync("inline", "inline-encrypted", "encrypted");
+        await store.RunAsync(ExitCodes.Success, "storage", "status");
+    }
+
+    [Theory]
+    [InlineData("sqlite")]
+    [InlineData("local")]
+    public async Task Outdated_metadata_is_not_replayed_into_and_a_claim_keeps_the_newer_copy(string engine)
+    {
+        await using var store = new PoolDeployment(disks: 2, "1+1") { Settings = { ["metadata.engine"] = engine } };
+        await store.StartAsync();
+        await store.StopAsync(isClean: true);
+        var outdated = store.CreateDirectory("outdated");
+        TestDeployment.CopyDirectory(store.Data, outdated);
+        await store.StartAsync();
+        await store.PutAsync("newer", 300_000);
+        await store.StopAsync(isClean: true);
+        Directory.Delete(store.Data, recursive: true);
+        Directory.Move(outdated, store.Data);
+
+        await store.StartAsync();
+        await store.ShouldHaveAsync();
+        (await store.RunAsync(ExitCodes.Failure, "storage", "status")).ShouldMatch("that is newer.*disk restore-metadata");
+        (await store.RunAsync(ExitCodes.Success, "storage", "claim")).ShouldContain(KeptMetadata.Folder);
+        await store.PutAsync("after-claim", 100);
+        await store.StopAsync(isClean: false);
+
+        Directory.Delete(store.Data, recursive: true);
+        (await store.RunAsync(ExitCodes.Success, "disk", "restore-metadata")).ShouldContain("--kept");
+        await store.StartAsync();
+        await store.ShouldHaveAsync("after-claim");
+        await store.StopAsync(isClean: false);
+
+        Directory.Delete(store.Data, recursive: true);
+        await store.RunAsync(ExitCodes.Success, "disk", "restore-metadata", "--kept", KeptMetadata.List(store.Disks[0]).ShouldHaveSingleItem());
+        await store.StartAsync();
+        await store.ShouldHaveAsync("newer");
+        KeptMetadata.List(store.Disks[0]).Length.ShouldBe(2);
+        await store.RunAsync(ExitCodes.Success, "storage", "status");
+    }
+
+    [Theory]
+    [InlineData("sqlite", 1)]
+    [InlineData("local", 1)]
+    [InlineData("sqlite", 2)]
+    public async Task Startup_replays_the_commit_that_a_crash_interrupted_but_not_more(string engine, int commits)
+    {
+        await using var store = new PoolDeployment(disks: 2, "1+1") { Settings = { ["metadata.engine"] = engine } };
+        await store.StartAsync();
+        await store.StopAsync(isClean: true);
+        var options = store.LoadOptions();
+        var crashed = store.CreateDirectory("crashed");
+        await using (var opened = await StoreOpener.OpenAsync(options, new HostEnvironmentValues(), Token))
+        {
+            await opened.Protection!.TakeSnapshotAsync(opened.RootKey.Id, Token);
+            SnapshotFiles.FindDatabase(opened.Metadata)!.CopyTo(Path.Join(crashed, "database"), () => { });
+            for (var number = 0; number < commits; number++)
+            {
+                await opened.Metadata.ExecuteAsync(new UpdateProperty { Time = default, Name = $"test/{number}", Expected = null, Value = "set" }, Token);
+            }
+
+            // Keep the log as it is now, because closing the store may commit again.
+            Array.ForEach(store.LogFiles, file => File.Copy(file, file + ".saved"));
+        }
+
+        Array.ForEach(store.LogFiles, file => File.Move(file + ".saved", file, overwrite: true));
+        File.Move(Path.Join(crashed, "database"), SnapshotFiles.DatabaseOf(options.Metadata), overwrite: true);
+
+        await using var restarted = await StoreOpener.OpenAsync(options, new HostEnvironmentValues(), Token);
+        (await restarted.Metadata.FindPropertyAsync("test/0", Token)).ShouldBe(commits == 1 ? "set" : null);
+        (restarted.Ownership.Mismatch?.Contains("older than its log", StringComparison.Ordinal)).ShouldBe(commits == 1 ? null : true);
+        (restarted.Protection!.Log?.Tolerance.Disks).ShouldBe(commits == 1 ? 1 : null);
+    }
+
+    [Fact]
+    public async Task The_status_follows_deleted_log_files_and_a_snapshot_restores_the_redundancy()
+    {
+        await using var store = new PoolDeployment(disks: 3, "1+2");
+        await store.StartAsync();
+        await store.PauseSnapshotsAsync();
+        await store.PutAsync("first", 100);
+        Array.ForEach(store.LogFiles, File.Delete);
+
+        ((int)(await store.ListAsync())["redundancy"]!["survives"]!["disks"]!).ShouldBe(0);
+        (await store.GetAsync("/health")).ShouldContain("The metadata snapshot or log");
+        await store.Server.Client.DeleteObjectAsync(PoolDeployment.Bucket, "first", Token);
+
+        await store.Snapshots.UpdateAsync(Token);
+        await store.PutAsync("second", 100);
+        store.Snapshots.Tolerance.Disks.ShouldBe(2);
+        await store.StopAsync(isClean: false);
+        Directory.Delete(store.Data, recursive: true);
+        await store.RunAsync(ExitCodes.Success, "disk", "restore-metadata");
+        await store.StartAsync();
+        await store.ShouldHaveAsync("second");
+    }
+
+    [Fact]
+    public async Task A_drained_disk_gives_up_the_log_and_the_snapshot()
+    {
+        await using var store = new PoolDeployment(disks: 3, "1+1");
+        store.Settings["storage.metadata_log_disks"] = $"{store.Disks[2]},{store.Disks[1]}";
+        await store.StartAsync();
+        SegmentId.List(new PhysicalFileSystem(), store.Disks[0]).ShouldBeEmpty();
+
+        await store.RunAsync(ExitCodes.Success, "disk", "drain", store.Disks[2], "--wait");
+
+        store.LogFiles.Concat(store.SnapshotDirectories).ShouldNotContain(path => path.StartsWith(store.Disks[2], StringComparison.Ordinal));
+        store.Snapshots.ListProblems().ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_backup_is_restored_to_the_listed_disks_and_the_old_disks_are_rejected()
+    {
+        await using var store = new PoolDeployment(disks: 2, "1+1");
+        var (backup, key) = (store.CreateDirectory("backup"), Path.Join(store.CreateDirectory("keys"), "root.key"));
+        store.Settings["encryption.root_key_file"] = key;
+        await store.StartAsync();
+        await store.PutAsync("key", 300_000);
+        await store.StopAsync(isClean: true);
+        await store.RunAsync(ExitCodes.Success, "backup", backup);
+        string[] fresh = [store.CreateDirectory("e0"), store.CreateDirectory("e1")];
+
+        foreach (var (arguments, message) in new[] { (Array.Empty<string>(), "no disks are listed"), (fresh, "restore") })
+        {
+            Directory.Delete(store.Data, recursive: true);
+            UseDisks([]);
+            (await store.RunAsync(ExitCodes.Success, ["restore", backup, .. arguments])).ShouldContain(message);
+            UseDisks(store.Disks);
+            (await Should.ThrowAsync<StartException>(store.StartAsync)).Message.ShouldContain("do not hold the objects of this metadata");
+        }
+
+        // The restore itself saved the metadata on the new disks.
+        UseDisks(fresh);
+        Directory.Delete(store.Data, recursive: true);
+        await store.RunAsync(ExitCodes.Success, "disk", "restore-metadata");
+        await store.StartAsync();
+        await store.ShouldHaveAsync("key");
+
+        void UseDisks(string[] disks)
+        {
+            Array.ForEach(["storage.code", "storage.disks.0", "storage.disks.1"], name => store.Settings.Remove(name));
+            disks.Index().ToList().ForEach(disk => store.Settings[$"storage.disks.{disk.Index}"] = disk.Item);
+        }
+    }
+
+    [Fact]
+    public async Task Restored_metadata_rejects_the_original_single_directory()
+    {
+        await using var store = new PoolDeployment(disks: 0);
+        var (backup, original) = (store.CreateDirectory("backup"), Path.Join(store.CreateDirectory("moved"), "data"));
+        await store.StartAsync();
+        await store.PutAsync("key", 300_000);
+        await store.StopAsync(isClean: true);
+        await store.RunAsync(ExitCodes.Success, "backup", backup, "--with-root-key");
+        Directory.Move(store.Data, original);
+        await store.RunAsync(ExitCodes.Success, "restore", backup);
+
+        store.Settings["storage.local.root_dir"] = Path.Join(original, "objects");
+
+        (await Should.ThrowAsync<StartException>(store.StartAsync)).Message.ShouldContain("does not hold the objects of this metadata");
+    }
+}
