@@ -40,6 +40,7 @@ internal sealed partial class MetadataLog : IChangeLog, IAsyncDisposable
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     private readonly Dictionary<MetadataDisk, long> _failedAt = [];
     private readonly Dictionary<MetadataDisk, long> _slowAt = [];
+    private readonly List<Task> _closing = [];
 
     // Held from the start of a commit to its end, so that a new segment always begins after a commit that the database contains.
     private readonly Lock _lock = new();
@@ -214,7 +215,8 @@ internal sealed partial class MetadataLog : IChangeLog, IAsyncDisposable
             _hash.Dispose();
         }
 
-        await _segment.CloseAsync().WaitAsync(CloseTimeout, TimeProvider.System).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll([.. _closing, _segment.CloseAsync()])
+            .WaitAsync(CloseTimeout, TimeProvider.System).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private ImmutableList<StoredCopies> ListNeeded(SegmentWriter open) => open.Copies.NeededIndex > 0 ? _copies.Add(open.Copies) : _copies;
@@ -260,7 +262,8 @@ internal sealed partial class MetadataLog : IChangeLog, IAsyncDisposable
             Log.DiskFailed(_logger, disk.Id, disk.Path, reason);
         }
 
-        _ = old.CloseAsync();
+        _closing.RemoveAll(task => task.IsCompleted);
+        _closing.Add(old.CloseAsync());
         _copies = ListNeeded(old);
         _segment = Open(disks, Choose(disks, old.Disks), old.Header.Number + 1);
         if (!_segment.Disks.ToHashSet().SetEquals(old.Disks))

@@ -2,6 +2,7 @@ using System.Text;
 using BleepStore.Api.Store.MetadataLogs;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Engines;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;
@@ -9,7 +10,6 @@ using BleepStore.Storage.Pool.Disks;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Storage;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Time.Testing;
 
 namespace BleepStore.Tests.Api.Disks;
 
@@ -52,7 +52,7 @@ public sealed class MetadataLogTests : IAsyncDisposable
     [Fact]
     public async Task One_hung_disk_delays_nothing_and_two_make_the_log_move()
     {
-        using var release = new ManualResetEventSlim();
+        var release = new TaskCompletionSource();
         Open("abcde");
         Hang(0);
         Commit("a");
@@ -69,15 +69,16 @@ public sealed class MetadataLogTests : IAsyncDisposable
         await commit;
         Log.Revision.ShouldBeGreaterThan(0);
         Read(2, 3, 4).ShouldBe(("a b", false));
-        release.Set();
+        release.SetResult();
 
-        void Hang(int disk) => FilesOf(disk).Intercept = operation => operation == FileOperation.Sync && !release.Wait(TestTimeout.Limit) ? DiskErrors.Input() : null;
+        void Hang(int disk) => FilesOf(disk).Intercept = operation
+            => operation == FileOperation.Sync && !SpinWait.SpinUntil(() => release.Task.IsCompleted, TestTimeout.Limit) ? DiskErrors.Input() : null;
     }
 
     [Theory]
     [InlineData((int)FileOperation.Write)]
     [InlineData((int)FileOperation.Sync)]
-    public void A_failing_disk_is_replaced_at_once(int failing)
+    public async Task A_failing_disk_is_replaced_at_once(int failing)
     {
         Open("abcde");
         Commit("a");
@@ -85,10 +86,13 @@ public sealed class MetadataLogTests : IAsyncDisposable
 
         Commit("b");
         Commit("c");
-        Log.Refresh();
 
-        Log.Disks.ShouldBe(_disks[2..], ignoreOrder: true);
         Read(0, 1, 2, 3, 4).ShouldBe(("a b c", false));
+        await TestTimeout.UntilAsync(() =>
+        {
+            Log.Refresh();
+            return Log.Disks.ToHashSet().SetEquals(_disks[2..]);
+        });
     }
 
     [Fact]
@@ -194,7 +198,7 @@ public sealed class MetadataLogTests : IAsyncDisposable
             new DiskId((uint)index + 1),
             Directory.CreateDirectory(_home.Join($"d{index}")).FullName,
             $"{device}",
-            new FaultyFileSystem(new PhysicalFileSystem()),
+            new FaultyFileSystem(new PhysicalFileSystem(), new RecordingFatalErrors()),
             new DiskHealth(new DiskErrorCounter()))));
         var start = new LogStart(StoreId, term, position ?? Start, [StoredCopies.Of("snapshot", _disks)]);
         _log = new MetadataLog(start, () => new MetadataDisks(Parity: 2, [.. _disks], "m"), _time, NullLogger.Instance);

@@ -1,12 +1,11 @@
-using System.Net;
-using Amazon.S3;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
 using BleepStore.Api.Store.MetadataLogs;
 using BleepStore.Api.Store.Snapshots;
+using BleepStore.Metadata.Commands;
 using BleepStore.Storage.FileSystem;
-using BleepStore.Tests.Storage;
+using BleepStore.Tests.Maintenance.Ownership;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Api.Disks;
@@ -210,7 +209,8 @@ public sealed class MetadataRestoreTests
         Directory.Move(store.Data, original);
         await store.RunAsync(ExitCodes.Success, "restore", backup);
 
-        store.Settings["storage.local.root_dir"] = Path.Join(original, "objects");
+        Directory.Delete(Path.Join(store.Data, "objects"), recursive: true);
+        Directory.Move(Path.Join(original, "objects"), Path.Join(store.Data, "objects"));
 
         (await Should.ThrowAsync<StartException>(store.StartAsync)).Message.ShouldContain("does not hold the objects of this metadata");
     }

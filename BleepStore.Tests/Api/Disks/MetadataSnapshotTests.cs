@@ -1,13 +1,15 @@
-using BleepStore.Api.CommandLine;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
+using BleepStore.Api.Store.MetadataLogs;
 using BleepStore.Api.Store.Snapshots;
 using BleepStore.Maintenance.Background;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
-using BleepStore.Storage.Pool.Status;
 using BleepStore.Tests.Maintenance.Background;
 using BleepStore.Tests.Maintenance.Ownership;
+using BleepStore.Tests.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -112,7 +114,7 @@ public sealed class MetadataSnapshotTests
     public async Task Without_the_log_a_full_pool_invalidates_the_snapshot_before_it_frees_deleted_data()
     {
         await using var store = new PoolDeployment(disks: 2, "1+1") { Settings = { ["storage.metadata_log"] = "false" } };
-        var files = new FaultyFileSystem(new PhysicalFileSystem());
+        var files = new FaultyFileSystem(new PhysicalFileSystem(), new RecordingFatalErrors());
         store.Configure = options => options.ConfigureDisks = settings => settings with { FileSystemOf = _ => files };
         await store.StartAsync();
         await store.PauseSnapshotsAsync();
@@ -135,7 +137,7 @@ public sealed class MetadataSnapshotTests
     public async Task A_root_key_is_not_used_until_a_snapshot_holds_it()
     {
         await using var store = new PoolDeployment(disks: 2, "1+1");
-        var files = new FaultyFileSystem(new PhysicalFileSystem());
+        var files = new FaultyFileSystem(new PhysicalFileSystem(), new RecordingFatalErrors());
         store.Configure = options => options.ConfigureDisks = settings => settings with { FileSystemOf = _ => files };
         await store.StartAsync();
         await store.PauseSnapshotsAsync();

@@ -58,7 +58,8 @@ public sealed class FormatTests
         var settings = GetPoolSettings(fixture);
         Directory.Delete(fixture.Join("metadata"), recursive: true);
 
-        (await FormatFixture.RunAsync(settings, "disk", "restore-metadata")).ShouldMatch(@"(?s) [1-9]\d+ log records.*Every acknowledged change");
+        (await FormatFixture.RunAsync(ExitCodes.Success, settings, "disk", "restore-metadata"))
+            .ShouldMatch(@"(?s) [1-9]\d+ log records.*Every acknowledged change");
 
         await using var server = await ServerProcess.StartAsync(new ServerProcessOptions { Environment = settings }, Token);
         await fixture.VerifyResponsesAsync(server);

@@ -1,11 +1,13 @@
 using System.Text;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Store;
+using BleepStore.Api.Store.Snapshots;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Rules.Encryption;
+using BleepStore.Storage.Pool.Disks;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Support.Servers;
 
