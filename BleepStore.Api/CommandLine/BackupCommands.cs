@@ -146,7 +146,8 @@ internal sealed class BackupCommands(CommandBuilder cli)
     {
         if (parsed.GetValue(_bucket) is not { } bucket)
         {
-            var disks = (parsed.GetValue(_disks) ?? []).Select((disk, index) => KeyValuePair.Create($"storage:disks:{index}", new SourcedValue(disk, _disks.Name)));
+            var disks = (parsed.GetValue(_disks) ?? [])
+                .Select((disk, index) => KeyValuePair.Create($"storage:disks:{index}", new SourcedValue(disk, _disks.Name)));
             arguments = arguments with { Flags = arguments.Flags.Concat(disks).ToDictionary() };
             Option[] bucketOptions = [_prefix, _toBucket, _overwrite, _dryRun, _url];
             return Array.Find(bucketOptions, option => parsed.GetResult(option) is { Implicit: false }) is { } misplaced

@@ -80,8 +80,8 @@ internal static class RestoreCommand
             && await repository.ReadRowsAsync(manifest.Metadata, cancellationToken).Take(RowsToFindPool).AnyAsync(IsInPool, cancellationToken))
         {
             await errors.WriteLineAsync(
-                $"bleepstore: warning: The backup is from a store with several disks, but no disks are listed, so it is restored to {options.Storage.Location}. "
-                + "To restore a pool, list its empty disks after TARGET or in storage.disks.");
+                "bleepstore: warning: The backup is from a store with several disks, but no disks are listed, "
+                + $"so it is restored to {options.Storage.Location}. To restore a pool, list its empty disks after TARGET or in storage.disks.");
         }
 
         static bool IsInPool(SnapshotRow row) => row.Segments.Any(segment => segment.Backend == Placement.BackendName);

@@ -47,7 +47,7 @@ internal static class DiskMatch
 
         if (unknown.Count > 0)
         {
-            var place = map is null ? "" : $" It expects the disks that were last seen at {string.Join(", ", map.Disks.Select(entry => entry.Path).Distinct())}.";
+            var place = map is null ? "" : $" Its disks were last seen at {string.Join(", ", map.Disks.Select(entry => entry.Path).Distinct())}.";
             throw new StartException(
                 ExitCodes.StoreUnavailable,
                 $"The disks at {string.Join(", ", unknown.Order(StringComparer.Ordinal))} do not hold the objects of this metadata.{place} {Remedy}");

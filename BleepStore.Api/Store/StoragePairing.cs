@@ -131,7 +131,9 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
             Predecessor = IsClusterConversion ? await IdentifyAsync(options.Metadata with { Engine = MetadataEngine.Sqlite }, cancellationToken) : null,
             HasUnknownBoots = storageFactory.HighestBoot > boots.Select(row => row.Boot).DefaultIfEmpty().Max(),
         };
-        Protection = pool is null ? null : await MetadataProtection.OpenAsync(options, environment, metadata, pool.Disks, CreateSnapshotLogger, cancellationToken);
+        Protection = pool is null
+            ? null
+            : await MetadataProtection.OpenAsync(options, environment, metadata, pool.Disks, CreateSnapshotLogger, cancellationToken);
         return new StorageOwnership(metadata, metadata.IsDurable ? storageFactory.OwnerFile : null, settings, environment.Time) { History = Protection };
     }
 

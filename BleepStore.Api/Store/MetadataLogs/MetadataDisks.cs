@@ -51,7 +51,8 @@ internal sealed record MetadataDisks(int Parity, ImmutableArray<MetadataDisk> Us
         var (left, chosen) = (candidates.Except(taken).ToList(), new List<MetadataDisk>());
         while (chosen.Count < count && left.Count > 0)
         {
-            chosen.Add(left.MinBy(disk => (taken.Concat(chosen).Count(other => other.Device == disk.Device) + (disk.Device == MetadataDevice ? 1 : 0), rank(disk)))!);
+            var used = taken.Concat(chosen).Select(disk => disk.Device).Append(MetadataDevice).ToList();
+            chosen.Add(left.MinBy(disk => (used.Count(device => device == disk.Device), rank(disk)))!);
             left.Remove(chosen[^1]);
         }
 

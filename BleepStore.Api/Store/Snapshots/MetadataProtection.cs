@@ -105,7 +105,8 @@ internal sealed class MetadataProtection : IMetadataHistory, IAsyncDisposable
         }
 
         var map = await new MetadataPoolCatalog(metadata, environment.Time).ReadMapAsync(cancellationToken) is { } text ? PoolMap.Parse(text) : PoolMap.Empty;
-        var kept = long.TryParse(await metadata.FindPropertyAsync(KeptMetadata.Property, cancellationToken), CultureInfo.InvariantCulture, out var term) ? term : 0;
+        var stored = await metadata.FindPropertyAsync(KeptMetadata.Property, cancellationToken);
+        var kept = long.TryParse(stored, CultureInfo.InvariantCulture, out var term) ? term : 0;
         var (mark, logger) = (database.ReadMark(), createLogger());
         var history = await DiskHistory.ReadAsync(
             MetadataDisks.ListOnline(disks.Disks), metadata.StoreId, mark, kept, new DiskCalls(environment.Time, logger), cancellationToken);
@@ -252,5 +253,6 @@ internal sealed class MetadataProtection : IMetadataHistory, IAsyncDisposable
 
     private async Task<bool> RunOnAsync(IEnumerable<MetadataDisk> disks, Action<MetadataDisk, Action> work, CancellationToken cancellationToken)
         => Array.TrueForAll(
-            await Task.WhenAll(disks.Select(disk => _calls.TryRunAsync(disk, onProgress => work(disk, onProgress), cancellationToken))), error => error is null);
+            await Task.WhenAll(disks.Select(disk => _calls.TryRunAsync(disk, onProgress => work(disk, onProgress), cancellationToken))),
+            error => error is null);
 }

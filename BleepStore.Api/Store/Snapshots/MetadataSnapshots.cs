@@ -84,7 +84,8 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
 
     private bool HasTooFewCopies => Latest?.Copies.Disks.Count < _protection.Disks.Wanted;
 
-    public string? FindProblem() => ListProblems().Any() ? "The metadata snapshot or log is failing or has too few copies. Run 'bleepstore disk list' for details." : null;
+    public string? FindProblem()
+        => ListProblems().Any() ? "The metadata snapshot or log is failing or has too few copies. Run 'bleepstore disk list' for details." : null;
 
     /// <summary>Returns sentences for operators. They may contain paths.</summary>
     public IEnumerable<string> ListProblems()

@@ -25,7 +25,8 @@ internal static class SnapshotFiles
     public static string FileNameOf(MetadataEngine engine) => engine == MetadataEngine.Sqlite ? "metadata.db" : LocalRowStore.FileName;
 
     /// <summary>Returns null if the store has no embedded database.</summary>
-    public static ILoggedDatabase? FindDatabase(IMetadataStore metadata) => (metadata as SqliteMetadataStore)?.Logging ?? (metadata as SharedMetadataStore)?.Logging;
+    public static ILoggedDatabase? FindDatabase(IMetadataStore metadata)
+        => (metadata as SqliteMetadataStore)?.Logging ?? (metadata as SharedMetadataStore)?.Logging;
 
     /// <summary>Applies logged commits to a closed database.</summary>
     /// <exception cref="InvalidDataException">The commits do not continue this database.</exception>
