@@ -54,12 +54,10 @@ internal sealed record HostSettings
 
     /// <summary>Reads and validates the settings, and selects free ports where requested.</summary>
     /// <exception cref="SettingException">A value is invalid or a port is in use.</exception>
-    public static HostSettings Read(string[] args) => Read(args, new ConfigurationBuilder().AddEnvironmentVariables().Build(), Console.Error);
-
-    /// <inheritdoc cref="Read(string[])"/>
-    public static HostSettings Read(string[] args, IConfiguration environment, TextWriter messages)
+    public static HostSettings Read(string[] args)
     {
-        HostArguments.Check(NormalizeSwitches(args), messages);
+        var environment = new ConfigurationBuilder().AddEnvironmentVariables().Build();
+        HostArguments.Check(NormalizeSwitches(args), Console.Error);
         var arguments = new ConfigurationBuilder().AddCommandLine(NormalizeSwitches(args)).Build();
         var configuration = new ConfigurationBuilder().AddConfiguration(environment).AddConfiguration(arguments).Build();
 
@@ -94,7 +92,7 @@ internal sealed record HostSettings
         {
             NoContainersReason = containers == false ? "--containers is false"
                 : profile == Profiles.Embedded ? "the profile has no dependencies"
-                : DetectContainerRuntime(configuration, messages),
+                : DetectContainerRuntime(configuration),
         };
 
         // Other tools also set environment variables named PROFILE and CONTAINERS, so a value that means nothing here is not an error.
@@ -106,7 +104,7 @@ internal sealed record HostSettings
             if (isValid(value))
                 return value;
 
-            messages.WriteLine($"Ignoring the environment variable {name.ToUpperInvariant()}, because its value is not valid for --{name}.");
+            Console.Error.WriteLine($"Ignoring the environment variable {name.ToUpperInvariant()}, because its value is not valid for --{name}.");
             return null;
         }
     }
@@ -158,11 +156,11 @@ internal sealed record HostSettings
     /// <summary>Gives <c>--no-dashboard</c> an explicit value so that it does not consume the next argument.</summary>
     private static string[] NormalizeSwitches(string[] args) => [.. args.Select(argument => argument == "--no-dashboard" ? "--no-dashboard=true" : argument)];
 
-    private static string? DetectContainerRuntime(IConfiguration configuration, TextWriter messages)
+    private static string? DetectContainerRuntime(IConfiguration configuration)
     {
-        var problem = ContainerEngine.FindProblem(configuration, messages);
+        var problem = ContainerEngine.FindProblem(configuration, Console.Error);
         if (problem is not null)
-            messages.WriteLine($"Running dependencies as local processes, because {problem}.");
+            Console.Error.WriteLine($"Running dependencies as local processes, because {problem}.");
 
         return problem;
     }

@@ -74,7 +74,8 @@ internal static class MetadataStoreFactory
     private static void WriteToStandardError(LogLevel level, string message) => Console.Error.WriteLine($"bleepstore: {LogText.EscapeControls(message)}");
 
     private static async ValueTask<IRowStore> OpenRowsOnceAsync(
-        MetadataOptions options, HostEnvironmentValues environment, ClusterNode? node, bool isReadOnly, Action<string>? warn, CancellationToken cancellationToken)
+        MetadataOptions options, HostEnvironmentValues environment, ClusterNode? node, bool isReadOnly, Action<string>? warn,
+        CancellationToken cancellationToken)
     {
         try
         {
@@ -89,7 +90,8 @@ internal static class MetadataStoreFactory
 
     // Separate methods ensure that only the selected engine's client assembly is loaded.
     private static ValueTask<IRowStore> OpenRowsAsync(
-        MetadataOptions options, HostEnvironmentValues environment, ClusterNode? node, bool isReadOnly, Action<string>? warn, CancellationToken cancellationToken)
+        MetadataOptions options, HostEnvironmentValues environment, ClusterNode? node, bool isReadOnly, Action<string>? warn,
+        CancellationToken cancellationToken)
         => options.Engine switch
         {
             MetadataEngine.Local => OpenLocalAsync(options),

@@ -48,8 +48,7 @@ internal static class ContainerEngine
         }
     }
 
-    /// <summary>Returns how long to wait for the runtime.</summary>
-    public static TimeSpan GetTimeout(IConfiguration configuration) => TimeSpan.FromSeconds(
+    private static TimeSpan GetTimeout(IConfiguration configuration) => TimeSpan.FromSeconds(
         int.TryParse(FindSetting(configuration, TimeoutKeys), CultureInfo.InvariantCulture, out var seconds) && seconds > 0
             ? Math.Min(seconds, MaxTimeoutSeconds)
             : DefaultTimeoutSeconds);

@@ -40,6 +40,31 @@ public sealed class AppHostProcessTests
         run.Log.StandardError.Where(line => line.Length > 0).ShouldBe([message]);
     }
 
+    [Fact]
+    public async Task Unrelated_environment_variables_with_common_names_are_ignored()
+    {
+        var variables = new Dictionary<string, string> { ["PROFILE"] = "production", ["CONTAINERS"] = "web db", ["PUBLISHER"] = "Contoso", ["OPERATION"] = "publish" };
+
+        // The invalid port stops the AppHost after it has read the variables, and only if it is not publishing.
+        using var run = AppHostRun.Start(variables, "--s3:port", "many");
+        await run.ExitedAsync();
+
+        run.Log.StandardError.Where(line => line.Length > 0).ShouldBe(
+        [
+            "Ignoring the environment variable PROFILE, because its value is not valid for --profile.",
+            "Ignoring the environment variable CONTAINERS, because its value is not valid for --containers.",
+            "Invalid value 'many' for s3:port. Use a port from 0 to 65535.",
+        ]);
+    }
+
+    [Fact]
+    public async Task The_PROFILE_variable_still_selects_a_known_profile()
+    {
+        using var run = AppHostRun.Start(new Dictionary<string, string> { ["PROFILE"] = "gateway" }, "--publisher", "manifest");
+        await run.ExitedAsync();
+        run.Log.ToString().ShouldContain("The 'gateway' profile runs locally");
+    }
+
     private static async Task<string> EndpointAsync(AppHostRun run)
     {
         const string mark = "S3 endpoint ";

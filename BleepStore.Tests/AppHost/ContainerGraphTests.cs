@@ -70,6 +70,23 @@ public sealed class ContainerGraphTests
     }
 
     [Fact]
+    public async Task Only_servers_are_at_the_top_of_the_dashboard_and_each_dependency_is_under_its_first_user()
+    {
+        using var data = new TemporaryDirectory();
+        await using var builder = await CreateModelAsync(data, "full");
+
+        var groups = builder.GetServices().ToLookup(
+            service => service.Annotations.OfType<ResourceRelationshipAnnotation>().SingleOrDefault(relation => relation.Type == "Parent")?.Resource.Name ?? "",
+            service => service.Name);
+
+        groups[""].Order(StringComparer.Ordinal).ShouldBe(["bleepstore", "bleepstore-2", "bleepstore-3", "cloud", "cloud-azure", "cloud-google", "gateway", "gateway-2"]);
+        groups["bleepstore"].ShouldBe(["etcd", "redis", "rabbitmq", "kafka"]);
+        groups["bleepstore-2"].ShouldBe(["etcd-2"]);
+        groups["gateway"].ShouldBe(["postgres", "upstream"]);
+        groups["cloud-azure"].ShouldBe(["cosmos", "azure"]);
+    }
+
+    [Fact]
     public async Task The_Kafka_health_check_passes_only_while_a_broker_responds()
     {
         await using var kafka = new KafkaMockCluster();

@@ -46,6 +46,10 @@ public sealed class FullGraphTests
             new ParallelOptions { MaxDegreeOfParallelism = services.Length, CancellationToken = limit.Token },
             async (service, token) => await graph.ResourceNotifications.WaitForResourceHealthyAsync(service.Name, WaitBehavior.StopOnResourceUnavailable, token));
 
+        var kafka = await graph.ResourceNotifications.WaitForResourceAsync("kafka", _ => true, limit.Token);
+        kafka.Snapshot.State!.Text.ShouldBe("Skipped");
+        kafka.Snapshot.Properties.Select(property => property.Value).ShouldContain("Runs only as a container, but --containers is false");
+
         await Task.WhenAll(Stores.Select(servers => WriteThroughEachServerAsync(graph, servers, limit.Token)));
         await WaitForEventsAsync(graph, [.. Stores.SelectMany(servers => servers)], limit.Token);
         await WriteWhilePeerIsStoppedAsync(graph, limit.Token);
