@@ -11,6 +11,7 @@ using BleepStore.Metadata.Etcd;
 using BleepStore.Metadata.Shared;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Planning;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -274,6 +275,10 @@ internal sealed class ClusterNode : IAsyncDisposable
 
         return removal;
     }
+
+    /// <inheritdoc cref="MemberChanges.PlanRemovalAsync"/>
+    internal Task<PoolPlan?> PlanRemovalAsync(string name, bool isForced, CancellationToken cancellationToken)
+        => Changes.PlanRemovalAsync(name, isForced, cancellationToken);
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()

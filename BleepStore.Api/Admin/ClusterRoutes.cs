@@ -1,4 +1,5 @@
 using BleepStore.Api.Configuration;
+using BleepStore.Api.Disks;
 using BleepStore.Api.Store;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Monitoring;
@@ -16,6 +17,7 @@ internal sealed class ClusterRoutes(OpenedStore store, ClusterMonitor? monitor =
         new("GET", "/admin/cluster/nodes", (_, token) => WithClusterAsync(async cluster => AdminResponse.Ok((await cluster.GetStatusAsync(token)).Nodes))),
         new("POST", "/admin/cluster/nodes", AddAsync),
         new("DELETE", "/admin/cluster/nodes/{}", RemoveAsync),
+        new("GET", "/admin/cluster/nodes/{}/removal-plan", PlanRemovalAsync),
         new("GET", "/admin/cluster/raft/stats", (_, token)
             => WithClusterAsync(async cluster => AdminResponse.Ok(StatsOf(await cluster.GetStatusAsync(token))))),
         new("POST", "/admin/cluster/raft/snapshot", (_, token) => WithClusterAsync(async cluster => AdminResponse.Ok(await cluster.TakeSnapshotAsync(token)))),
@@ -44,6 +46,12 @@ internal sealed class ClusterRoutes(OpenedStore store, ClusterMonitor? monitor =
     {
         var removal = await cluster.RemoveAsync(request.Argument, isForced: request.Query("force") == "true", cancellationToken);
         return removal.WaitingFor.IsEmpty ? AdminResponse.Ok(removal) : AdminResponse.Accepted(removal);
+    });
+
+    private ValueTask<AdminResponse> PlanRemovalAsync(AdminRequest request, CancellationToken cancellationToken) => WithClusterAsync(async cluster =>
+    {
+        var plan = await cluster.PlanRemovalAsync(request.Argument, isForced: request.Query("force") == "true", cancellationToken);
+        return AdminResponse.Ok(new PlanResponse(plan is null ? null : PlanView.Of(plan, isCluster: true)));
     });
 
     private async ValueTask<AdminResponse> WithClusterAsync(Func<ClusterNode, Task<AdminResponse>> handler)

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Disks;
 using BleepStore.Api.Store;
@@ -6,6 +7,8 @@ using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Planning;
+using BleepStore.Storage.Pool.Repair;
 using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Api.Admin;
@@ -29,6 +32,10 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         Change("/drain", DrainAsync),
         Change("/activate", (request, token) => SetStateAsync(request, store.Pool!.Admin.ActivateAsync, token)),
         Change("/fail", (request, token) => SetStateAsync(request, store.Pool!.Admin.FailAsync, token)),
+        Change("/code", SetCodeAsync),
+        Change("/rebalancing", (_, token) => ReadRebalancingAsync(token), "GET"),
+        Change("/rebalancing/pause", (_, token) => PauseAsync(isPaused: true, token)),
+        Change("/rebalancing/resume", (_, token) => PauseAsync(isPaused: false, token)),
     ];
 
     private string? LocalNode => options.Cluster?.Self.Id;
@@ -64,7 +71,7 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         => cluster.Others.Where(peer => peer.Host == cluster.Self.Host).Select(peer => peer.Id).FirstOrDefault(node => status.Disks.Any(
             disk => disk is { State: DiskState.Active or DiskState.Failed, Status.IsOnline: false } && (disk.Status.Node, disk.Status.Path) == (node, path)));
 
-    private AdminRoute Change(string path, AdminHandler handler) => new("POST", ListPath + path, async (request, cancellationToken) =>
+    private AdminRoute Change(string path, AdminHandler handler, string method = "POST") => new(method, ListPath + path, async (request, cancellationToken) =>
     {
         try
         {
@@ -82,7 +89,8 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
 
     private async ValueTask<AdminResponse> AddAsync(AdminRequest request, CancellationToken cancellationToken)
     {
-        var path = (await request.ReadJsonAsync<AddDiskRequest>(cancellationToken)).Path;
+        var body = await request.ReadJsonAsync<AddDiskRequest>(cancellationToken);
+        var path = body.Path;
         if (path.Length > MaxPathLength || path.Any(char.IsControl) || !Path.IsPathFullyQualified(path))
         {
             return AdminResponse.BadRequest("path must be the absolute path of an empty directory on this server, such as /mnt/d7.");
@@ -94,13 +102,14 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
                 + $"To use a new drive there, run 'bleepstore disk replace' with the --url of node {owner}.");
         }
 
-        var added = await store.Disks!.AddAsync(path, cancellationToken);
-        return AdminResponse.Created(await FindAsync(added.Id.ToString(), cancellationToken));
+        var disk = await UseAsync(path, isReplacement: false, body, cancellationToken);
+        return body.DryRun ? AdminResponse.Ok(disk) : AdminResponse.Created(disk);
     }
 
     private async ValueTask<AdminResponse> ReplaceAsync(AdminRequest request, CancellationToken cancellationToken)
     {
-        var name = (await request.ReadJsonAsync<DiskRequest>(cancellationToken)).Disk;
+        var body = await request.ReadJsonAsync<MoveRequest>(cancellationToken);
+        var name = body.Disk;
 
         // Probe the disks now. If the drive was swapped within the last second, the old disk may still be reported as online.
         await store.Disks!.RefreshAsync(testsWrites: false, cancellationToken);
@@ -131,16 +140,44 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
             return AdminResponse.Ok(Resolve(disks, replacement.Id.ToString()) with { Warning = warning });
         }
 
-        if (IsUnmounted(old))
+        if (!body.Force && IsUnmounted(old))
         {
             return AdminResponse.Conflict(
                 $"{old.Path} is on the root file system, but the old disk was on a different file system. Mount the new drive first. "
-                + "If you do want to use the root file system, add a different directory as a disk and drain the old disk.");
+                + "To use the root file system anyway, use --force.");
         }
 
-        var added = await store.Disks!.ReplaceAsync(old.Path, cancellationToken);
-        return AdminResponse.Ok(await FindAsync(added.Id.ToString(), cancellationToken));
+        return AdminResponse.Ok(await UseAsync(old.Path, isReplacement: true, body, cancellationToken));
     }
+
+    // Checks an empty directory and then, unless this is a dry run, initializes it as a disk.
+    private async ValueTask<DiskView> UseAsync(string path, bool isReplacement, PlannedRequest request, CancellationToken cancellationToken)
+    {
+        var disks = store.Disks!;
+        var status = await disks.InspectAsync(path, isReplacement, cancellationToken);
+        if (!request.Force
+            && MountCheck.FindProblem(status.Path, disks.Disks.Where(disk => disk.Status.IsOnline).Select(disk => disk.Status.Path)) is { } problem)
+        {
+            throw new PoolChangeException($"{status.Path} looks unmounted. {problem} Mount the new drive first. To use the directory anyway, use --force.");
+        }
+
+        var plan = await store.Pool!.Admin.PlanNewDiskAsync(status, request.Force, cancellationToken);
+        if (request.DryRun)
+        {
+            return WithPlan(
+                new DiskView(
+                    Id: null, LocalNode, status.Zone, status.Path, status.Device, "planned", Online: true, Problem: null, status.TotalBytes,
+                    status.AvailableBytes, SafeToRemove: false),
+                plan);
+        }
+
+        var added = await (isReplacement ? disks.ReplaceAsync(path, cancellationToken) : disks.AddAsync(path, cancellationToken));
+        return WithPlan(await FindAsync(added.Id.ToString(), cancellationToken), plan);
+    }
+
+    private DiskView WithPlan(DiskView disk, PoolPlan? plan) => plan is null
+        ? disk
+        : disk with { Plan = PlanView.Of(plan, isCluster: LocalNode is not null), Warning = plan.Warnings.IsEmpty ? null : string.Join(' ', plan.Warnings) };
 
     // Finds the new disk that an earlier replace command added at this path, so that an interrupted command can be repeated. Returns null
     // if the rebuild onto the new disk has finished and another disk is offline. In that case, the request is probably not a repeat: the
@@ -155,15 +192,44 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
 
     private async ValueTask<AdminResponse> DrainAsync(AdminRequest request, CancellationToken cancellationToken)
     {
-        string? warning = null;
-        var response = await SetStateAsync(request, async (id, token) => warning = await store.Pool!.Admin.DrainAsync(id, token), cancellationToken);
-        return response.Body is DiskView disk ? AdminResponse.Ok(disk with { Warning = warning }) : response;
+        var body = await request.ReadJsonAsync<MoveRequest>(cancellationToken);
+        PoolPlan? plan = null;
+        var response = await SetStateAsync(
+            body.Disk, async (id, token) => plan = await store.Pool!.Admin.DrainAsync(id, new(body.DryRun, body.Force), token), cancellationToken);
+        return response.Body is DiskView disk ? AdminResponse.Ok(WithPlan(disk, plan)) : response;
+    }
+
+    private async ValueTask<AdminResponse> SetCodeAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var body = await request.ReadJsonAsync<CodeRequest>(cancellationToken);
+        if (!DiskOptions.TryParseCode(body.Code, out var code))
+        {
+            return AdminResponse.BadRequest($"code must be {DiskOptions.CodeSyntax}.");
+        }
+
+        var plan = await store.Pool!.Admin.SetCodeAsync(code, new(body.DryRun, body.Force), cancellationToken);
+        return AdminResponse.Ok(new PlanResponse(PlanView.Of(plan, isCluster: LocalNode is not null)));
+    }
+
+    private async ValueTask<AdminResponse> PauseAsync(bool isPaused, CancellationToken cancellationToken)
+    {
+        await store.Pool!.Admin.SetRebalancingPausedAsync(isPaused, cancellationToken);
+        return await ReadRebalancingAsync(cancellationToken);
+    }
+
+    private async ValueTask<AdminResponse> ReadRebalancingAsync(CancellationToken cancellationToken)
+    {
+        await store.Pool!.Context.RefreshAsync(cancellationToken);
+        return AdminResponse.Ok(await RebalanceStatus.ReadAsync(store.Pool.Context, cancellationToken));
     }
 
     private async ValueTask<AdminResponse> SetStateAsync(
         AdminRequest request, Func<DiskId, CancellationToken, ValueTask> change, CancellationToken cancellationToken)
+        => await SetStateAsync((await request.ReadJsonAsync<DiskRequest>(cancellationToken)).Disk, change, cancellationToken);
+
+    private async ValueTask<AdminResponse> SetStateAsync(string name, Func<DiskId, CancellationToken, ValueTask> change, CancellationToken cancellationToken)
     {
-        var disk = await FindAsync((await request.ReadJsonAsync<DiskRequest>(cancellationToken)).Disk, cancellationToken);
+        var disk = await FindAsync(name, cancellationToken);
         if (!DiskId.TryParse(disk.Id, out var id))
         {
             return AdminResponse.Conflict($"{disk.Location} is not a disk of the pool: {disk.Problem}");
@@ -179,8 +245,27 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
     private async ValueTask<DiskView> FindAsync(string name, CancellationToken cancellationToken)
         => Resolve((await reporter.ReadAsync(cancellationToken)).Disks, name);
 
+    /// <summary>
+    /// A request for a change that is planned first. The options are in the body, so that an older server rejects a dry run instead of
+    /// making the change.
+    /// </summary>
+    internal abstract record PlannedRequest
+    {
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool DryRun { get; init; }
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool Force { get; init; }
+    }
+
     /// <summary>A request to add a directory of this node as a disk.</summary>
-    internal sealed record AddDiskRequest(string Path);
+    internal sealed record AddDiskRequest(string Path) : PlannedRequest;
+
+    /// <summary>A request to drain or replace a disk.</summary>
+    internal sealed record MoveRequest(string Disk) : PlannedRequest;
+
+    /// <summary>A request to change the erasure code.</summary>
+    internal sealed record CodeRequest(string Code) : PlannedRequest;
 
     /// <summary>A request that names a disk by ID, path or <c>node:path</c>.</summary>
     internal sealed record DiskRequest(string Disk);

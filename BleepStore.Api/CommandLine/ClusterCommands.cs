@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Net;
 using System.Text.Json;
 using BleepStore.Api.Admin;
 using BleepStore.Api.Configuration;
@@ -13,6 +14,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
+    private readonly PlanOptions _plan = new(cli);
     private readonly Option<bool> _force = new("--force") { Description = "Do not wait for the remaining nodes to replicate all object data" };
     private readonly Option<bool> _discardEvents = new("--discard-events") { Description = "Convert even if undelivered events or dead letters would be lost" };
     private readonly Argument<string> _node = new("NODE") { Description = "Node ID or address" };
@@ -22,11 +24,11 @@ internal sealed class ClusterCommands(CommandBuilder cli)
     {
         new ClusterStatusCommand(cli).Create(),
         Request("add", "Add a node. Run this command before you start the new node.", [_address], AddAsync),
-        Request("remove", "Move a node's object data to the remaining nodes, then remove the node.", [_node, _force], RemoveAsync),
+        Request("remove", "Move a node's object data to the remaining nodes, then remove the node.", [_node, _plan.DryRun, _force], RemoveAsync),
         Request(
             "replace",
             "Remove a node and add its replacement. Run this command before you start the new node.",
-            [_node, _address, _force],
+            [_node, _address, _plan.DryRun, _force],
             ReplaceAsync),
         cli.CreateConfigured(
             "recover",
@@ -79,31 +81,62 @@ internal sealed class ClusterCommands(CommandBuilder cli)
 
     private async Task<string> RemoveAsync(AdminClient client, ParseResult parsed, CancellationToken cancellationToken)
     {
-        var path = $"/admin/cluster/nodes/{Uri.EscapeDataString(parsed.GetValue(_node)!)}?force={(parsed.GetValue(_force) ? "true" : "false")}";
-        for (var reported = ""; ;)
+        var (path, query) = ($"/admin/cluster/nodes/{Uri.EscapeDataString(parsed.GetValue(_node)!)}", parsed.GetValue(_force) ? "?force=true" : "?force=false");
+        var isDryRun = parsed.GetValue(_plan.DryRun);
+
+        // To plan the removal, the server reads the metadata of every object.
+        client.DisableTimeout();
+        try
         {
-            var response = await client.SendAsync("DELETE", path, body: null, cancellationToken);
+            var planned = await client.SendAsync("GET", $"{path}/removal-plan{query}", body: null, cancellationToken);
+            if (JsonSerializer.Deserialize(planned, DiskClientJson.Default.PlanResponse)!.Plan is { } plan)
+            {
+                await _plan.PrintAsync(plan, isDryRun ? cli.Output : cli.Errors);
+            }
+        }
+        catch (StartException e) when (!isDryRun && e.InnerException is HttpRequestException { StatusCode: not HttpStatusCode.Conflict })
+        {
+            // An older server has no plans, and a forced removal must also work while the metadata cannot be read.
+        }
+
+        for (string[] reported = []; !isDryRun; await Task.Delay(PollInterval, cancellationToken))
+        {
+            var response = await client.SendAsync("DELETE", path + query, body: null, cancellationToken);
             var removal = JsonSerializer.Deserialize(response, AdminJson.Default.ClusterRemoval)!;
             if (removal.WaitingFor.IsEmpty)
             {
                 return response;
             }
 
-            var waiting = $"bleepstore: waiting for replication to finish on: {string.Join(", ", removal.WaitingFor)}";
-            if (reported != waiting)
+            var disks = await client.SendAsync("GET", DiskRoutes.ListPath, body: null, cancellationToken);
+            string[] lines =
+            [
+                $"waiting for replication to finish on: {string.Join(", ", removal.WaitingFor)}",
+                .. JsonSerializer.Deserialize(disks, DiskClientJson.Default.DisksView)!.Problems.Select(problem => $"waiting: {problem}"),
+            ];
+            foreach (var line in lines.Except(reported, StringComparer.Ordinal))
             {
-                await cli.Errors.WriteLineAsync(reported = waiting);
+                await cli.Errors.WriteLineAsync($"bleepstore: {DiskTable.Escape(line)}");
             }
 
-            await Task.Delay(PollInterval, cancellationToken);
+            reported = lines;
         }
+
+        return PlanOptions.NothingChanged;
     }
 
     // Remove the old node first. A new node counts as a member as soon as it is added, even before it starts. If a failed node were still a
     // member at that point, two members would be down, and the cluster could lose its quorum.
     private async Task<string> ReplaceAsync(AdminClient client, ParseResult parsed, CancellationToken cancellationToken)
     {
-        await RemoveAsync(client, parsed, cancellationToken);
-        return await AddAsync(client, parsed, cancellationToken);
+        if (!ClusterOptions.TryParse(parsed.GetValue(_address)!, out _, out _))
+        {
+            throw new ConfigurationException("ADDRESS must be an address and a port, such as 10.0.0.4:9100. Nothing was changed.");
+        }
+
+        var removed = await RemoveAsync(client, parsed, cancellationToken);
+        return parsed.GetValue(_plan.DryRun)
+            ? $"This plan applies until the new node has started. {removed}"
+            : await AddAsync(client, parsed, cancellationToken);
     }
 }

@@ -23,6 +23,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
+    private readonly PlanOptions _plan = new(cli);
     private readonly Argument<string> _disk = new("DISK") { Description = "Disk ID, path or node:path" };
     private readonly Argument<string> _path = new("PATH") { Description = "An empty directory on the server, usually a mount point" };
     private readonly Option<bool> _json = new("--json") { Description = "Print the result as JSON" };
@@ -38,13 +39,14 @@ internal sealed class DiskCommands(CommandBuilder cli)
     public Command Create() => new("disk", "Manage the disks that store object data.")
     {
         cli.CreateAdmin("list", "Show the disks, the repair queue, and which failures the store can survive.", [_json, _check], ListAsync),
-        cli.CreateAdmin("add", "Add a disk to the server that this command connects to.", [_path, _json], AddAsync),
-        cli.CreateAdmin("drain", "Move all data off a disk, so that it can be removed.", [_disk, _cancel, _wait, _timeout, _json], DrainAsync),
+        cli.CreateAdmin("add", "Add a disk to the server that this command connects to.", [_path, _plan.DryRun, _plan.Force, _json], AddAsync),
+        cli.CreateAdmin(
+            "drain", "Move all data off a disk, so that it can be removed.", [_disk, _cancel, _plan.DryRun, _plan.Force, _wait, _timeout, _json], DrainAsync),
         cli.CreateAdmin(
             "replace",
             "Replace an offline disk with a new, empty drive that is mounted at the same path. "
                 + "The disk must belong to the server that this command connects to.",
-            [_disk, _wait, _timeout, _json],
+            [_disk, _plan.DryRun, _plan.Force, _wait, _timeout, _json],
             (parsed, client, token)
                 => RebuildAsync("replace", disk => $"Disk {disk.Id} is now in use at {disk.Location}.", parsed, client, token)),
         cli.CreateAdmin(
@@ -53,6 +55,8 @@ internal sealed class DiskCommands(CommandBuilder cli)
             [_disk, _wait, _timeout, _json],
             (parsed, client, token)
                 => RebuildAsync("fail", disk => $"Disk {disk.Id} ({disk.Location}) is {disk.State}.", parsed, client, token)),
+        new DiskLayoutCommands(cli, _json).CreateCode(),
+        new DiskLayoutCommands(cli, _json).CreateRebalance(),
         new RestoreMetadataCommand(cli).Create(),
     };
 
@@ -67,8 +71,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
 
     private static async Task<DiskView> SendAsync(AdminClient client, string path, string body, CancellationToken cancellationToken)
     {
-        // The response can take a long time. Before a drain starts, the server may have to list every shard (piece of object data) on the
-        // disk.
+        // The response can take a long time. To plan the change, the server reads the metadata of every object.
         client.DisableTimeout();
         return JsonSerializer.Deserialize(
             await client.SendAsync("POST", DiskRoutes.ListPath + path, body, cancellationToken), DiskClientJson.Default.DiskView)!;
@@ -90,17 +93,22 @@ internal sealed class DiskCommands(CommandBuilder cli)
 
     private async Task<int> AddAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
-        var request = new DiskRoutes.AddDiskRequest(ToServerPath(client, parsed.GetValue(_path)!));
+        var request = new DiskRoutes.AddDiskRequest(ToServerPath(client, parsed.GetValue(_path)!))
+        {
+            DryRun = parsed.GetValue(_plan.DryRun),
+            Force = parsed.GetValue(_plan.Force),
+        };
         var disk = await SendAsync(client, "", JsonSerializer.Serialize(request, AdminJson.Default.AddDiskRequest), cancellationToken);
+        await PrintPlanAsync(parsed, disk);
         return await PrintAsync(parsed, disk, $"Added disk {disk.Id} ({disk.Location}).");
     }
 
     private async Task<int> DrainAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
         var timeout = ReadTimeout(parsed);
-        if (parsed.GetValue(_cancel) && parsed.GetValue(_wait))
+        if (parsed.GetValue(_cancel) && Array.Find([_wait, _plan.DryRun, _plan.Force], parsed.GetValue) is { } other)
         {
-            throw new ConfigurationException("--cancel cannot be combined with --wait.");
+            throw new ConfigurationException($"--cancel cannot be combined with {other.Name}.");
         }
 
         var disk = await ChangeAsync(parsed.GetValue(_cancel) ? "activate" : "drain", parsed, client, cancellationToken);
@@ -147,18 +155,31 @@ internal sealed class DiskCommands(CommandBuilder cli)
     private async Task<DiskView> ChangeAsync(string action, ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
         var name = parsed.GetValue(_disk)!;
-        var request = new DiskRoutes.DiskRequest(DiskId.TryParse(name, out _) ? name : ToServerPath(client, name));
-        var disk = await SendAsync(client, $"/{action}", JsonSerializer.Serialize(request, AdminJson.Default.DiskRequest), cancellationToken);
-        if (disk.Warning is { } warning)
+        var request = new DiskRoutes.MoveRequest(DiskId.TryParse(name, out _) ? name : ToServerPath(client, name))
         {
-            await cli.Errors.WriteLineAsync($"bleepstore: warning: {DiskTable.Escape(warning)}");
+            DryRun = parsed.GetValue(_plan.DryRun),
+            Force = parsed.GetValue(_plan.Force),
+        };
+        if (request.DryRun && parsed.GetValue(_wait))
+        {
+            throw new ConfigurationException("--dry-run cannot be combined with --wait.");
         }
 
+        var disk = await SendAsync(client, $"/{action}", JsonSerializer.Serialize(request, AdminJson.Default.MoveRequest), cancellationToken);
+        await PrintPlanAsync(parsed, disk);
         return disk;
     }
 
+    private Task PrintPlanAsync(ParseResult parsed, DiskView disk)
+        => disk.Plan is { } plan ? _plan.PrintAsync(plan, parsed.GetValue(_json) ? TextWriter.Null : cli.Output)
+            : disk.Warning is { } warning ? cli.Errors.WriteLineAsync($"bleepstore: warning: {DiskTable.Escape(warning)}")
+            : Task.CompletedTask;
+
     private Task<int> PrintAsync(ParseResult parsed, DiskView disk, string text)
-        => cli.PrintAsync(parsed.GetValue(_json) ? JsonSerializer.Serialize(disk, AdminResponse.Json.GetTypeInfo(typeof(DiskView))) : DiskTable.Escape(text));
+        => cli.PrintAsync(
+            parsed.GetValue(_json) ? JsonSerializer.Serialize(disk, AdminResponse.Json.GetTypeInfo(typeof(DiskView)))
+            : parsed.GetValue(_plan.DryRun) ? PlanOptions.NothingChanged
+            : DiskTable.Escape(text));
 
     private TimeSpan ReadTimeout(ParseResult parsed) => ClusterStatusCommand.ParseTimeout(parsed.GetValue(_timeout), parsed.GetValue(_wait));
 
@@ -224,4 +245,5 @@ internal sealed class DiskCommands(CommandBuilder cli)
 /// <summary>Reads the responses of <c>/admin/disks</c>. It ignores unknown fields, which a newer server may send.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
 [JsonSerializable(typeof(DisksView))]
+[JsonSerializable(typeof(PlanResponse))]
 internal sealed partial class DiskClientJson : JsonSerializerContext;

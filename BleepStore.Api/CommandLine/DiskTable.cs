@@ -57,12 +57,20 @@ internal static class DiskTable
             lines.Add($"Repair:      {Describe(repair)}");
         }
 
+        if (view.Rebalancing is { } rebalancing)
+        {
+            lines.Add($"Rebalancing: {Describe(rebalancing)}");
+        }
+
         return string.Join(Environment.NewLine, lines.Concat(view.Problems.Select(problem => $"Problem:     {problem}")).Select(Escape));
     }
 
     public static string Describe(RepairView repair)
         => $"{Tally(repair.Queued)} queued, {Tally(repair.UnderReplicated)} under-replicated, "
             + $"{Tally(repair.Unreadable)} unreadable{(repair.IsCounting ? " (still counting)" : "")}{(repair.Progress is { } progress ? Describe(progress) : "")}";
+
+    public static string Describe(RebalanceStatus status)
+        => $"{status.State}. Disk usage differs by {RedundancyText.Count(status.GapPercent, "percentage point")}. {status.Reason}".TrimEnd();
 
     public static string Time(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
 

@@ -12,10 +12,10 @@ internal static class DiskOptions
     private const string CodeKey = "storage.code";
     private const int MaxDisks = 256;
 
-    private static readonly SettingType<ErasureCode?> Code = new(
-        TryParseCode,
-        $"auto or DATA+PARITY, such as 4+2, with at most {ErasureCode.MaxData} data shards and {ErasureCode.MaxParity} parity shards",
-        code => code?.ToString() ?? "auto");
+    public static readonly string CodeSyntax =
+        $"auto or DATA+PARITY, such as 4+2, with at most {ErasureCode.MaxData} data shards and {ErasureCode.MaxParity} parity shards";
+
+    private static readonly SettingType<ErasureCode?> Code = new(TryParseCode, CodeSyntax, code => code?.ToString() ?? "auto");
 
     /// <summary>Returns the absolute paths of the configured disks.</summary>
     public static ImmutableArray<string> ReadDisks(SettingReader settings, StorageBackend backend)
@@ -63,6 +63,7 @@ internal static class DiskOptions
         var options = new PoolOptions
         {
             Code = settings.Read(CodeKey, null, Code),
+            IsCodeAuto = settings.Has(CodeKey, "auto"),
             FailAfter = settings.Read("storage.disk_timeout", defaults.FailAfter, SettingTypes.Duration),
             RepairBytesPerSecond = settings.Read("storage.repair_rate", defaults.RepairBytesPerSecond, SettingTypes.Size(0, long.MaxValue)),
         };
@@ -74,7 +75,8 @@ internal static class DiskOptions
         return options;
     }
 
-    private static bool TryParseCode(string text, out ErasureCode? code)
+    /// <summary>Parses a code. The result is null for <c>auto</c>.</summary>
+    public static bool TryParseCode(string text, out ErasureCode? code)
     {
         code = ErasureCode.TryParse(text, out var parsed) ? parsed : null;
         return code is not null || text.Equals("auto", StringComparison.OrdinalIgnoreCase);

@@ -6,6 +6,7 @@ using BleepStore.Cluster.Monitoring;
 using BleepStore.Metadata;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Repair;
 using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Api.Disks;
@@ -51,11 +52,15 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
                 [.. problems.Append(only.Problem).OfType<string>()]);
         }
 
+        var (rebalancing, obstacle) = (default(RebalanceStatus), default(string));
+
         // If another node finishes its check during the recount, the recount may have missed what that node found.
         var status = pool.Status;
         try
         {
             status = await pool.RefreshStatusAsync(cancellationToken) is var current && status.IsChecking ? current with { IsChecking = true } : current;
+            rebalancing = await RebalanceStatus.ReadAsync(pool.Context, cancellationToken);
+            obstacle = await MoveObstacles.FindAsync(pool.Context, cancellationToken);
         }
         catch (IOException e)
         {
@@ -85,6 +90,7 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
             [
                 .. problems,
                 .. isCounting && status.Problems.IsEmpty ? [PoolStatus.Unconfirmed] : status.Problems,
+                .. obstacle is null ? [] : new[] { obstacle },
                 .. unusable.Select(directory => $"{directory.Path} is not used: {directory.Problem}"),
                 .. snapshots?.ListProblems() ?? [],
             ])
@@ -92,6 +98,7 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
             MetadataLog = MetadataReport.DescribeLog(store.Protection),
             MetadataNotes = notes,
             ShardsCheckedAt = pool.Inventory.SearchedAt,
+            Rebalancing = rebalancing,
         };
     }
 

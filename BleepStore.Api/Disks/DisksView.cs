@@ -19,6 +19,9 @@ internal sealed record DisksView(
 
     /// <summary>Describes copies of the metadata on the disks that the server neither uses nor deletes.</summary>
     public string[]? MetadataNotes { get; init; }
+
+    /// <summary>Null if the store has no pool, or if the metadata is unavailable.</summary>
+    public RebalanceStatus? Rebalancing { get; init; }
 }
 
 /// <summary>
@@ -60,6 +63,10 @@ internal sealed record DiskView(
     /// <summary>A warning for the operator, or null. It is set only in the response to a request that changes the disk.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Warning { get; init; }
+
+    /// <summary>The predicted result. It is set only in the response to a request that adds, replaces or drains the disk.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public PlanView? Plan { get; init; }
 
     [JsonIgnore]
     public string Location => Node is null ? Path : $"{Node}:{Path}";

@@ -3,6 +3,8 @@ using BleepStore.Cluster.Coordination;
 using BleepStore.Cluster.Log;
 using BleepStore.Metadata.Shared;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Planning;
+using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Cluster.Disks;
 
@@ -37,20 +39,7 @@ internal sealed class MemberChanges(ClusterPeer self, IMembership membership, Pe
     public async Task<ClusterRemoval> RemoveAsync(string name, bool isForced, CancellationToken cancellationToken)
     {
         var members = await FindMembersAsync(cancellationToken);
-        var leaving = members.FirstOrDefault(member => member.Peer.Id == name || member.Peer.Addr == name)
-            ?? throw new ClusterChangeException(
-                $"Node {name} was not found. "
-                + $"The members are: {string.Join(", ", members.Select(member => member.Peer.Id.Length == 0 ? member.Peer.Addr : member.Peer.Id))}.");
-        if (members.Length == 1)
-        {
-            throw new ClusterChangeException($"Cannot remove {name} because it is the only node.");
-        }
-
-        if (leaving.Peer.EtcdPeer == self.EtcdPeer)
-        {
-            throw new ClusterChangeException("A node cannot remove itself. Run the command on another node.");
-        }
-
+        var leaving = FindLeaving(members, name);
         if (!isForced)
         {
             ImmutableArray<string> incomplete = pool is not null && !await pool.TryDrainAsync(leaving.Peer.Id, cancellationToken)
@@ -69,6 +58,21 @@ internal sealed class MemberChanges(ClusterPeer self, IMembership membership, Pe
         return new ClusterRemoval("removed", []);
     }
 
+    /// <summary>Predicts the result of <see cref="RemoveAsync"/>. Returns null if no disk of the node is in use.</summary>
+    /// <exception cref="ClusterChangeException">The node cannot be removed.</exception>
+    public async Task<PoolPlan?> PlanRemovalAsync(string name, bool isForced, CancellationToken cancellationToken)
+    {
+        var leaving = FindLeaving(await FindMembersAsync(cancellationToken), name);
+        try
+        {
+            return pool is null ? null : await pool.Admin.StartNodeDrainAsync(leaving.Peer.Id, new(IsDryRun: true, isForced), cancellationToken);
+        }
+        catch (PoolChangeException e)
+        {
+            throw new ClusterChangeException(e.Message, e);
+        }
+    }
+
     private static async Task ChangeAsync(Func<Task> change)
     {
         try
@@ -79,6 +83,25 @@ internal sealed class MemberChanges(ClusterPeer self, IMembership membership, Pe
         {
             throw new ClusterChangeException($"The membership change failed: {e.Message}", e);
         }
+    }
+
+    private ClusterMember FindLeaving(ImmutableArray<ClusterMember> members, string name)
+    {
+        var leaving = members.FirstOrDefault(member => member.Peer.Id == name || member.Peer.Addr == name)
+            ?? throw new ClusterChangeException(
+                $"Node {name} was not found. "
+                + $"The members are: {string.Join(", ", members.Select(member => member.Peer.Id.Length == 0 ? member.Peer.Addr : member.Peer.Id))}.");
+        if (members.Length == 1)
+        {
+            throw new ClusterChangeException($"Cannot remove {name} because it is the only node.");
+        }
+
+        if (leaving.Peer.EtcdPeer == self.EtcdPeer)
+        {
+            throw new ClusterChangeException("A node cannot remove itself. Run the command on another node.");
+        }
+
+        return leaving;
     }
 
     private async Task<ImmutableArray<ClusterMember>> FindMembersAsync(CancellationToken cancellationToken)

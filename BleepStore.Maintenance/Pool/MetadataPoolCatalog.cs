@@ -30,6 +30,21 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
     public ValueTask<bool> UpdateMapAsync(string? expected, string value, long epoch, CancellationToken cancellationToken)
         => metadata.ExecuteAsync(new UpdatePoolMap { Time = time.GetUtcNow(), Expected = expected, Value = value, Epoch = epoch }, cancellationToken);
 
+    // The pause has its own row, because older releases drop unknown properties when they write the pool map.
+    public async ValueTask<bool> IsRebalancingPausedAsync(CancellationToken cancellationToken)
+    {
+        ReadConsistency.IsLocal = false;
+        return await metadata.FindPropertyAsync(PoolRows.RebalancingPaused, cancellationToken) is not null;
+    }
+
+    public async ValueTask SetRebalancingPausedAsync(bool isPaused, CancellationToken cancellationToken)
+    {
+        // The row has only two states, so the command fails only if the row already has the requested one.
+        var (expected, value) = isPaused ? ((string?)null, (string?)"true") : ("true", null);
+        await metadata.ExecuteAsync(
+            new UpdateProperty { Time = time.GetUtcNow(), Name = PoolRows.RebalancingPaused, Expected = expected, Value = value }, cancellationToken);
+    }
+
     public async ValueTask<Dictionary<DiskId, long>> ReadGenerationsAsync(CancellationToken cancellationToken)
         => (await ReadGenerationRowsAsync(node: "", cancellationToken)).Highest;
 

@@ -22,6 +22,7 @@ internal static class PoolRows
 
     public const string Map = "pool/map";
     public const string Epoch = "pool/epoch";
+    public const string RebalancingPaused = "pool/rebalancing-paused";
     public const string RepairPrefix = "pool/repair/";
     public const string ReleasePrefix = "pool/release/";
 

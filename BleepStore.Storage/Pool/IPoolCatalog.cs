@@ -30,6 +30,10 @@ internal interface IPoolCatalog
     /// </summary>
     ValueTask<bool> UpdateMapAsync(string? expected, string value, long epoch, CancellationToken cancellationToken);
 
+    ValueTask<bool> IsRebalancingPausedAsync(CancellationToken cancellationToken);
+
+    ValueTask SetRebalancingPausedAsync(bool isPaused, CancellationToken cancellationToken);
+
     /// <summary>Returns the highest <see cref="DiskGeneration"/> that any node has recorded for each disk.</summary>
     ValueTask<Dictionary<DiskId, long>> ReadGenerationsAsync(CancellationToken cancellationToken);
 

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Storage.Pool;
 
 /// <summary>The state that all parts of a pool share: its disks, its view of the metadata and the latest known pool map. Thread-safe.</summary>
-internal sealed class PoolContext(IDiskSet disks, IPoolCatalog catalog, PoolOptions options, TimeProvider time, ILogger logger)
+internal sealed partial class PoolContext(IDiskSet disks, IPoolCatalog catalog, PoolOptions options, TimeProvider time, ILogger logger)
 {
     private readonly Lock _lock = new();
     private volatile PoolLayout _layout = new(PoolMap.Empty, disks.Disks, disks.Nodes);
@@ -80,8 +80,14 @@ internal sealed class PoolContext(IDiskSet disks, IPoolCatalog catalog, PoolOpti
                 return Layout;
             }
 
+            changed = changed.Succeed(map, disks.Nodes);
             if (await catalog.UpdateMapAsync(text, changed.ToString(), changed.Epoch, cancellationToken))
             {
+                if (changed.Floor?.DescribeDrop(map.Floor ?? default) is { } drop)
+                {
+                    LogToleranceDropped(logger, drop);
+                }
+
                 await ReadAsync(cancellationToken);
                 return Layout;
             }
@@ -109,4 +115,7 @@ internal sealed class PoolContext(IDiskSet disks, IPoolCatalog catalog, PoolOpti
             return (text, map);
         }
     }
+
+    [LoggerMessage(6200, LogLevel.Warning, "Redundancy reduced by a change of the disks or the erasure code: the object data now survives {Drop}")]
+    private static partial void LogToleranceDropped(ILogger logger, string drop);
 }

@@ -54,7 +54,8 @@ internal sealed class PoolObjectStorage : IObjectStorage
     }
 
     /// <summary>The current state of the disks, with the latest counts. Performs no I/O.</summary>
-    public PoolStatus Status => Census.Status;
+    public PoolStatus Status
+        => Census.Status is var status && Admin.ConfigurationProblem is { } problem ? status with { Problems = status.Problems.Add(problem) } : status;
 
     public PoolAdministration Admin { get; }
 
@@ -78,25 +79,26 @@ internal sealed class PoolObjectStorage : IObjectStorage
         IDiskSet disks, IPoolCatalog catalog, PoolOptions options, bool hasLegacyBlobs, TimeProvider time, ILogger logger, CancellationToken cancellationToken)
     {
         var context = new PoolContext(disks, catalog, options, time, logger);
-        await context.UpdateAsync(map => Configure(DiskRegistration.Apply(Initialize(map), disks)), cancellationToken);
+        await context.UpdateAsync(map => Configure(DiskRegistration.Apply(Initialize(map), disks), isNew: map.Epoch == 0), cancellationToken);
         var pool = new PoolObjectStorage(context);
+        await pool.Admin.ApplyConfiguredCodeAsync(cancellationToken);
         pool.Supervisor.Observe();
         return pool;
 
         PoolMap Initialize(PoolMap map) => map.Epoch == 0 ? map.NextEpoch() with { PrefersReplicas = hasLegacyBlobs && disks.Nodes.Length > 1 } : map;
 
-        PoolMap Configure(PoolMap map)
+        PoolMap Configure(PoolMap map, bool isNew)
         {
             if (options.Code is not { } code || map.Code == code.ToString())
             {
                 return map;
             }
 
-            var configured = map.NextEpoch() with { Code = code.ToString() };
+            var configured = map with { Code = code.ToString() };
             return disks.Nodes is [""] && new PoolLayout(configured, disks.Disks, disks.Nodes).Code != code
                 ? throw new PoolChangeException(
                     $"storage.code {code} needs {code.Width} disks, but only {map.Disks.Count(entry => entry.IsMember)} are in use.")
-                : configured;
+                : isNew ? configured : map;
         }
     }
 

@@ -8,6 +8,9 @@ internal sealed record PoolOptions
     /// <summary>The configured erasure code, or null to choose one that fits the disks.</summary>
     public ErasureCode? Code { get; init; }
 
+    /// <summary>True if the configuration says <c>auto</c>, as opposed to not mentioning the code.</summary>
+    public bool IsCodeAuto { get; init; }
+
     /// <summary>How long a disk may be offline before its shards are rebuilt on other disks.</summary>
     public TimeSpan FailAfter { get; init; } = TimeSpan.FromMinutes(15);
 

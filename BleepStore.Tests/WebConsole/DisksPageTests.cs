@@ -27,6 +27,10 @@ public sealed class DisksPageTests(ConsoleFixture fixture) : ConsoleTest(fixture
         await SignInAsync("#/server/disks", store.Server.AccessKey, store.Server.SecretKey);
         await Page.GetByText("survives the loss of any 1 disk").WaitForAsync();
 
+        await Button("Pause: rebalancing").ClickAsync();
+        await Button("Resume: rebalancing").ClickAsync();
+        await Page.GetByRole(AriaRole.Region, new() { Name = "Rebalancing" }).GetByText("Balanced", new() { Exact = true }).WaitForAsync();
+
         await Button($"Drain: {store.Disks[0]}").ClickAsync();
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Drain" }).ClickAsync();
         await Dialog.GetByText("Add a disk first").WaitForAsync();

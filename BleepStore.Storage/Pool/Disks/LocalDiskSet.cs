@@ -99,14 +99,38 @@ internal sealed class LocalDiskSet : IDiskSet
 
     /// <summary>Adds an empty, existing directory as a new disk. Also accepts a directory that already belongs to this store.</summary>
     /// <exception cref="PoolChangeException">The directory cannot be used.</exception>
-    public ValueTask<IDisk> AddAsync(string path, CancellationToken cancellationToken) => UseAsync(path, isReplacement: false, cancellationToken);
+    public async ValueTask<IDisk> AddAsync(string path, CancellationToken cancellationToken)
+        => (await UseAsync(path, isReplacement: false, inspect: null, cancellationToken))!;
 
     /// <summary>
     /// Initializes the empty directory of an offline disk as a new disk that replaces the old one. If the paths have changed and no offline
     /// disk was last seen in the directory, the new disk replaces an offline disk that has lost its own directory.
     /// </summary>
     /// <exception cref="PoolChangeException">The directory cannot be used.</exception>
-    public ValueTask<IDisk> ReplaceAsync(string path, CancellationToken cancellationToken) => UseAsync(path, isReplacement: true, cancellationToken);
+    public async ValueTask<IDisk> ReplaceAsync(string path, CancellationToken cancellationToken)
+        => (await UseAsync(path, isReplacement: true, inspect: null, cancellationToken))!;
+
+    /// <summary>Returns the status that a directory would have as a new disk. Changes nothing.</summary>
+    /// <exception cref="PoolChangeException">The directory cannot be used.</exception>
+    public async ValueTask<DiskStatus> InspectAsync(string path, bool isReplacement, CancellationToken cancellationToken)
+    {
+        DiskStatus? status = null;
+        await UseAsync(path, isReplacement, Measure, cancellationToken);
+        return status!;
+
+        void Measure(DiskDirectory directory, DiskId replaces)
+        {
+            var total = new DriveInfo(directory.Path).TotalSize;
+            status = new DiskStatus(_settings.Node, directory.Path)
+            {
+                Zone = _settings.Zone,
+                Device = DiskDevice.Of(directory.Content.RealPath),
+                TotalBytes = total,
+                AvailableBytes = Math.Max(0, directory.FileSystem.FreeBytes(directory.Path) - DiskSpaceBudget.ReserveOf(total, _settings.MinFree)),
+                Replaces = replaces,
+            };
+        }
+    }
 
     /// <summary>
     /// Starts a probe (health check) of each directory, unless its previous probe is still running. The task completes when the new probes
@@ -181,7 +205,7 @@ internal sealed class LocalDiskSet : IDiskSet
 
     private static PoolChangeException Rejection(DiskDirectory directory, string problem) => new($"Cannot use {directory.Path} as a new disk. {problem}");
 
-    private async ValueTask<IDisk> UseAsync(string path, bool isReplacement, CancellationToken cancellationToken)
+    private async ValueTask<IDisk?> UseAsync(string path, bool isReplacement, Action<DiskDirectory, DiskId>? inspect, CancellationToken cancellationToken)
     {
         if (_settings.Access != DiskAccess.Serve)
         {
@@ -207,8 +231,8 @@ internal sealed class LocalDiskSet : IDiskSet
             }
 
             // Do not cancel this step if the client disconnects, because the directory may already be partly changed.
-            await ChangeAsync(target, directory => Use(directory, isReplacement, isNew: known is null), CancellationToken.None);
-            return target.Disk!;
+            await ChangeAsync(target, directory => Use(directory, isReplacement, isNew: known is null, inspect), CancellationToken.None);
+            return target.Disk;
         }
         finally
         {
@@ -221,7 +245,7 @@ internal sealed class LocalDiskSet : IDiskSet
         }
     }
 
-    private void Use(DiskDirectory directory, bool isReplacement, bool isNew)
+    private void Use(DiskDirectory directory, bool isReplacement, bool isNew, Action<DiskDirectory, DiskId>? inspect)
     {
         directory.Session?.Probe();
         var (content, old) = (directory.Examine(), _mounts.FindOffline(directory));
@@ -241,6 +265,12 @@ internal sealed class LocalDiskSet : IDiskSet
         }
 
         old ??= isReplacement && content.Identity is null ? _mounts.ListDisplaced().FirstOrDefault(disk => !IsDrained(disk.Id)) : null;
+        if (inspect is not null)
+        {
+            inspect(directory, old?.Id ?? default);
+            return;
+        }
+
         _ = directory.Session?.CloseAsync();
         (directory.Session, directory.Disk) = (null, null);
         DiskDiscovery.Initialize(directory, old?.Id ?? default);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool.Coding;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Status;
@@ -10,6 +11,8 @@ namespace BleepStore.Storage.Pool.Layout;
 /// </summary>
 internal sealed class PoolLayout
 {
+    private const int BlockSize = 4096;
+
     private readonly Dictionary<DiskId, IDisk> _disks = [];
     private readonly Dictionary<DiskId, Member> _members = [];
     private readonly Member[] _candidates;
@@ -24,13 +27,15 @@ internal sealed class PoolLayout
 
         // A node that has not reported its disks counts as one offline disk. If such nodes were ignored, the first node of a new cluster
         // would consider itself the whole pool and accept writes alone.
-        SilentNodes = [.. nodes.Where(node => !map.Disks.Any(entry => entry.Node == node && !entry.IsGone))];
+        SilentNodes = [.. nodes.Except(map.Disks.Where(entry => !entry.IsGone).Select(entry => entry.Node), StringComparer.Ordinal)];
         var placeholders = SilentNodes.Select(node => new DiskEntry(0, node, Zone: null, "", "", HasLegacyBlobs: false));
         Configured = ErasureCode.TryParse(map.Code, out var code) ? code : null;
-        Domains = new FailureDomains([.. map.Disks.Where(entry => entry.IsMember), .. placeholders], Configured, map.PrefersReplicas);
+        Domains = new FailureDomains(
+            [.. map.Disks.Where(entry => entry.IsMember), .. placeholders], Configured, map.PrefersReplicas && !map.HoldsReplicas, map.Floor ?? default);
+        var next = 0;
         foreach (var entry in map.Disks)
         {
-            _members[entry.Id] = new Member(entry, Domains.DomainOf(entry), FailureDomains.ZoneOf(entry), Find(entry.Id));
+            _members[entry.Id] = new Member(entry, Domains.DomainOf(entry), entry.IsMember ? Domains.Topology.Positions[next++] : default, Find(entry.Id));
         }
 
         _candidates = [.. _members.Values.Where(member => member.Entry.State == DiskState.Active && member.Disk is not null)];
@@ -56,9 +61,17 @@ internal sealed class PoolLayout
         HashCode.Combine(Map.Epoch, SilentNodes.Length),
         (hash, entry) => HashCode.Combine(hash, entry.State, IsOnline(entry.Id), Find(entry.Id)?.Status.AvailableBytes > 0));
 
+    /// <summary>Returns the free space that a disk needs for one shard of a blob.</summary>
+    public static long SpaceFor(ErasureCode code, long length) => (BlobLayout.StoredLength(code.ShardLength(length)) + BlockSize - 1) / BlockSize * BlockSize;
+
     public IDisk? Find(DiskId id) => _disks.GetValueOrDefault(id);
 
     public bool IsOnline(DiskId id) => Find(id)?.Status.IsOnline == true;
+
+    public bool IsWritable(DiskId id) => Find(id)?.Status.IsWritable == true;
+
+    /// <summary>Returns the position of a disk in the <see cref="DiskState.Active"/> state, or null for any other disk.</summary>
+    public Position? FindActive(DiskId id) => _members.GetValueOrDefault(id) is { Entry.State: DiskState.Active } member ? member.Position : null;
 
     /// <summary>Returns true if a disk is online or may return.</summary>
     public bool MayBeReadable(DiskId id) => IsOnline(id) || _members.GetValueOrDefault(id) is { Entry.IsGone: false };
@@ -82,18 +95,47 @@ internal sealed class PoolLayout
 
     /// <summary>
     /// Returns true if a blob may keep its erasure code. Adding disks can change the default code, for example from 2+2 to 4+2. That change
-    /// alone does not cause erasure-coded blobs to be converted.
+    /// alone does not cause erasure-coded blobs to be converted, as long as they survive the same failures.
     /// </summary>
     public bool Accepts(ErasureCode code, long length)
-        => code == Code || code == Code.For(length) || (Configured != Code && code.Data > 1 && code.Parity >= Code.Parity && Domains.Fits(code));
+        => code == Code || code == Code.For(length)
+            || (Configured != Code && code.Data > 1 && Domains.Fits(code) && Domains.SpreadOf(code).Tolerance.Meets(Domains.GetTolerance()));
 
     /// <summary>
-    /// Returns true if a blob needs no repair, which means that both <see cref="Accepts"/> and <see cref="IsComplete"/> return true.
+    /// Returns true if a blob needs no repair. While full disks prevent the regular placement, that includes a blob that follows one of the
+    /// <see cref="FailureDomains.FallbacksOf"/>.
     /// </summary>
-    public bool IsSatisfiedBy(Placement placement, long length) => Accepts(placement.Code, length) && IsComplete(placement);
+    public bool IsSatisfiedBy(Placement placement, long length)
+        => (Accepts(placement.Code, length) && IsComplete(placement))
+            || (FindFallback(placement.Code) is { } fallback && IsComplete(fallback, placement) && IsShortOfSpace(length));
 
     /// <summary>Returns true if a blob has all the shards that its current erasure code requires, and none of them has to move.</summary>
-    public bool IsComplete(Placement placement) => FindKeepers(placement.Code, placement.Slots).All(disk => !disk.IsNone);
+    public bool IsComplete(Placement placement) => IsComplete(Domains.SpreadOf(placement.Code), placement);
+
+    /// <summary>Returns the rule that a blob with all its shards follows, or null if it lacks a shard or has to move.</summary>
+    public Spread? FindSpread(Placement placement)
+        => IsComplete(placement) ? Domains.SpreadOf(placement.Code)
+            : FindFallback(placement.Code) is { } fallback && IsComplete(fallback, placement) ? fallback
+            : null;
+
+    /// <summary>Returns true if a new blob would get fewer shards than it should, because online disks lack the free space.</summary>
+    public bool IsShortOfSpace(long length) => IsShortOfSpace(Code.For(length), length);
+
+    /// <inheritdoc cref="IsShortOfSpace(long)"/>
+    public bool IsShortOfSpace(ErasureCode code, long length)
+    {
+        var needed = SpaceFor(code, length);
+        return IsShortOfSpace(code, status => status.AvailableBytes >= needed);
+    }
+
+    /// <inheritdoc cref="IsShortOfSpace(long)"/>
+    public bool IsShortOfSpace(ErasureCode code, Func<DiskStatus, bool> hasSpace)
+    {
+        return Count(hasSpace) is var placeable && placeable < code.Width && placeable < Count(static _ => true);
+
+        int Count(Func<DiskStatus, bool> isUsable) => Domains.SpreadOf(code).CountPlaceable(
+            _candidates.Where(member => member.Disk!.Status is { IsWritable: true } status && isUsable(status)).Select(member => member.Position));
+    }
 
     /// <summary>
     /// Sets a placement's epoch to the map's epoch if the placement satisfies this layout, and to 0 otherwise. Committing a placement with epoch 0 queues the
@@ -105,17 +147,15 @@ internal sealed class PoolLayout
     /// Finds the shards that can stay where they are. A shard that is marked as possibly damaged cannot stay. For each slot (shard
     /// position), returns the disk that keeps its shard, or the default ID if there is none.
     /// </summary>
-    public DiskId[] FindKeepers(ErasureCode code, ImmutableArray<Slot> slots)
+    public DiskId[] FindKeepers(Spread spread, ImmutableArray<Slot> slots)
     {
-        var chosen = new List<Member>(slots.Length);
+        var chosen = new List<Position>(slots.Length);
         var keepers = new DiskId[slots.Length];
-        for (var i = 0; i < slots.Length && chosen.Count < code.Width; i++)
+        for (var i = 0; i < slots.Length && chosen.Count < spread.Code.Width; i++)
         {
-            if (slots[i].IsConfirmed
-                && _members.GetValueOrDefault(slots[i].Disk) is { Entry.State: DiskState.Active } member
-                && IsWithinDomainLimits(code, chosen, member))
+            if (slots[i].IsConfirmed && FindActive(slots[i].Disk) is { } position && spread.Allows(chosen, position))
             {
-                chosen.Add(member);
+                chosen.Add(position);
                 keepers[i] = slots[i].Disk;
             }
         }
@@ -131,40 +171,50 @@ internal sealed class PoolLayout
     /// <param name="shardLength">The free space that a disk needs.</param>
     /// <param name="seed">Determines the random choice. See <see cref="PoolContext.SeedFor"/>.</param>
     /// <param name="excluded">Disks that must not be chosen.</param>
-    public IDisk?[] ChooseTargets(ErasureCode code, ReadOnlySpan<DiskId> keepers, long shardLength, ulong seed, ICollection<DiskId>? excluded = null)
+    public IDisk?[] ChooseTargets(Spread spread, ReadOnlySpan<DiskId> keepers, long shardLength, ulong seed, ICollection<DiskId>? excluded = null)
     {
-        var chosen = new List<Member>(code.Width);
+        var targets = new IDisk?[spread.Code.Width];
+        var chosen = new List<Position>(targets.Length);
         foreach (var keeper in keepers)
         {
             if (!keeper.IsNone)
             {
-                chosen.Add(_members[keeper]);
+                chosen.Add(_members[keeper].Position);
             }
         }
 
-        // This is weighted random sampling without replacement. Each disk's sort key is an exponentially distributed random number divided
-        // by the disk's free space. The disks with the lowest keys are tried first.
-        var order = (Member[])_candidates.Clone();
-        var keys = Array.ConvertAll(order, member => member.Disk!.Status is { IsWritable: true } status && status.AvailableBytes >= shardLength
-            ? -Math.Log(Draw(seed, member.Entry.Id)) / Math.Max(1, status.AvailableBytes)
-            : double.PositiveInfinity);
-        Array.Sort(keys, order);
-
-        var targets = new IDisk?[code.Width];
-        for (int slot = 0, next = 0; slot < code.Width; slot++)
+        // This is weighted random sampling without replacement. Each disk's key is an exponentially distributed random number divided by
+        // the disk's free space. Each slot takes the allowed disk with the lowest key.
+        var keys = chosen.Count == targets.Length ? [] : Array.ConvertAll(_candidates, KeyOf);
+        for (var slot = 0; slot < targets.Length; slot++)
         {
-            for (var isFilled = slot < keepers.Length && !keepers[slot].IsNone; !isFilled && next < order.Length && double.IsFinite(keys[next]); next++)
+            var (best, lowest) = (default(Member), double.PositiveInfinity);
+            for (var i = slot < keepers.Length && !keepers[slot].IsNone ? keys.Length : 0; i < keys.Length; i++)
             {
-                if (excluded?.Contains(order[next].Entry.Id) != true && IsWithinDomainLimits(code, chosen, order[next]))
+                if (keys[i] < lowest && spread.Allows(chosen, _candidates[i].Position))
                 {
-                    chosen.Add(order[next]);
-                    (targets[slot], isFilled) = (order[next].Disk, true);
+                    (best, lowest) = (_candidates[i], keys[i]);
                 }
+            }
+
+            if (best is not null)
+            {
+                chosen.Add(best.Position);
+                targets[slot] = best.Disk;
             }
         }
 
         return targets;
+
+        double KeyOf(Member member)
+            => member.Disk!.Status is { IsWritable: true } status && status.AvailableBytes >= shardLength && excluded?.Contains(member.Entry.Id) != true
+                ? -Math.Log(Draw(seed, member.Entry.Id)) / Math.Max(1, status.AvailableBytes)
+                : double.PositiveInfinity;
     }
+
+    /// <summary>Chooses disks by the regular rule for a code.</summary>
+    public IDisk?[] ChooseTargets(ErasureCode code, ReadOnlySpan<DiskId> keepers, long shardLength, ulong seed, ICollection<DiskId>? excluded = null)
+        => ChooseTargets(Domains.SpreadOf(code), keepers, shardLength, seed, excluded);
 
     /// <summary>
     /// Returns true if the shards on these disks are enough to restore a blob after the loss of any one failure domain. A code without
@@ -202,22 +252,10 @@ internal sealed class PoolLayout
         }
     }
 
-    private bool IsWithinDomainLimits(ErasureCode code, List<Member> chosen, Member member)
-    {
-        var (inDomain, inZone) = (0, 0);
-        foreach (var other in chosen)
-        {
-            if (ReferenceEquals(other, member))
-            {
-                return false;
-            }
+    private bool IsComplete(Spread spread, Placement placement) => Array.TrueForAll(FindKeepers(spread, placement.Slots), disk => !disk.IsNone);
 
-            inDomain += other.Domain == member.Domain ? 1 : 0;
-            inZone += other.Zone == member.Zone ? 1 : 0;
-        }
+    private Spread? FindFallback(ErasureCode code) => Domains.FallbacksOf(Code).FirstOrDefault(spread => spread.Code == code);
 
-        return inDomain < Domains.MaxShardsPerDomain(code) && inZone < Domains.MaxShardsPerZone(code);
-    }
-
-    private sealed record Member(DiskEntry Entry, string Domain, string Zone, IDisk? Disk);
+    // Position is valid only if the entry is a member.
+    private sealed record Member(DiskEntry Entry, string Domain, Position Position, IDisk? Disk);
 }

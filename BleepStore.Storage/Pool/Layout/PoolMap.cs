@@ -26,7 +26,22 @@ internal sealed record DiskEntry(uint Number, string Node, string? Zone, string 
     public override string ToString() => Node.Length == 0 ? $"{Id} ({Path})" : $"{Id} ({Node}:{Path})";
 }
 
-/// <summary>The disks of the pool and their states. All nodes share this record through the metadata.</summary>
+/// <summary>Why the last rebalancing pass left the disks unevenly filled. The names are persisted.</summary>
+internal enum RebalanceOutcome
+{
+    None,
+
+    /// <summary>The shards have moved, but their old copies have not been deleted yet.</summary>
+    Releasing,
+
+    /// <summary>The placement rules allow no further move.</summary>
+    Limited,
+}
+
+/// <summary>
+/// The disks of the pool and their states. All nodes share this record through the metadata. An older release drops the properties that it
+/// does not know whenever it writes the map, so each optional property must be safe to lose.
+/// </summary>
 /// <param name="Epoch">Increases with every change that can require existing blobs to move.</param>
 internal sealed partial record PoolMap(int Format, long Epoch, ImmutableArray<DiskEntry> Disks)
 {
@@ -37,8 +52,27 @@ internal sealed partial record PoolMap(int Format, long Epoch, ImmutableArray<Di
     /// <summary>The erasure code that an operator last configured, or null.</summary>
     public string? Code { get; init; }
 
+    /// <summary>True if <see cref="Code"/> was set by a command, not by <c>storage.code</c>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsCodeFromCommand { get; init; }
+
     /// <summary>True for a cluster that predates erasure coding. It keeps storing replicas until a code is configured.</summary>
     public bool PrefersReplicas { get; init; }
+
+    /// <summary>True if <see cref="PrefersReplicas"/> is set only to make older releases, which ignore <see cref="Floor"/>, keep the replicas.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HoldsReplicas { get; init; }
+
+    /// <summary>The failures that the pool survives, and that a change of its disks must preserve. Null if an older release wrote the map.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public FailureTolerance? Floor { get; init; }
+
+    /// <summary>True if blobs may have been given a narrower code because disks were full. They are checked again when space returns.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool WasShortOfSpace { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public RebalanceOutcome Rebalance { get; init; }
 
     /// <summary>
     /// The latest epoch whose survey has finished. The survey checks every blob against the map, and adds the misplaced blobs to the repair
@@ -73,7 +107,36 @@ internal sealed partial record PoolMap(int Format, long Epoch, ImmutableArray<Di
     /// <summary>Adds or replaces an entry.</summary>
     public PoolMap With(DiskEntry entry) => this with { Disks = Find(entry.Id) is { } old ? Disks.Replace(old, entry) : Disks.Add(entry) };
 
-    public PoolMap NextEpoch() => this with { Epoch = Epoch + 1, SurveyCursor = null };
+    public PoolMap NextEpoch() => this with { Epoch = Epoch + 1, SurveyCursor = null, Rebalance = RebalanceOutcome.None };
+
+    /// <summary>Completes a change of the disks or the code. Carries the <see cref="Floor"/> over, and then updates it to what the pool now survives.</summary>
+    /// <param name="previous">The map before the change.</param>
+    /// <param name="nodes">The cluster members.</param>
+    public PoolMap Succeed(PoolMap previous, ImmutableArray<string> nodes)
+    {
+        if (Disks == previous.Disks && (Code, PrefersReplicas) == (previous.Code, previous.PrefersReplicas))
+        {
+            return this;
+        }
+
+        var map = this with { Floor = Floor ?? FloorOf(new PoolLayout(previous, [], [])) };
+        var (before, after) = (new PoolLayout(previous, [], nodes), new PoolLayout(map, [], nodes));
+        var holds = after is { Domains.IsHeldBack: true, Code.Data: 1 };
+        map = map with
+        {
+            // A node that has not reported its disks is only a placeholder. The floor must not depend on the order in which nodes start.
+            Floor = after.SilentNodes.IsEmpty ? FloorOf(after) : map.Floor,
+            PrefersReplicas = holds || (PrefersReplicas && !HoldsReplicas),
+            HoldsReplicas = holds,
+        };
+        var hasNewRules = (before.Code, before.Domains.GetTolerance()) != (after.Code, after.Domains.GetTolerance());
+        return hasNewRules && Epoch == previous.Epoch ? map.NextEpoch() : map;
+
+        // While zones are being assigned node by node, each remaining node counts as a zone. That is no tolerance to preserve.
+        static FailureTolerance FloorOf(PoolLayout layout) => layout.Map.Disks.Any(disk => disk is { IsMember: true, Zone: null })
+            ? layout.Domains.GetTolerance() with { Zones = 0 }
+            : layout.Domains.GetTolerance();
+    }
 
     public override string ToString() => JsonSerializer.Serialize(this, Json.Default.PoolMap);
 

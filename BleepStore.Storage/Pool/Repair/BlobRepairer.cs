@@ -15,8 +15,11 @@ internal sealed class BlobRepairer(PoolContext pool)
     private const int MaxConcurrentBlobs = 16;
 
     private long _shardsWritten;
+    private long _repairsStarted;
 
     public long ShardsWritten => Interlocked.Read(ref _shardsWritten);
+
+    public long RepairsStarted => Interlocked.Read(ref _repairsStarted);
 
     /// <summary>
     /// Returns the options that let a background task process several blobs at once, so that their disk syncs and metadata commits are
@@ -37,12 +40,13 @@ internal sealed class BlobRepairer(PoolContext pool)
         }
 
         var plan = RepairPlan.Create(layout, placement, length, seed: 0);
-        return plan.HasWrites ? layout.MarginOf(placement) >= 0 : plan.IsComplete && (layout.Accepts(plan.Code, length) || plan.Code != placement.Code);
+        return plan.HasWrites ? layout.MarginOf(placement) >= 0 : plan.IsFinal || (plan.IsComplete && plan.Code != placement.Code);
     }
 
     /// <summary>Repairs a blob. Returns true if its locator changed or the blob no longer exists.</summary>
     public async ValueTask<bool> RepairAsync(BlobId id, CancellationToken cancellationToken)
     {
+        Interlocked.Increment(ref _repairsStarted);
         if ((await pool.Catalog.FindAsync(id, cancellationToken)).Blob is not { } blob)
         {
             await pool.Catalog.ForgetRepairAsync(id, cancellationToken);
@@ -67,24 +71,14 @@ internal sealed class BlobRepairer(PoolContext pool)
         return await CommitAsync(blob, before, layout.Stamp(after, blob.Length), unused, cancellationToken);
     }
 
-    /// <summary>Moves one shard of a blob that has all its shards. Returns true if the shard was moved.</summary>
-    public async ValueTask<bool> MoveAsync(BlobId id, Eviction eviction, CancellationToken cancellationToken)
+    /// <summary>Moves one shard of a blob that has all its shards. Returns false if the move failed or the blob's locator has changed.</summary>
+    public async ValueTask<bool> MoveAsync(StoredBlob blob, DiskId source, IDisk target, CancellationToken cancellationToken)
     {
         var layout = pool.Layout;
-        if ((await pool.Catalog.FindAsync(id, cancellationToken)).Blob is not { } blob)
-        {
-            return false;
-        }
-
         var before = layout.PlacementOf(blob);
-        if (!layout.IsComplete(before) || RepairPlan.Create(layout, before, blob.Length, pool.SeedFor(id), eviction) is not { HasWrites: true } plan)
-        {
-            return false;
-        }
-
-        var (after, _) = await RebuildAsync(layout, blob, before, plan, areKeepersIntact: false, cancellationToken);
+        var (after, _) = await RebuildAsync(layout, blob, before, RepairPlan.CreateMove(before, source, target), areKeepersIntact: false, cancellationToken);
         return await CommitAsync(blob, before, layout.Stamp(after, blob.Length), unused: null, cancellationToken)
-            && after.Slots.All(slot => slot.Disk != eviction.Source);
+            && after.Slots.All(slot => slot.Disk != source);
     }
 
     /// <summary>

@@ -1,83 +1,218 @@
-using BleepStore.Storage.Pool.Disks;
-using BleepStore.Storage.Pool.Status;
+using System.Runtime.CompilerServices;
+using BleepStore.Storage.Pool.Layout;
+using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Storage.Pool.Repair;
 
 /// <summary>
-/// Moves shards from nearly full disks to emptier ones. A new blob needs free space on several disks, so the space on a newly added disk is
-/// unusable while the other disks are full.
+/// Moves shards from fuller to emptier devices once their usage differs by more than <see cref="MaxGap"/>. It gives way to repair, and needs
+/// no saved state: after a restart or on another node, it continues from the measured usage.
 /// </summary>
-internal sealed class Rebalancer(PoolContext pool, BlobRepairer repairer)
+internal sealed partial class Rebalancer(PoolContext pool, BlobRepairer repairer)
 {
-    private const double NearlyFull = 0.9;
-    private const double Tolerance = 0.05;
+    public const double MaxGap = 0.1;
 
-    private static readonly TimeSpan Interval = TimeSpan.FromHours(1);
+    private const int ShortPercent = 5;
+    private const int AmplePercent = 10;
 
-    private (long Epoch, long At)? _lastPass;
+    // A step ends after this time, so that the usage is measured again.
+    private static readonly TimeSpan StepDuration = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan PauseCheckInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromHours(1);
 
-    /// <summary>
-    /// Moves shards if a disk is nearly full and its usage is at least 5 percentage points above the pool's average. Returns true if any
-    /// shard was moved.
-    /// </summary>
+    private readonly Lock _lock = new();
+    private Dictionary<DiskId, long> _releasing = [];
+    private long _repairsSeen;
+    private Scan? _scan;
+    private FutileScan? _futile;
+
+    /// <summary>Runs one step. Returns true if it moved a shard or changed the pool map, or if it was cut short and should run again.</summary>
     /// <param name="mayContinue">Returns false once this node should stop.</param>
     public async ValueTask<bool> RunPassAsync(Func<bool> mayContinue, CancellationToken cancellationToken)
     {
+        if (await TrackSpaceAsync(cancellationToken))
+        {
+            return true;
+        }
+
+        var (layout, repairs) = (pool.Layout, repairer.RepairsStarted);
+        var devices = DeviceFill.Measure(layout);
+        _scan = _scan?.Epoch == layout.Map.Epoch ? _scan : null;
+        if (Interlocked.Exchange(ref _repairsSeen, repairs) != repairs || !layout.Map.IsSurveyed || RebalanceStatus.FindOfflineDisk(layout) is not null)
+        {
+            return false;
+        }
+
+        if (_scan is null && DeviceFill.GapOf(devices) <= MaxGap)
+        {
+            await RecordAsync(layout, RebalanceOutcome.None, cancellationToken);
+            return false;
+        }
+
+        if (await pool.Catalog.IsRebalancingPausedAsync(cancellationToken) || !await TryDeductReleasesAsync(devices, cancellationToken))
+        {
+            return false;
+        }
+
+        if (_scan is null && (DeviceFill.GapOf(devices) <= MaxGap || IsFutile(layout, devices)))
+        {
+            await RecordAsync(layout, DeviceFill.GapOf(devices) <= MaxGap ? RebalanceOutcome.Releasing : RebalanceOutcome.Limited, cancellationToken);
+            return false;
+        }
+
+        _scan ??= new Scan(layout.Map.Epoch);
+        return await MoveAsync(
+            layout, _scan, devices, () => mayContinue() && pool.Layout.Map.Epoch == layout.Map.Epoch && repairer.RepairsStarted == repairs, cancellationToken);
+    }
+
+    // Blobs get a narrower code while disks are full. When space returns, a new epoch makes the survey queue them for conversion.
+    private async ValueTask<bool> TrackSpaceAsync(CancellationToken cancellationToken)
+    {
         var layout = pool.Layout;
-        var disks = layout.Map.Disks.Where(entry => entry.State == DiskState.Active).Select(entry => layout.Find(entry.Id)).OfType<IDisk>().ToList();
-
-        // The old copy of a moved shard is deleted only after ReleaseDelay. A pass before then would see the disk as still full and move too much.
-        if (!layout.Map.IsSurveyed || disks.Exists(disk => disk.Status is not { IsOnline: true, TotalBytes: > 0 })
-            || (_lastPass is { } last && last.Epoch == layout.Map.Epoch && pool.Time.GetElapsedTime(last.At) < pool.Options.ReleaseDelay + Interval))
+        var wasShort = layout.Map.WasShortOfSpace;
+        var percent = wasShort ? AmplePercent : ShortPercent;
+        var isShort = new[] { layout.Code, layout.Code.Replicas }
+            .Any(code => layout.IsShortOfSpace(code, status => status.AvailableBytes > status.TotalBytes / 100 * percent));
+        if (isShort == wasShort || (wasShort && RebalanceStatus.FindOfflineDisk(layout) is not null))
         {
             return false;
         }
 
-        var average = 1 - (disks.Sum(disk => (double)disk.Status.AvailableBytes) / disks.Sum(disk => (double)disk.Status.TotalBytes));
-        var excess = disks.Where(disk => UsageOf(disk) >= Math.Max(NearlyFull, average + Tolerance))
-            .ToDictionary(disk => disk.Id, disk => (UsageOf(disk) - average) * disk.Status.TotalBytes);
-        if (excess.Count == 0 || !mayContinue())
-        {
-            return false;
-        }
+        await pool.UpdateAsync(
+            map => map.WasShortOfSpace == isShort ? map : (isShort ? map : map.NextEpoch()) with { WasShortOfSpace = isShort }, cancellationToken);
+        return true;
+    }
 
-        var moved = 0;
-        await Parallel.ForEachAsync(pool.ThrottleAsync(ListAsync(), cancellationToken), BlobRepairer.Concurrency(cancellationToken), async (blob, token) =>
+    /// <summary>
+    /// Counts the old copies of moved shards as free space. Returns false if many were just deleted, because the measured usage may not
+    /// reflect that yet.
+    /// </summary>
+    private async ValueTask<bool> TryDeductReleasesAsync(List<DeviceFill> devices, CancellationToken cancellationToken)
+    {
+        var (releasing, isSteady) = (new Dictionary<DiskId, long>(), true);
+        foreach (var (device, disk) in devices.SelectMany(device => device.Disks, (device, disk) => (device, disk.Id)))
         {
-            var placement = layout.PlacementOf(blob);
-            foreach (var (source, shard) in placement.ListShards(blob.Id, blob.Length))
+            var bytes = 0L;
+            for (Shard? after = null;
+                await pool.Catalog.ListReleasesAsync(disk, after, BlobScans.PageSize, cancellationToken) is { IsEmpty: false } page;
+                after = page[^1].Shard)
             {
-                var eviction = new Eviction(source, [source, .. disks.Where(disk => UsageOf(disk) >= average).Select(disk => disk.Id)]);
-                if (Spend(source, shard.Length))
+                bytes += page.Sum(release => release.Shard.Length);
+            }
+
+            device.UsedBytes -= releasing[disk] = bytes;
+            isSteady &= _releasing.GetValueOrDefault(disk) - bytes <= device.TotalBytes / 100;
+        }
+
+        _releasing = releasing;
+        return isSteady;
+    }
+
+    // A scan reads the metadata of all blobs. After one that moved nothing, wait until something has changed.
+    private bool IsFutile(PoolLayout layout, List<DeviceFill> devices)
+        => _futile is { } last && last.Epoch == layout.Map.Epoch && pool.Time.GetElapsedTime(last.At) < RetryInterval
+            && devices.TrueForAll(device => Math.Abs(device.Usage - last.Usage.GetValueOrDefault(device.Disks[0].Id)) < MoveSelector.SettledGap / 2);
+
+    private async ValueTask<bool> MoveAsync(PoolLayout layout, Scan scan, List<DeviceFill> devices, Func<bool> mayContinue, CancellationToken cancellationToken)
+    {
+        var (selector, moved) = (new MoveSelector(layout, devices), 0);
+        var chosen = new Dictionary<BlobId, ShardMove>();
+        var blobs = pool.ThrottleAsync(ListAsync(scan, mayContinue, cancellationToken).Where(Choose), cancellationToken);
+        await Parallel.ForEachAsync(blobs, BlobRepairer.Concurrency(cancellationToken), async (blob, token) =>
+        {
+            ShardMove move;
+            lock (_lock)
+            {
+                chosen.Remove(blob.Id, out move);
+            }
+
+            var isMoved = await repairer.MoveAsync(blob, move.Source, move.Target, token);
+            lock (_lock)
+            {
+                if (isMoved)
                 {
-                    var isMoved = await repairer.MoveAsync(blob.Id, eviction, token);
-                    Interlocked.Add(ref moved, isMoved ? 1 : 0);
-                    Spend(source, isMoved ? 0 : -shard.Length);
+                    (moved, scan.HasMoved) = (moved + 1, true);
+                    _releasing[move.Source] = _releasing.GetValueOrDefault(move.Source) + move.Bytes;
+                }
+                else
+                {
+                    selector.Undo(move);
                 }
             }
         });
-        _lastPass = moved > 0 || mayContinue() ? (layout.Map.Epoch, pool.Time.GetTimestamp()) : null;
-        return moved > 0;
 
-        IAsyncEnumerable<StoredBlob> ListAsync() => pool.ListBlobsAsync(cancellationToken)
-            .TakeWhile(_ => mayContinue() && pool.Layout.Map.Epoch == layout.Map.Epoch && disks.Exists(disk => Spend(disk.Id, 0)))
-            .Where(blob => layout.PlacementOf(blob).Slots.Any(slot => Spend(slot.Disk, 0)));
-
-        // Deducts bytes from the amount that should move off a disk. Returns false if nothing more should move off that disk.
-        bool Spend(DiskId disk, long bytes)
+        if (moved > 0)
         {
-            lock (excess)
-            {
-                if (!excess.TryGetValue(disk, out var left) || (left <= 0 && bytes >= 0))
-                {
-                    return false;
-                }
+            LogMoved(pool.Logger, moved);
+            await RecordAsync(layout, RebalanceOutcome.None, cancellationToken);
+        }
 
-                excess[disk] = left - bytes;
-                return true;
+        if (scan.IsFinished)
+        {
+            var usage = devices.ToDictionary(device => device.Disks[0].Id, device => device.Usage);
+            (_scan, _futile) = (null, scan.HasMoved ? null : new FutileScan(scan.Epoch, pool.Time.GetTimestamp(), usage));
+        }
+
+        return true;
+
+        bool Choose(StoredBlob blob)
+        {
+            lock (_lock)
+            {
+                scan.IsFinished |= selector.IsSettled;
+                return selector.Select(layout.PlacementOf(blob), blob.Length) is { } move && chosen.TryAdd(blob.Id, move);
             }
         }
     }
 
-    private static double UsageOf(IDisk disk) => 1 - ((double)disk.Status.AvailableBytes / disk.Status.TotalBytes);
+    // Lists the blobs from the scan's cursor until the step has to end.
+    private async IAsyncEnumerable<StoredBlob> ListAsync(Scan scan, Func<bool> mayContinue, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var (started, checkedAt) = (pool.Time.GetTimestamp(), pool.Time.GetTimestamp());
+        while (!scan.IsFinished)
+        {
+            var (page, next) = await pool.Catalog.ListBlobsAsync(scan.Cursor, BlobScans.PageSize, cancellationToken);
+            foreach (var blob in page)
+            {
+                var isCheckDue = pool.Time.GetElapsedTime(checkedAt) >= PauseCheckInterval;
+                checkedAt = isCheckDue ? pool.Time.GetTimestamp() : checkedAt;
+                if (scan.IsFinished || !mayContinue() || pool.Time.GetElapsedTime(started) >= StepDuration
+                    || (isCheckDue && await pool.Catalog.IsRebalancingPausedAsync(cancellationToken)))
+                {
+                    yield break;
+                }
+
+                scan.Cursor = blob.Id;
+                yield return blob;
+            }
+
+            (scan.Cursor, scan.IsFinished) = (next, scan.IsFinished || next is null);
+        }
+    }
+
+    private async ValueTask RecordAsync(PoolLayout layout, RebalanceOutcome outcome, CancellationToken cancellationToken)
+    {
+        if (layout.Map.Rebalance != outcome)
+        {
+            await pool.UpdateAsync(map => map.Epoch == layout.Map.Epoch ? map with { Rebalance = outcome } : map, cancellationToken);
+        }
+    }
+
+    [LoggerMessage(6201, LogLevel.Information, "Moved {Count} shards to rebalance the disks")]
+    private static partial void LogMoved(ILogger logger, int count);
+
+    /// <summary>One pass over all blobs, which can take many steps.</summary>
+    private sealed class Scan(long epoch)
+    {
+        public long Epoch => epoch;
+
+        public BlobId? Cursor { get; set; }
+
+        public bool HasMoved { get; set; }
+
+        public bool IsFinished { get; set; }
+    }
+
+    /// <summary>A scan that moved nothing, with the usage of each device by the ID of its first disk.</summary>
+    private sealed record FutileScan(long Epoch, long At, Dictionary<DiskId, double> Usage);
 }

@@ -5,10 +5,6 @@ using BleepStore.Storage.Pool.Layout;
 
 namespace BleepStore.Storage.Pool.Repair;
 
-/// <summary>A request to move a blob's shard off a disk, although the placement rules allow the shard to stay there.</summary>
-/// <param name="Excluded">The disks that must not receive the shard, including <paramref name="Source"/>.</param>
-internal sealed record Eviction(DiskId Source, HashSet<DiskId> Excluded);
-
 /// <summary>
 /// Describes which shards a repair keeps and which it writes, given the disks that are available now. The arrays are indexed by slot, which
 /// is the position of a shard in the blob's <see cref="Placement"/>.
@@ -27,40 +23,43 @@ internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existin
     /// <summary>True if every slot has a keeper or a target.</summary>
     public bool IsComplete => Targets.Select((disk, index) => disk is not null || (index < Keepers.Length && !Keepers[index].IsNone)).All(isFilled => isFilled);
 
+    /// <summary>True if the blob needs no further repair after this one.</summary>
+    public bool IsFinal { get; private init; }
+
     /// <summary>
-    /// Plans a repair. If the blob needs another erasure code and all shards of that code can be placed, the plan converts the blob.
-    /// Otherwise, the plan keeps the blob's current code.
+    /// Plans a repair. If the blob needs another erasure code and all shards of that code can be placed, the plan converts the blob. If
+    /// full disks prevent the repair or conversion, the plan uses the widest code with full parity that can be placed. Otherwise, the plan
+    /// keeps the blob's current code.
     /// </summary>
     public static RepairPlan Create(PoolLayout layout, Placement placement, long length, ulong seed)
     {
-        if (layout.Accepts(placement.Code, length))
-        {
-            return For(placement.Code);
-        }
+        var (domains, wanted) = (layout.Domains, layout.Code.For(length));
+        var regular = For(domains.SpreadOf(layout.Accepts(placement.Code, length) ? placement.Code : wanted));
+        var complete = regular.IsComplete ? regular
+            : layout.IsShortOfSpace(regular.Code, length) ? ListAlternatives().Select(For).FirstOrDefault(plan => plan.IsComplete)
+            : null;
+        return complete is not null ? complete with { IsFinal = true }
+            : regular.Code.Data == placement.DataShards ? regular
+            : For(domains.SpreadOf(placement.DataShards == 1 ? layout.Code.Replicas : placement.Code));
 
-        var conversion = For(layout.Code.For(length));
-        return conversion.IsComplete || conversion.Code.Data == placement.DataShards
-            ? conversion
-            : For(placement.DataShards == 1 ? layout.Code.Replicas : placement.Code);
+        IEnumerable<Spread> ListAlternatives() => layout.IsShortOfSpace(length) ? domains.FallbacksOf(wanted) : [domains.SpreadOf(wanted)];
 
-        RepairPlan For(ErasureCode code)
+        RepairPlan For(Spread spread)
         {
-            var existing = code.Data != placement.DataShards ? [] : code.Data == 1 ? SortReplicas(layout, code, placement.Slots) : placement.Slots;
-            var keepers = layout.FindKeepers(code, [.. existing.Take(code.Width)]);
-            return new RepairPlan(code, existing, keepers, layout.ChooseTargets(code, keepers, Math.Max(1, code.ShardLength(length)), seed));
+            var code = spread.Code;
+            var existing = code.Data != placement.DataShards ? [] : code.Data == 1 ? SortReplicas(layout, spread, placement.Slots) : placement.Slots;
+            var keepers = layout.FindKeepers(spread, [.. existing.Take(code.Width)]);
+            return new RepairPlan(code, existing, keepers, layout.ChooseTargets(spread, keepers, PoolLayout.SpaceFor(code, length), seed));
         }
     }
 
     /// <summary>Plans to move one shard of a blob that has all its shards.</summary>
-    public static RepairPlan Create(PoolLayout layout, Placement placement, long length, ulong seed, Eviction eviction)
-    {
-        DiskId[] keepers = [.. placement.Slots.Select(slot => slot.Disk == eviction.Source ? default : slot.Disk)];
-        return new RepairPlan(
+    public static RepairPlan CreateMove(Placement placement, DiskId source, IDisk target)
+        => new(
             placement.Code,
             placement.Slots,
-            keepers,
-            layout.ChooseTargets(placement.Code, keepers, placement.Code.ShardLength(length), seed, eviction.Excluded));
-    }
+            [.. placement.Slots.Select(slot => slot.Disk == source ? default : slot.Disk)],
+            [.. placement.Slots.Select(slot => slot.Disk == source ? target : null)]);
 
     /// <summary>
     /// Returns the slots after the repair. An old shard is dropped if a new shard took its slot. If the blob has more shards than
@@ -91,10 +90,10 @@ internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existin
     }
 
     // Replicas are interchangeable, so the ones that can stay take the first slots.
-    private static ImmutableArray<Slot> SortReplicas(PoolLayout layout, ErasureCode code, ImmutableArray<Slot> slots)
+    private static ImmutableArray<Slot> SortReplicas(PoolLayout layout, Spread spread, ImmutableArray<Slot> slots)
     {
         ImmutableArray<Slot> present = [.. slots.Where(slot => !slot.IsMissing).OrderBy(slot => !layout.IsOnline(slot.Disk))];
-        var keepers = layout.FindKeepers(code, present);
+        var keepers = layout.FindKeepers(spread, present);
         return [.. present.Index().OrderBy(slot => keepers[slot.Index].IsNone).ThenBy(slot => slot.Item.IsConfirmed).Select(slot => slot.Item)];
     }
 }

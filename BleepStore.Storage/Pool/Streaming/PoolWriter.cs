@@ -35,17 +35,31 @@ internal sealed class PoolWriter(PoolContext pool)
     public static StoredBlob ToBlob(BlobId id, Placement placement, long length)
         => new(id, Placement.BackendName, placement.ToString(), length, placement.Slots.Length * BlobLayout.StoredLength(placement.Code.ShardLength(length)));
 
-    // While too few disks are available for the erasure code, blobs are replicated. A background repair later converts the replicas to
-    // erasure-coded shards.
+    // If disks are full, the blob gets a narrower code with the same parity. If disks are offline, it gets fewer shards or is replicated,
+    // and a background repair completes it later.
     private static Plan? FindPlan(PoolLayout layout, long? length, ulong seed, ICollection<DiskId>? excluded)
     {
-        return For(layout.Code.For(length)) ?? For(layout.Code.Replicas);
-
-        Plan? For(ErasureCode code)
+        var (code, replicas) = (layout.Code.For(length), layout.Code.Replicas);
+        var regular = For(layout.Domains.SpreadOf(code));
+        if (!regular.IsComplete && layout.IsShortOfSpace(code, length ?? 0))
         {
-            var targets = layout.ChooseTargets(code, [], Math.Max(1, code.ShardLength(length ?? 0)), seed, excluded);
-            return layout.IsDurable(code, targets.Select(disk => disk?.Id ?? default)) ? new Plan(layout, code, targets) : null;
+            if (layout.Domains.FallbacksOf(code).Select(For).FirstOrDefault(plan => plan.IsComplete) is { } fallback)
+            {
+                return IfDurable(fallback);
+            }
+
+            // A cluster treats a full node like an offline one and stays available. A single node accepts no blob that it cannot protect.
+            if (layout.Nodes.Length == 1 && layout.IsShortOfSpace(replicas, length ?? 0))
+            {
+                return null;
+            }
         }
+
+        return IfDurable(regular) ?? IfDurable(For(layout.Domains.SpreadOf(replicas)));
+
+        Plan For(Spread spread) => new(layout, spread.Code, layout.ChooseTargets(spread, [], PoolLayout.SpaceFor(spread.Code, length ?? 0), seed, excluded));
+
+        Plan? IfDurable(Plan plan) => layout.IsDurable(plan.Code, plan.Targets.Select(disk => disk?.Id ?? default)) ? plan : null;
     }
 
     private ValueTask<ShardWrite> WriteAsync(BlobId id, Plan plan, Stream content, long? length, bool isRepair, CancellationToken cancellationToken)
@@ -140,6 +154,8 @@ internal sealed class PoolWriter(PoolContext pool)
 
     private sealed record Plan(PoolLayout Layout, ErasureCode Code, IDisk?[] Targets)
     {
+        public bool IsComplete => Array.TrueForAll(Targets, disk => disk is not null);
+
         public bool IsEnough(IReadOnlyList<bool> alive)
             => Layout.IsDurable(Code, Targets.Select((disk, index) => alive[index] ? disk?.Id ?? default : default));
 

@@ -7,7 +7,7 @@ using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Tests.Storage.Pool;
 
-/// <summary>A disk in memory that can be corrupted, filled, taken offline and made to hang. Its free space changes only through <see cref="Status"/>.</summary>
+/// <summary>A disk in memory that can be corrupted, filled, taken offline and made to hang. Its free space is fixed unless it has a <see cref="Capacity"/>.</summary>
 internal sealed class MemoryDisk(DiskId id, DiskStatus status) : ILocalDisk
 {
     private readonly ConcurrentDictionary<BlobId, StoredShard> _shards = new();
@@ -21,7 +21,16 @@ internal sealed class MemoryDisk(DiskId id, DiskStatus status) : ILocalDisk
     public DiskId Id => id;
 
     /// <summary>While the status is offline, every operation throws, including those in progress.</summary>
-    public DiskStatus Status { get; set; } = status;
+    public DiskStatus Status
+    {
+        get => Capacity is { } total ? field with { TotalBytes = total, AvailableBytes = Math.Max(0, total - UsedBytes) } : field;
+        set;
+    } = status;
+
+    /// <summary>The size of a disk whose free space depends on its shards, or null.</summary>
+    public long? Capacity { get; set; }
+
+    public long UsedBytes => _shards.Sum(shard => (long)shard.Value.Bytes.Length);
 
     public bool IsChecked { get; set; }
 

@@ -19,6 +19,10 @@ internal sealed class ObservedCatalog(IPoolCatalog inner) : IPoolCatalog
 
     public ValueTask<bool> UpdateMapAsync(string? expected, string value, long epoch, CancellationToken cancellationToken) => inner.UpdateMapAsync(expected, value, epoch, cancellationToken);
 
+    public ValueTask<bool> IsRebalancingPausedAsync(CancellationToken cancellationToken) => inner.IsRebalancingPausedAsync(cancellationToken);
+
+    public ValueTask SetRebalancingPausedAsync(bool isPaused, CancellationToken cancellationToken) => inner.SetRebalancingPausedAsync(isPaused, cancellationToken);
+
     public ValueTask<Dictionary<DiskId, long>> ReadGenerationsAsync(CancellationToken cancellationToken) => inner.ReadGenerationsAsync(cancellationToken);
 
     public ValueTask RecordGenerationsAsync(string node, IReadOnlyDictionary<DiskId, long> generations, CancellationToken cancellationToken)

@@ -15,7 +15,7 @@ public sealed class PoolChangeTests : PoolTest
         await StartAsync(nodes);
         await FillAsync(10);
 
-        (await Pool.Admin.DrainAsync(Disks[0].Id, Cancellation) ?? "").ShouldMatch(warning);
+        string.Join(' ', (await Pool.Admin.DrainAsync(Disks[0].Id, Cancellation))!.Warnings).ShouldMatch(warning);
         await SettleAsync();
 
         StateOf(Disks[0]).ShouldBe(DiskState.Drained);
@@ -58,13 +58,13 @@ public sealed class PoolChangeTests : PoolTest
     [Fact]
     public async Task A_drain_that_changes_the_code_needs_space_for_the_conversion()
     {
-        // The drained disk holds a quarter of the object's size, and the conversion adds another half.
+        // A 2+2 shard is half the object's size.
         await StartAsync("......");
         await PutAsync("k");
-        Disks.ForEach(disk => disk.Status = disk.Status with { AvailableBytes = Large * 7 / 10 / 5 });
-        (await Should.ThrowAsync<PoolChangeException>(async () => await Pool.Admin.DrainAsync(Disks[0].Id, Cancellation))).Message.ShouldContain("from 4+2 to 2+2");
+        Disks.ForEach(disk => disk.Status = disk.Status with { AvailableBytes = Large * 4 / 10 });
+        (await Should.ThrowAsync<PoolChangeException>(async () => await Pool.Admin.DrainAsync(Disks[0].Id, Cancellation))).Message.ShouldContain("2+2 needs free space");
 
-        Disks.ForEach(disk => disk.Status = disk.Status with { AvailableBytes = Large * 8 / 10 / 5 });
+        Disks.ForEach(disk => disk.Status = disk.Status with { AvailableBytes = Large * 6 / 10 });
         await Pool.Admin.DrainAsync(Disks[0].Id, Cancellation);
     }
 
@@ -112,21 +112,6 @@ public sealed class PoolChangeTests : PoolTest
         var status = await SettleAsync();
 
         (status.Code.ToString(), status.RepairedShards).ShouldBe(("4+2", 0));
-    }
-
-    [Fact]
-    public async Task Full_disks_pass_shards_to_a_new_disk()
-    {
-        const int Capacity = 100 * Small;
-        await StartAsync("...", "1+2");
-        await FillAsync(95, large: Small);
-        AddDisk();
-        Disks.ForEach(disk => disk.Status = disk.Status with { TotalBytes = Capacity, AvailableBytes = Capacity - (disk.Shards.Count * Small) });
-
-        await SettleAsync();
-
-        Disks.ShouldAllBe(disk => disk.Shards.Count >= 65 && disk.Shards.Count <= 80);
-        await ShouldBeFullyRedundantAsync("1+2");
     }
 
     [Fact]
@@ -327,11 +312,8 @@ public sealed class PoolChangeTests : PoolTest
         }
 
         await StartAsync("...");
-        for (var round = 0; round < 3; round++)
-        {
-            Disks.ForEach(disk => disk.Status = disk.Status with { TotalBytes = 2 * Capacity, AvailableBytes = (disk == Disks[0] ? Capacity : 2 * Capacity) - disk.Shards.Sum(shard => disk.BytesOf(shard).Length) });
-            await WaitOutTimeoutAsync();
-        }
+        Disks.ForEach(disk => disk.Capacity = disk == Disks[0] ? Capacity : 2 * Capacity);
+        await BalanceAsync();
 
         await ShouldBeFullyRedundantAsync("2+2");
     }

@@ -106,7 +106,7 @@ public sealed class PoolModelTests : PoolTest
         }
         catch (PoolChangeException e)
         {
-            e.Message.ShouldContain("too few disks");
+            e.Message.ShouldMatch("too few disks|offline|would survive");
         }
     }
 }

@@ -66,7 +66,7 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
             AddDisk(node == '.' ? "" : node.ToString());
         }
 
-        var options = new PoolOptions { Code = ErasureCode.TryParse(code, out var parsed) ? parsed : null, PeerTimeout = TimeSpan.Zero, RepairBytesPerSecond = 0, ReleaseDelay = releaseDelay };
+        var options = new PoolOptions { Code = ErasureCode.TryParse(code, out var parsed) ? parsed : null, IsCodeAuto = code == "auto", PeerTimeout = TimeSpan.Zero, RepairBytesPerSecond = 0, ReleaseDelay = releaseDelay };
         Catalog = new ObservedCatalog(new MetadataPoolCatalog(Store, Clock));
         Pool = await PoolObjectStorage.OpenAsync(_set, Catalog, options, hasLegacyBlobs, Clock, NullLogger.Instance, Cancellation);
         Worker = new PoolWorker(Pool, () => true, _ => ValueTask.FromResult(MayDelete));
@@ -155,6 +155,23 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
         }
 
         return Pool.Status;
+    }
+
+    /// <summary>Runs the background work until rebalancing has ended too. It skips a round after old shards have been deleted.</summary>
+    private protected async Task<PoolStatus> BalanceAsync()
+    {
+        for (var round = 0; ; round++)
+        {
+            var before = (Pool.Repairer.ShardsWritten, Pool.Context.Layout.Map.Epoch);
+            await SettleAsync();
+            var status = await SettleAsync();
+            if ((Pool.Repairer.ShardsWritten, Pool.Context.Layout.Map.Epoch) == before)
+            {
+                return status;
+            }
+
+            round.ShouldBeLessThan(20, "Rebalancing does not end.");
+        }
     }
 
     /// <summary>Lets the timeout for offline disks pass, and runs the background work.</summary>

@@ -20,7 +20,10 @@ export const disks = ({ admin, signal }) => live(() => admin('GET', '/admin/over
   const send = (action, body) => admin('POST', DISKS + action, { body });
   const act = (label, subject, change, options) => button(label, attempt(async () => { if (await change()) await refresh(); }),
     { 'aria-label': subject && `${label}: ${subject}`, 'data-action': `${label} ${subject}`, ...options });
-  return [redundancy(overview), messages('Problems', overview.problems, 'bad'), capacity(overview), list(overview, send, act), status.repair && repair(status.repair)];
+  return [
+    redundancy(overview), messages('Problems', overview.problems, 'bad'), capacity(overview), list(overview, send, act),
+    status.repair && repair(status.repair), status.rebalancing && rebalancing(status.rebalancing, send, act),
+  ];
 }, signal);
 
 function redundancy({ redundancy: summary, disks: status, cluster }) {
@@ -128,5 +131,16 @@ function repair(counts) {
       ['Repaired or moved', count(counts.repaired_shards, 'shard'), 'Since this server started'],
     ),
     counts.is_counting && h('div', { class: 'footer' }, h('p', { class: 'soft' }, 'Still counting. The numbers may be too low.')),
+  );
+}
+
+function rebalancing({ state: current, gap_percent: gap, reason }, send, act) {
+  const isPaused = current === 'paused';
+  const label = { balanced: ['Balanced', 'good'], running: ['Running', 'warn'], waiting: ['Waiting'], limited: ['Limited'], paused: ['Paused', 'warn'] }[current];
+  return group(
+    'Rebalancing',
+    h('div', { class: 'footer' },
+      h('p', { class: 'soft' }, badge(...(label ?? [current])), ` Disk usage differs by ${count(gap, 'percentage point')}. ${(!isPaused && reason) || ''}`),
+      act(isPaused ? 'Resume' : 'Pause', 'rebalancing', () => send(isPaused ? '/rebalancing/resume' : '/rebalancing/pause'))),
   );
 }

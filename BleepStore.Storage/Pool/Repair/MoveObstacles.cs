@@ -1,0 +1,57 @@
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+
+namespace BleepStore.Storage.Pool.Repair;
+
+/// <summary>Tells operators why blobs cannot be moved, rebuilt or converted.</summary>
+internal static class MoveObstacles
+{
+    private const int MaxNamedDisks = 4;
+
+    /// <summary>
+    /// Returns the reason why a queued move cannot progress, or null. Reads only the first page of the repair queue. The blobs that can
+    /// move leave the queue, so the blocked ones end up on that page.
+    /// </summary>
+    public static async ValueTask<string?> FindAsync(PoolContext pool, CancellationToken cancellationToken)
+    {
+        var layout = pool.Layout;
+        return (await pool.Catalog.ListRepairsAsync(after: null, BlobScans.PageSize, cancellationToken))
+            .Where(blob => IsBlocked(layout, layout.PlacementOf(blob), blob.Length))
+            .Select(blob => $"Some blobs cannot be moved or rebuilt. {Explain(layout, blob.Length)}")
+            .FirstOrDefault();
+    }
+
+    /// <summary>Explains why a blob of the given length has no valid placement, and what to do about it.</summary>
+    public static string Explain(PoolLayout layout, long length)
+    {
+        var code = layout.Code.For(length);
+        var members = layout.Map.Disks.Where(entry => entry.IsMember).ToList();
+        var offline = members.FindAll(entry => !layout.IsWritable(entry.Id));
+        var full = members.FindAll(entry => layout.Find(entry.Id)?.Status is { IsWritable: true } status && IsFull(status));
+        return layout.IsShortOfSpace(length)
+                ? $"The code {code} needs free space on {code.Width} disks in enough failure domains, but there is too little on {Name(full)}. "
+                    + "Add a disk, or delete objects."
+            : offline.Count > 0 ? $"The code {code} needs an offline or read-only disk. Bring back or replace {Name(offline)}, or add a disk."
+            : layout.SilentNodes is [var node, ..] ? $"Node {node} has not reported any disk. Start that node."
+            : $"There are too few disks for the code {code}. Add a disk.";
+
+        bool IsFull(DiskStatus status) => status.AvailableBytes < PoolLayout.SpaceFor(code, length);
+    }
+
+    private static bool IsBlocked(PoolLayout layout, Placement placement, long length)
+    {
+        // The status already reports unreadable blobs, and blobs that only wait for the return of an offline disk.
+        var isLeaving = placement.Slots.Any(slot => !slot.IsMissing && layout.FindActive(slot.Disk) is null);
+        if (layout.MarginOf(placement) < 0 || !(isLeaving || layout.IsShortOfSpace(length) || !layout.Accepts(placement.Code, length)))
+        {
+            return false;
+        }
+
+        // A surplus shard is dropped only after the shards that stay have been verified.
+        var plan = RepairPlan.Create(layout, placement, length, seed: 0);
+        return !plan.IsFinal || (isLeaving && placement.Slots.Length > plan.Code.Width && plan.Keepers.Any(disk => !disk.IsNone && !layout.IsOnline(disk)));
+    }
+
+    private static string Name(List<DiskEntry> disks)
+        => $"disk{(disks.Count == 1 ? "" : "s")} {string.Join(", ", disks.Take(MaxNamedDisks))}{(disks.Count > MaxNamedDisks ? " and others" : "")}";
+}
