@@ -23,11 +23,12 @@ internal static class ClusterAssessment
             .Select(node => $"Node {node} is not a member. If it does not rejoin within a minute, run 'bleepstore cluster add' on a member.")
             .Concat(status.Nodes.SelectMany(node => FindProblems(status, node, hasPoolProblems: pool is { Problems.IsEmpty: false })))
             .Concat(FindProblems(pool));
+        var warnings = status.Nodes.Length == 1 ? [] : FindRejoinWarnings(status);
         return status with
         {
             HasQuorum = hasQuorum,
             Problems = [.. hasQuorum ? problems : problems.Prepend("The cluster has no quorum. Start the unreachable nodes.")],
-            Warnings = status.Nodes.Length == 1 ? [] : FindRejoinWarnings(status),
+            Warnings = status.EtcdWarning is { } etcd ? warnings.Add(etcd) : warnings,
             UnderReplicatedBlobs = pool?.UnderReplicated.Blobs,
             UnderReplicatedBytes = pool?.UnderReplicated.Bytes,
             Nodes = [.. status.Nodes.Select(

@@ -53,6 +53,9 @@ public sealed record ClusterStatus(string NodeId, string? LeaderId, ulong Term, 
 
     /// <summary>Configuration risks that do not affect the cluster's current health.</summary>
     public ImmutableArray<string> Warnings { get; init; } = [];
+
+    /// <summary>The entry of <see cref="Warnings"/> about etcd versions with a known fault, or null.</summary>
+    internal string? EtcdWarning { get; init; }
 }
 
 /// <summary>A snapshot of a node's metadata, stored in its cluster directory.</summary>

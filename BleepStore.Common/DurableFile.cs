@@ -12,8 +12,13 @@ namespace BleepStore.Common;
 internal static class DurableFile
 {
     private const int MacQuotaExceeded = 69;
+    private const int MacNotSupported = 45;
+    private const int WindowsAccessDenied = unchecked((int)0x80070005);
     private const int WindowsDiskFull = unchecked((int)0x80070070);
     private const int WindowsHandleDiskFull = unchecked((int)0x80070027);
+    private const int RenameAttempts = 50;
+
+    private static readonly TimeSpan RenameRetryDelay = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Checks for a disk-full or quota error. .NET stores the system error number in HResult.</summary>
     public static bool IsFull(IOException error)
@@ -70,12 +75,25 @@ internal static class DurableFile
     /// <summary>Durably renames a directory within its parent.</summary>
     public static void MoveDirectory(string from, string to)
     {
-        Directory.Move(from, to);
+        RetryWhileInUse(() => Directory.Move(from, to), to, RenameAttempts);
         SyncDirectoryOf(to);
     }
 
     /// <summary>The first half of <see cref="Move"/>, for a caller that batches the directory sync or handles its failure separately.</summary>
-    public static void Rename(string from, string to, bool overwrite) => File.Move(from, to, overwrite);
+    /// <remarks>
+    /// Windows cannot replace an open file, so close the destination first. The source may stay open only with <see cref="FileShare.Delete"/>.
+    /// </remarks>
+    /// <param name="waitsForReaders">True to retry for about a second, which is enough for a virus scanner or a reader of a small file.</param>
+    /// <exception cref="FileInUseException">One of the files is still open.</exception>
+    public static void Rename(string from, string to, bool overwrite, bool waitsForReaders = true)
+        => RetryWhileInUse(() => File.Move(from, to, overwrite), to, waitsForReaders ? RenameAttempts : 1);
+
+    /// <summary>Reads a text file that may be replaced at the same time. On Windows, <see cref="File.ReadAllText(string)"/> fails during a rename.</summary>
+    public static string ReadText(string path)
+    {
+        using var reader = new StreamReader(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));
+        return reader.ReadToEnd();
+    }
 
     /// <summary>Writes a stream's buffer to its file and syncs the file.</summary>
     public static void Sync(FileStream file)
@@ -113,6 +131,7 @@ internal static class DurableFile
     {
         if (OperatingSystem.IsWindows())
         {
+            WindowsCalls.SyncDirectory(path);
             return 0;
         }
 
@@ -125,9 +144,32 @@ internal static class DurableFile
         // Some file systems do not support fsync on a directory. Ignore the errors that report this, because they would recur after a
         // restart.
         error = LinuxCalls.Sync(directory);
-        return error is 0 or LinuxCalls.InvalidArgument or LinuxCalls.NotImplemented or LinuxCalls.NotSupported
+        return error is 0 or LinuxCalls.InvalidArgument or LinuxCalls.NotImplemented or LinuxCalls.NotSupported || (error == MacNotSupported && OperatingSystem.IsMacOS())
             ? 0
             : throw new IOException($"Failed to sync {path} (error {error}).");
+    }
+
+    private static void RetryWhileInUse(Action rename, string to, int attempts)
+    {
+        while (true)
+        {
+            try
+            {
+                rename();
+                return;
+            }
+            // Windows reports an open destination, and an open file inside a directory, as "access denied".
+            catch (Exception e) when (OperatingSystem.IsWindows()
+                && (e is UnauthorizedAccessException or IOException { HResult: WindowsAccessDenied } || FileInUseException.IsCause(e)))
+            {
+                if (--attempts == 0)
+                {
+                    throw new FileInUseException(to, e);
+                }
+
+                Thread.Sleep(RenameRetryDelay);
+            }
+        }
     }
 
     private static void SyncDirectoryOf(string path) => SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);

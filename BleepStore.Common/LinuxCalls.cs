@@ -4,8 +4,8 @@ using Microsoft.Win32.SafeHandles;
 namespace BleepStore.Common;
 
 /// <summary>
-/// System calls that .NET does not expose, for 64-bit Linux with glibc or musl. <see cref="Sync"/> and a read-only <see cref="Open"/> also
-/// work on macOS. Methods that return an int return 0 or errno.
+/// System calls that .NET does not expose, for 64-bit Linux with glibc or musl. <see cref="Sync"/>, <see cref="Terminate"/> and a read-only
+/// <see cref="Open"/> also work on macOS. Methods that return an int return 0 or errno.
 /// </summary>
 internal static partial class LinuxCalls
 {
@@ -89,6 +89,9 @@ internal static partial class LinuxCalls
     public static int Link(string from, string to) => LinkCore(from, to) == 0 ? 0 : Marshal.GetLastPInvokeError();
 
     public static int Unlink(string path) => UnlinkCore(path) == 0 ? 0 : Marshal.GetLastPInvokeError();
+
+    /// <summary>Sends SIGTERM to a process.</summary>
+    public static int Terminate(int processId) => KillCore(processId, signal: 15) == 0 ? 0 : Marshal.GetLastPInvokeError();
 
     /// <summary>Starts writeback. The result is ignored because the subsequent sync reports any error.</summary>
     public static void StartWriteback(SafeFileHandle file, long offset, long length) =>
@@ -194,6 +197,10 @@ internal static partial class LinuxCalls
     [LibraryImport("libc", EntryPoint = "unlink", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static partial int UnlinkCore(string path);
+
+    [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static partial int KillCore(int processId, int signal);
 
     [LibraryImport("libc", EntryPoint = "statvfs", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

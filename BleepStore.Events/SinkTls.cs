@@ -53,11 +53,9 @@ internal sealed class SinkTls(SinkSettings settings)
             return null;
         }
 
-        // Convert to PKCS #12, because TLS on Windows cannot use a private key that was loaded directly from PEM.
-        using var pem = X509Certificate2.CreateFromPemFile(CertificateFile, KeyFile);
 #pragma warning disable CA2000 // The context keeps the certificate.
         return SslStreamCertificateContext.Create(
-            X509CertificateLoader.LoadPkcs12(pem.Export(X509ContentType.Pkcs12), password: null), Load(CertificateFile), offline: true);
+            TlsIdentity.From(X509Certificate2.CreateFromPemFile(CertificateFile, KeyFile)), Load(CertificateFile), offline: true);
 #pragma warning restore CA2000
     }
 

@@ -18,6 +18,17 @@ internal static class CommandLineApp
     /// <param name="readAnswer">Reads a line from the terminal. Null if the command does not run in a terminal.</param>
     public static async Task<int> RunAsync(
         string[] arguments, IReadOnlyDictionary<string, string> environment, TextWriter output, TextWriter errors, Func<string?>? readAnswer = null)
+        => await RunUntilStoppedAsync(arguments, environment, output, errors, readAnswer, CancellationToken.None);
+
+    /// <inheritdoc cref="RunAsync"/>
+    /// <param name="stop">Has the same effect as SIGTERM.</param>
+    public static async Task<int> RunUntilStoppedAsync(
+        string[] arguments,
+        IReadOnlyDictionary<string, string> environment,
+        TextWriter output,
+        TextWriter errors,
+        Func<string?>? readAnswer,
+        CancellationToken stop)
     {
         if (arguments is [CheckoutOption, var checkout, .. var others])
         {
@@ -35,13 +46,14 @@ internal static class CommandLineApp
             return ExitCodes.Usage;
         }
 
-        return await parsed.InvokeAsync(new InvocationConfiguration
+        var configuration = new InvocationConfiguration
         {
             Output = safeOutput,
             Error = safeErrors,
             EnableDefaultExceptionHandler = false,
             ProcessTerminationTimeout = null,
-        });
+        };
+        return await parsed.InvokeAsync(configuration, stop);
     }
 
     /// <summary>Builds the command tree. <c>docs/cli.md</c> is generated from it.</summary>

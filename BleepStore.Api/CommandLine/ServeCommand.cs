@@ -29,7 +29,7 @@ internal static class ServeCommand
             {
                 Variables = arguments.Environment,
                 CrashPoints = ProcessCrashPoints.FromEnvironment(),
-                Terminal = Console.IsOutputRedirected ? null : output,
+                Terminal = Console.IsOutputRedirected || ConsoleLogging.RedirectedOutput is not null ? null : output,
             };
             var retry = new StartupRetry(
                 environment.Time, () => environment.CreateLoggers(options));
@@ -37,6 +37,11 @@ internal static class ServeCommand
             if (arguments.ReadyFile is { } path)
             {
                 ReadyFile.Write(path, server.S3Url, server.AdminUrl);
+            }
+
+            if (OperatingSystem.IsWindows())
+            {
+                WindowsService.NotifyReady();
             }
 
             // This has no effect outside a systemd unit with Type=notify.

@@ -101,7 +101,7 @@ internal sealed class DataDirectory
 
     /// <summary>Expands a leading tilde, which the shell does not do in <c>--data=~/x</c> or in a configuration file.</summary>
     public static string ExpandHome(string path)
-        => path == "~" || path.StartsWith("~/", StringComparison.Ordinal)
+        => path is "~" or ['~', '/', ..] || (OperatingSystem.IsWindows() && path is ['~', '\\', ..])
             ? Path.Join(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), path[1..])
             : path;
 }

@@ -56,7 +56,7 @@ internal static class EnvironmentSettings
     /// <summary>The process's environment as a dictionary.</summary>
     public static IReadOnlyDictionary<string, string> GetProcessVariables()
     {
-        var variables = new Dictionary<string, string>(StringComparer.Ordinal);
+        var variables = new Dictionary<string, string>(OperatingSystem.IsWindows() ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal);
         foreach (System.Collections.DictionaryEntry variable in Environment.GetEnvironmentVariables())
         {
             variables[(string)variable.Key] = variable.Value as string ?? "";

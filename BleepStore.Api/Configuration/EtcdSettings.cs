@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using BleepStore.Common;
 using BleepStore.Metadata.Etcd;
 
 namespace BleepStore.Api.Configuration;
@@ -48,7 +49,10 @@ internal static class EtcdSettings
             }
         });
         TryLoad(
-            settings, section + ".cert_file", files.Certificate, path => options.ClientCertificates = [X509Certificate2.CreateFromPemFile(path, files.Key)]);
+            settings,
+            section + ".cert_file",
+            files.Certificate,
+            path => options.ClientCertificates = [TlsIdentity.From(X509Certificate2.CreateFromPemFile(path, files.Key))]);
         return options;
     }
 

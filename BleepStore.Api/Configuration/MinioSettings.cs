@@ -179,7 +179,7 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
 
         // MinIO enables TLS if it finds a certificate in ~/.minio/certs. Do the same here. Otherwise, a deployment that relies on that
         // directory would silently serve plain HTTP.
-        var certificates = Path.Join(environment.GetValueOrDefault("HOME"), ".minio", "certs");
+        var certificates = Path.Join(environment.GetValueOrDefault("HOME") ?? environment.GetValueOrDefault("USERPROFILE"), ".minio", "certs");
         if (!isSet("server:tls") && File.Exists(Path.Join(certificates, ServerCommand.CertificateFile)))
         {
             AddDefault("server:tls:cert", new(Path.Join(certificates, ServerCommand.CertificateFile), DefaultOrigin));

@@ -41,6 +41,10 @@ internal static class OpenedStoreRegistration
         {
             services.AddCluster(node);
         }
+        else if (options.Metadata is { Engine: MetadataEngine.Etcd, Etcd.External: not null })
+        {
+            services.AddHostedService<EtcdVersionWarning>();
+        }
 
         if (store.Metadata.IsShared)
         {

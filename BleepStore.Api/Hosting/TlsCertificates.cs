@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using BleepStore.Api.Configuration;
+using BleepStore.Common;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 
 namespace BleepStore.Api.Hosting;
@@ -99,7 +100,7 @@ internal sealed class TlsCertificates
             throw new CryptographicException("The certificate file is truncated or contains other PEM blocks.");
         }
 
-        var leaf = X509Certificate2.CreateFromPem(pair.Certificate, pair.Key);
+        var leaf = TlsIdentity.From(X509Certificate2.CreateFromPem(pair.Certificate, pair.Key));
         try
         {
             // Use only the chain in the file; never download intermediates.
@@ -112,7 +113,7 @@ internal sealed class TlsCertificates
         }
     }
 
-    private Pair Read() => new(File.ReadAllText(_certificatePath), File.ReadAllText(_keyPath));
+    private Pair Read() => new(DurableFile.ReadText(_certificatePath), DurableFile.ReadText(_keyPath));
 
     private Pair Find()
     {

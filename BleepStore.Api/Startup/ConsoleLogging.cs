@@ -13,6 +13,9 @@ internal static class ConsoleLogging
     private const string RequestCategory = "Microsoft.AspNetCore.Hosting.Diagnostics";
     private const string Http2Category = "Microsoft.AspNetCore.Server.Kestrel.Http2";
 
+    /// <summary>The stream that replaces standard output in a process that has none, such as a Windows service.</summary>
+    public static Stream? RedirectedOutput { get; set; }
+
     /// <summary>
     /// Stops ASP.NET Core from logging request URLs, regardless of the configured log level, because a logged presigned URL grants access
     /// to anyone who reads it.
@@ -55,6 +58,7 @@ internal static class ConsoleLogging
                 console.UseUtcTimestamp = true;
                 console.TimestampFormat = TimestampFormat;
                 console.SingleLine = true;
+                console.ColorBehavior = RedirectedOutput is null ? LoggerColorBehavior.Default : LoggerColorBehavior.Disabled;
             });
         }
 
@@ -62,6 +66,6 @@ internal static class ConsoleLogging
         var formatter = options.Format == LogFormat.Json ? ConsoleFormatterNames.Json : ConsoleFormatterNames.Simple;
         logging.ClearProviders();
         logging.Services.AddSingleton<ILoggerProvider>(provider => new BatchingConsoleLoggerProvider(
-            provider.GetServices<ConsoleFormatter>().First(candidate => candidate.Name == formatter), Console.OpenStandardOutput()));
+            provider.GetServices<ConsoleFormatter>().First(candidate => candidate.Name == formatter), RedirectedOutput ?? Console.OpenStandardOutput()));
     }
 }

@@ -31,10 +31,16 @@ internal static class NetworkFileSystem
     {
         try
         {
+            path = Path.GetFullPath(path);
+            if (OperatingSystem.IsWindows() && new Uri(path).IsUnc)
+            {
+                return (DriveType.Network, "SMB");
+            }
+
             var drive = new DriveInfo(path);
             return (drive.DriveType, drive.DriveFormat);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or UriFormatException)
         {
             return (DriveType.Unknown, "");
         }

@@ -31,7 +31,7 @@ internal sealed class EtcdGeneration
     public EtcdGeneration(ClusterSettings settings)
     {
         _path = Path.Join(settings.Directory, "etcd", "generation");
-        _current = settings.Etcd is null && File.Exists(_path) ? Generation.Parse(File.ReadAllText(_path)) : null;
+        _current = settings.Etcd is null && File.Exists(_path) ? Generation.Parse(DurableFile.ReadText(_path)) : null;
     }
 
     /// <summary>

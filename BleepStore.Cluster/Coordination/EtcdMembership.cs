@@ -86,7 +86,10 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCert
             (invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken);
         var nodes = members.Zip(responses, rows).Select(static node => Describe(node.First, node.Second, node.Third ?? default)).ToImmutableArray();
         var latest = responses.OfType<StatusResponse>().MaxBy(status => status.RaftTerm);
-        return new ClusterStatus(self.Id, nodes.FirstOrDefault(node => node.State == "leader")?.Id, latest?.RaftTerm ?? 0, latest?.RaftIndex ?? 0, nodes);
+        return new ClusterStatus(self.Id, nodes.FirstOrDefault(node => node.State == "leader")?.Id, latest?.RaftTerm ?? 0, latest?.RaftIndex ?? 0, nodes)
+        {
+            EtcdWarning = EtcdVersions.FindWarning(responses.Select(status => status?.Version)),
+        };
     }
 
     /// <inheritdoc/>

@@ -10,6 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace BleepStore.Cluster.Coordination;
 
 /// <summary>Runs etcd as a child process. Restarts etcd if it exits, and stops etcd when the BleepStore server exits or crashes.</summary>
+/// <remarks>macOS cannot tie a process to its parent, so etcd outlives a crashed server there.</remarks>
 internal sealed class EtcdProcess : IDisposable
 {
     private const string Program = "etcd";
@@ -72,9 +73,8 @@ internal sealed class EtcdProcess : IDisposable
         {
             try
             {
-                using var stop = Process.Start("kill", ["-TERM", Text(process.Id)]);
-                stop.WaitForExit();
-                if (!_thread.Join(ShutdownTimeout))
+                // Windows has no signal for a graceful shutdown. Killing etcd is safe, because it syncs its log before it responds.
+                if (OperatingSystem.IsWindows() || LinuxCalls.Terminate(process.Id) != 0 || !_thread.Join(ShutdownTimeout))
                 {
                     process.Kill();
                 }
@@ -105,6 +105,7 @@ internal sealed class EtcdProcess : IDisposable
                 process.OutputDataReceived += (_, line) => LogOutput(line.Data);
                 process.Start();
                 _process = process;
+                using var job = OperatingSystem.IsWindows() ? WindowsCalls.TryKillOnClose(process) : null;
                 process.BeginErrorReadLine();
                 process.BeginOutputReadLine();
                 WaitForExit(process);

@@ -116,10 +116,14 @@ internal sealed class ExternalEtcdMembership : IMembership
     public async Task<ClusterStatus> GetStatusAsync(
         ClusterPeer self, ImmutableArray<ClusterMember> members, ImmutableArray<ReplicaStatus?> rows, CancellationToken cancellationToken)
     {
+        var versions = _etcd.FindVersionsAsync(cancellationToken);
         var responses = await _etcd.SendToAllAsync(
             (invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken);
         var latest = responses.OfType<StatusResponse>().MaxBy(status => status.RaftTerm);
-        return new ClusterStatus(self.Id, LeaderId: null, latest?.RaftTerm ?? 0, (ulong)(latest?.Header.Revision ?? 0), [.. members.Zip(rows, Describe)]);
+        return new ClusterStatus(self.Id, LeaderId: null, latest?.RaftTerm ?? 0, (ulong)(latest?.Header.Revision ?? 0), [.. members.Zip(rows, Describe)])
+        {
+            EtcdWarning = EtcdVersions.FindWarning(await versions),
+        };
     }
 
     /// <inheritdoc/>

@@ -14,7 +14,10 @@ internal static partial class MembershipLog
         "Rejoining the cluster as a new member, because this node's etcd data is missing or outdated; replacing etcd member {MemberId:x}")]
     public static partial void Rejoining(ILogger logger, ulong memberId);
 
-    [LoggerMessage(2372, LogLevel.Error, "Failed to start etcd. Cluster mode requires etcd 3.4 or later; install the etcd-server package")]
+    [LoggerMessage(
+        2372,
+        LogLevel.Error,
+        "Failed to start etcd. Put etcd 3.5.28 or a later 3.5 release on the PATH. Only to try a cluster on Debian, install the etcd-server package")]
     public static partial void EtcdMissing(ILogger logger);
 
     [LoggerMessage(2373, LogLevel.Warning, "etcd: {Line}")]

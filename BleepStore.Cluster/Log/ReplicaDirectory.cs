@@ -74,7 +74,14 @@ internal sealed class ReplicaDirectory(string path)
         DurableFile.Move(snapshotPath, PathOf(former.FirstOrDefault() + 1));
         foreach (var number in former)
         {
-            ReplicaFile.Delete(PathOf(number));
+            try
+            {
+                ReplicaFile.Delete(PathOf(number));
+            }
+            catch (IOException e) when (FileInUseException.IsCause(e))
+            {
+                // On Windows, a command such as backup is still reading the file. The next installation deletes it.
+            }
         }
     }
 

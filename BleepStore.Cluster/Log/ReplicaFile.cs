@@ -168,7 +168,6 @@ internal sealed class ReplicaFile : IRowReader
             database.Execute(
                 string.Create(CultureInfo.InvariantCulture, $"PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; {Schema} PRAGMA user_version = {Format};"));
             var queries = new ReplicaQueries(database);
-            using var handle = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
             var bytes = 0L;
             while (await rows.ReadAsync(cancellationToken) is { } record)
             {
@@ -177,6 +176,8 @@ internal sealed class ReplicaFile : IRowReader
                 database.Execute("COMMIT");
                 if ((bytes += record.Length) > BytesPerSync)
                 {
+                    // Open the file only between transactions. On macOS, the lock that a handle holds conflicts with SQLite's locks.
+                    using var handle = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
                     DurableFile.Sync(handle, path);
                     bytes = 0;
                 }

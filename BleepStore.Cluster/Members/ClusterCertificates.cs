@@ -16,8 +16,9 @@ public sealed class ClusterCertificates : IDisposable
     private static readonly TimeSpan Skew = TimeSpan.FromDays(1);
 
     private readonly X509Certificate2 _authority;
+    private readonly string _keyPem;
 
-    private ClusterCertificates(X509Certificate2 authority, X509Certificate2 own) => (_authority, Own) = (authority, own);
+    private ClusterCertificates(X509Certificate2 authority, X509Certificate2 own, string keyPem) => (_authority, Own, _keyPem) = (authority, own, keyPem);
 
     /// <summary>The node's certificate, including its private key.</summary>
     public X509Certificate2 Own { get; }
@@ -65,7 +66,7 @@ public sealed class ClusterCertificates : IDisposable
 
         request.CertificateExtensions.Add(names.Build());
         using var signed = request.Create(authority, now - Skew, now + Lifetime, RandomNumberGenerator.GetBytes(16));
-        return new ClusterCertificates(authority, signed.CopyWithPrivateKey(key));
+        return new ClusterCertificates(authority, TlsIdentity.From(signed.CopyWithPrivateKey(key)), key.ExportPkcs8PrivateKeyPem());
     }
 
     /// <summary>Returns true if the certificate was issued by the cluster CA.</summary>
@@ -90,7 +91,7 @@ public sealed class ClusterCertificates : IDisposable
         return (
             Write("authority.pem", _authority.ExportCertificatePem()),
             Write("node.pem", Own.ExportCertificatePem()),
-            Write("node-key.pem", Own.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem()));
+            Write("node-key.pem", _keyPem));
 
         string Write(string name, string text)
         {

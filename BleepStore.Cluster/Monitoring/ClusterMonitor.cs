@@ -11,6 +11,7 @@ internal sealed partial class ClusterMonitor(ClusterNode node, TimeProvider time
 
     private readonly Lock _lock = new();
     private volatile ClusterStatus? _latest;
+    private string? _loggedEtcdWarning;
 
     /// <summary>The most recent status. Null before the first poll and after a failed poll.</summary>
     public ClusterStatus? Latest => _latest;
@@ -58,6 +59,13 @@ internal sealed partial class ClusterMonitor(ClusterNode node, TimeProvider time
             Log.LeaderChanged(logger, leader, status.Term);
         }
 
+        // The warning disappears while the affected members are unreachable, so compare it with the last one that was logged.
+        if (status.EtcdWarning is { } warning && warning != _loggedEtcdWarning)
+        {
+            _loggedEtcdWarning = warning;
+            Log.UnsafeEtcd(logger, warning);
+        }
+
         if (status.IsDegraded && previous?.IsDegraded != true)
         {
             Log.Degraded(logger, string.Join(' ', status.Problems));
@@ -84,5 +92,8 @@ internal sealed partial class ClusterMonitor(ClusterNode node, TimeProvider time
 
         [LoggerMessage(2414, LogLevel.Error, "Failed to query the cluster status")]
         public static partial void PollFailed(ILogger logger, Exception exception);
+
+        [LoggerMessage(6420, LogLevel.Warning, "Unsafe etcd version: {Warning}")]
+        public static partial void UnsafeEtcd(ILogger logger, string warning);
     }
 }

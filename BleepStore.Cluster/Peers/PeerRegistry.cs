@@ -43,6 +43,7 @@ internal static class PeerRegistry
     private static IEnumerable<ClusterPeer> Read(ClusterSettings settings)
     {
         var path = Path.Join(settings.Directory, Name);
-        return File.Exists(path) ? File.ReadAllLines(path).Select(PeerProtocol.ReadPeer).OfType<ClusterPeer>() : [];
+        var lines = File.Exists(path) ? DurableFile.ReadText(path) : "";
+        return lines.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries).Select(PeerProtocol.ReadPeer).OfType<ClusterPeer>();
     }
 }

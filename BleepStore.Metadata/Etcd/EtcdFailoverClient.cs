@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using BleepStore.Metadata.Etcd.Api;
 using BleepStore.Metadata.Shared;
 using Google.Protobuf;
@@ -169,6 +170,28 @@ internal sealed class EtcdFailoverClient : IDisposable
         }
     }
 
+    /// <summary>Returns the version of each member, or null for a member that does not respond.</summary>
+    public async Task<string?[]> FindVersionsAsync(CancellationToken cancellationToken)
+        => await Task.WhenAll(_channels.Zip(_options.Endpoints, async (channel, endpoint) =>
+        {
+            try
+            {
+                var status = await SendAsync(
+                    channel.CreateCallInvoker(),
+                    (invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options),
+                    needsLeader: false,
+                    cancellationToken);
+                return status.Version;
+            }
+            catch (RpcException e)
+            {
+                // Some etcd versions report their status only to the root user. The HTTP endpoint needs no user.
+                return e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled
+                    ? null
+                    : await FindVersionOverHttpAsync(endpoint, cancellationToken);
+            }
+        }));
+
     /// <summary>Sends a request to every member. The result is null for each member that fails.</summary>
     public async Task<ImmutableArray<T?>> SendToAllAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send, CancellationToken cancellationToken)
         where T : class
@@ -209,6 +232,21 @@ internal sealed class EtcdFailoverClient : IDisposable
             {
                 // The request had no effect. Retry with a new token.
             }
+        }
+    }
+
+    private async Task<string?> FindVersionOverHttpAsync(Uri endpoint, CancellationToken cancellationToken)
+    {
+        using var handler = Connect(_options);
+        using var http = new HttpClient(handler, disposeHandler: false) { Timeout = RequestTimeout, MaxResponseContentBufferSize = 4096 };
+        try
+        {
+            using var document = JsonDocument.Parse(await http.GetStringAsync(new Uri(endpoint, "/version"), cancellationToken));
+            return document.RootElement.GetProperty("etcdserver").GetString();
+        }
+        catch (Exception e) when (e is HttpRequestException or OperationCanceledException or JsonException or KeyNotFoundException or InvalidOperationException)
+        {
+            return null;
         }
     }
 

@@ -16,6 +16,9 @@ internal sealed class LocalRowStore : IRowStore, ILoggedDatabase
 
     private const long MinCompactionBytes = 64L << 20;
 
+    // On Windows, an open file can be renamed only if it is shared for deletion.
+    private const FileShare JournalSharing = FileShare.Read | FileShare.Delete;
+
     private readonly LockFile _lock;
     private readonly string _path;
     private readonly Lock _gate = new();
@@ -42,7 +45,9 @@ internal sealed class LocalRowStore : IRowStore, ILoggedDatabase
                 Load();
             }
 
-            _journal = Compact();
+            _journal = WriteCompacted();
+            DurableFile.Rename(CompactedPath, _path, overwrite: true);
+            _lengthAfterCompaction = _journal.Length;
             DurableFile.SyncDirectory(Path.GetDirectoryName(_path)!);
         }
         catch
@@ -142,6 +147,8 @@ internal sealed class LocalRowStore : IRowStore, ILoggedDatabase
         return ValueTask.CompletedTask;
     }
 
+    private string CompactedPath => _path + ".new";
+
     private State Read()
         => _failure is { } failure
             ? throw new RowStoreException(RowStoreFault.Rejected, "Failed to write the metadata journal.", failure)
@@ -204,7 +211,7 @@ internal sealed class LocalRowStore : IRowStore, ILoggedDatabase
         }
     }
 
-    private RowStoreException Fail(IOException e)
+    private RowStoreException Fail(Exception e)
     {
         _failure = e;
         _fatal($"Metadata could not be made durable ({e.Message})");
@@ -220,11 +227,10 @@ internal sealed class LocalRowStore : IRowStore, ILoggedDatabase
 
         try
         {
-            var compact = Compact();
-            _journal.Dispose();
-            _journal = compact;
+            ReplaceJournal(WriteCompacted());
+            _lengthAfterCompaction = _journal.Length;
         }
-        catch (IOException)
+        catch (IOException) when (_failure is null)
         {
             // Keep the existing journal and retry after it grows further.
             _lengthAfterCompaction = _journal.Length;
@@ -242,16 +248,43 @@ internal sealed class LocalRowStore : IRowStore, ILoggedDatabase
         }
     }
 
-    /// <summary>Replaces the journal with a new file that contains all current rows. The caller must then sync the directory.</summary>
-    private FileStream Compact()
+    /// <summary>Renames the compacted file over the journal. If that fails, the old journal stays in use. The caller must sync the directory.</summary>
+    private void ReplaceJournal(FileStream compacted)
     {
-        var path = _path + ".new";
-        var file = MetadataFiles.CreatePrivate(path, FileShare.Read);
+        // Windows cannot replace an open file.
+        _journal.Dispose();
+        try
+        {
+            DurableFile.Rename(CompactedPath, _path, overwrite: true);
+            _journal = compacted;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            compacted.Dispose();
+            _journal = Reopen();
+            throw new IOException(e.Message, e);
+        }
+    }
+
+    private FileStream Reopen()
+    {
+        try
+        {
+            return MetadataFiles.OpenPrivate(_path, FileMode.Open, JournalSharing);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw Fail(e);
+        }
+    }
+
+    /// <summary>Writes all current rows to a new, synced file.</summary>
+    private FileStream WriteCompacted()
+    {
+        var file = MetadataFiles.CreatePrivate(CompactedPath, JournalSharing);
         try
         {
             JournalWriter.Write(file, _state.Head, _state.Rows, _state.Mark, static () => { });
-            DurableFile.Rename(path, _path, overwrite: true);
-            _lengthAfterCompaction = file.Length;
             return file;
         }
         catch

@@ -23,7 +23,7 @@ internal static class ChecksumMigration
         try
         {
             File.Delete(copy);
-            if (FindFreeBytes(directory) < new FileInfo(path).Length)
+            if (Volume.GetFreeBytes(directory) < new FileInfo(path).Length)
             {
                 throw new IOException("the disk has no space for a second copy");
             }
@@ -128,19 +128,6 @@ internal static class ChecksumMigration
                 canceled = ExceptionDispatchInfo.Capture(e);
                 return 1;
             }
-        }
-    }
-
-    private static long? FindFreeBytes(string directory)
-    {
-        try
-        {
-            return new DriveInfo(directory).AvailableFreeSpace;
-        }
-        catch (ArgumentException)
-        {
-            // DriveInfo does not support Windows UNC paths.
-            return null;
         }
     }
 

@@ -25,7 +25,7 @@ internal sealed class SpaceReserve(string directory, long sizeBytes, Func<long>?
     public long DeficitBytes => _isMissing ? sizeBytes : 0;
 
     /// <summary>Bytes free on the file system.</summary>
-    public long FreeBytes => measureFreeBytes?.Invoke() ?? new DriveInfo(directory).AvailableFreeSpace;
+    public long FreeBytes => measureFreeBytes?.Invoke() ?? Volume.GetFreeBytes(directory);
 
     /// <summary>
     /// Checks the reserve file at startup. If the file is missing or not fully allocated, recreates it when space allows.

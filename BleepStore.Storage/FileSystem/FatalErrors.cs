@@ -56,7 +56,7 @@ public sealed partial class ProcessFatalErrors : IFatalErrors
         Console.Error.WriteLine($"BleepStore is exiting: {text}");
         if (OperatingSystem.IsWindows())
         {
-            Environment.Exit(ExitCode);
+            WindowsCalls.Exit(ExitCode);
         }
 
         ExitNow(ExitCode);

@@ -36,6 +36,7 @@ public interface IFileSystem
     void Rename(string from, string to);
 
     /// <summary>Atomically renames a file, overwriting any existing destination. Durable after a directory sync.</summary>
+    /// <remarks>On Windows, throws <see cref="IOException"/> if the destination stays open for about a second.</remarks>
     void Replace(string from, string to);
 
     /// <summary>Unlinks a file. Returns false if it did not exist. Durable after a directory sync.</summary>

@@ -88,7 +88,7 @@ internal sealed class PhysicalFile(SafeFileHandle handle, string path, IFatalErr
 
         try
         {
-            RandomAccess.FlushToDisk(handle);
+            DurableFile.Sync(handle, path);
         }
         catch (IOException exception)
         {
@@ -114,13 +114,14 @@ internal sealed class PhysicalFile(SafeFileHandle handle, string path, IFatalErr
     }
 }
 
-/// <summary>An open directory on the physical file system. Windows needs no handle because NTFS journals directory changes.</summary>
+/// <summary>An open directory on the physical file system. Only Linux keeps a handle. Other systems open the directory for each sync.</summary>
 internal sealed class PhysicalDirectory(SafeFileHandle? handle, string path, IFatalErrors fatalErrors) : IStorageDirectory
 {
     public void Sync()
     {
         if (handle is null)
         {
+            SyncByPath();
             return;
         }
 
@@ -133,4 +134,22 @@ internal sealed class PhysicalDirectory(SafeFileHandle? handle, string path, IFa
     }
 
     public void Dispose() => handle?.Dispose();
+
+    private void SyncByPath()
+    {
+        int openError;
+        try
+        {
+            openError = DurableFile.TrySyncDirectory(path);
+        }
+        catch (IOException exception) when (exception is not (DirectoryNotFoundException or FileNotFoundException))
+        {
+            throw PhysicalFile.DurabilityLost(path, exception, fatalErrors);
+        }
+
+        if (openError != 0)
+        {
+            throw FileErrors.FromError(openError, "open", path);
+        }
+    }
 }

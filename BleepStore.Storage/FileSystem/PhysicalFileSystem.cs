@@ -6,7 +6,7 @@ namespace BleepStore.Storage.FileSystem;
 
 /// <summary>
 /// The operating system's file system. On Linux it uses system calls for features that .NET lacks: directory fsync, non-overwriting rename,
-/// fdatasync, and opening without advisory locks. Other platforms use .NET APIs and are intended for development.
+/// fdatasync, and opening without advisory locks. Other platforms use .NET APIs, and share each open file with all other handles.
 /// </summary>
 /// <param name="fatalErrors">Handles failed syncs. Defaults to <see cref="ProcessFatalErrors"/>.</param>
 [SuppressMessage("Reliability", "CA2000", Justification = "Handles belong to the files and directories returned.")]
@@ -17,6 +17,9 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
 
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
+    // As on Linux, an open file can be opened again, renamed and deleted. For example, deleting a blob writes to a pack that is being appended to.
+    private const FileShare SharedWithAll = FileShare.ReadWrite | FileShare.Delete;
+
     private readonly IFatalErrors _fatalErrors = fatalErrors ?? ProcessFatalErrors.Instance;
 
     /// <inheritdoc/>
@@ -24,7 +27,7 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
     {
         if (!OperatingSystem.IsLinux())
         {
-            return Wrap(File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.Read | FileShare.Delete), path);
+            return Wrap(File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, SharedWithAll), path);
         }
 
         // Check the free space first. If fallocate asks for too much, it takes all free space before it fails, and other writes fail in the
@@ -66,7 +69,7 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
         try
         {
             var access = writable ? FileAccess.ReadWrite : FileAccess.Read;
-            return Wrap(File.OpenHandle(path, FileMode.Open, access, FileShare.ReadWrite | FileShare.Delete), path);
+            return Wrap(File.OpenHandle(path, FileMode.Open, access, SharedWithAll), path);
         }
         catch (Exception exception) when (exception is FileNotFoundException or DirectoryNotFoundException)
         {
@@ -145,9 +148,16 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
     {
         if (!OperatingSystem.IsLinux())
         {
-            bool existed = File.Exists(path);
-            File.Delete(path);
-            return existed;
+            try
+            {
+                bool existed = File.Exists(path);
+                File.Delete(path);
+                return existed;
+            }
+            catch (DirectoryNotFoundException)
+            {
+                return false;
+            }
         }
 
         int error = LinuxCalls.Unlink(path);
@@ -168,7 +178,7 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
 
     /// <inheritdoc/>
     public long FreeBytes(string path) =>
-        (OperatingSystem.IsLinux() ? LinuxCalls.FreeBytes(path) : null) ?? new DriveInfo(path).AvailableFreeSpace;
+        (OperatingSystem.IsLinux() ? LinuxCalls.FreeBytes(path) : null) ?? Volume.GetFreeBytes(path);
 
     /// <inheritdoc/>
     public IDisposable Lock(string path)

@@ -124,7 +124,8 @@ internal sealed class LocalRestoreTarget : RestoreTarget
 
     // Entries found on a new file system, or created by a restore before it writes store.json.
     private static bool IsIgnorableEntry(string path)
-        => Path.GetFileName(path) is "lost+found" or StorageRoot.LockFileName or StorageRoot.NextIdentityFile
+        => Volume.IsSystemEntry(Path.GetFileName(path))
+            || Path.GetFileName(path) is StorageRoot.LockFileName or StorageRoot.NextIdentityFile
             || (Path.GetFileName(path) is "packs" or ".tmp" or ".multipart" && !Directory.EnumerateFileSystemEntries(path).Any());
 
     private static bool IsStorageEntry(string path) => Path.GetFileName(path) switch

@@ -1,3 +1,4 @@
+using BleepStore.Common;
 using BleepStore.Metadata;
 using BleepStore.Storage;
 
@@ -93,7 +94,7 @@ internal readonly record struct DiskSpace(long? Free, long? Total)
     {
         try
         {
-            return new DiskSpace(free, new DriveInfo(path).TotalSize);
+            return new DiskSpace(free, Volume.GetTotalBytes(path));
         }
         catch (IOException)
         {

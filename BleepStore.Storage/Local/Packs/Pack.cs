@@ -216,20 +216,19 @@ internal sealed class Pack
         current?.Dispose();
     }
 
-    /// <summary>Atomically replaces the pack file. The caller must hold <see cref="ChangeLock"/>.</summary>
+    /// <summary>Atomically replaces the pack file. The caller must hold <see cref="ChangeLock"/>, and no lease.</summary>
     /// <param name="path">The temporary path of the synced replacement.</param>
     /// <param name="file">The open replacement file. This instance takes ownership of it.</param>
     public void Replace(string path, PackFile file)
     {
-        PackFile? before;
         lock (_openLock)
         {
+            // Windows cannot replace an open file. Closing the pack makes new readers wait for the lock while the current readers finish. If
+            // the replacement fails, the next reader opens the old file again.
+            Close();
             _directory.FileSystem.Replace(path, Path);
-            before = _current;
             Volatile.Write(ref _current, file);
         }
-
-        before?.Dispose();
     }
 
     /// <summary>Deletes the pack if it has no live blobs.</summary>

@@ -110,7 +110,6 @@ internal sealed class PackCompactor : IAsyncDisposable
     // Every file system call runs on a dedicated thread (SyncThreads), so that a hung disk does not block a thread-pool thread.
     private async Task CompactAsync(Pack pack, CancellationToken cancellationToken)
     {
-        PackFile? source = null;
         PackCopy? copy = null;
         try
         {
@@ -122,23 +121,17 @@ internal sealed class PackCompactor : IAsyncDisposable
         }
         finally
         {
-            await _directory.SyncThreads.RunAsync(End, (copy, source));
+            await _directory.SyncThreads.RunAsync(static copy => copy?.Dispose(), copy);
         }
 
         void Begin(Pack pack)
         {
-            source = pack.Lease();
+            using var source = pack.Lease();
             // The compacted copy needs up to LiveBytes of extra space until it replaces the original pack file.
             if (source?.Header is not null && _directory.FreeBytes - pack.Usage!.LiveBytes >= _options.UpkeepFreeBytes)
             {
                 copy = new PackCopy(_directory, pack, source, [.. pack.TableOf(source).ToArray().Where(static entry => !entry.IsDead)]);
             }
-        }
-
-        static void End((PackCopy? Copy, PackFile? Source) files)
-        {
-            files.Copy?.Dispose();
-            files.Source?.Dispose();
         }
     }
 

@@ -22,10 +22,11 @@ internal sealed class PackCopy : IDisposable
     private readonly PackTable _table = new();
     private long _tail = PackLayout.FirstEntry;
     private int _next;
+    private bool _isSourceReleased;
     private bool _isPublished;
 
     /// <summary>Starts copying a pack's live entries.</summary>
-    /// <param name="source">The current pack file, which must have a valid header. The caller keeps ownership.</param>
+    /// <param name="source">The current pack file, which must have a valid header. This instance takes its own lease.</param>
     /// <param name="live">The entries to keep, in order.</param>
     public PackCopy(PackDirectory directory, Pack pack, PackFile source, PackEntry[] live)
     {
@@ -37,6 +38,7 @@ internal sealed class PackCopy : IDisposable
         directory.FileSystem.Delete(_path);
         _file = directory.FileSystem.CreateFile(_path, preallocateBytes: 0);
         _header = PackHeader.Create(pack.Number, isCompacted: true, length: 0);
+        source.TryLease();
     }
 
     public bool IsComplete => _next == _live.Length;
@@ -66,13 +68,17 @@ internal sealed class PackCopy : IDisposable
         _directory.CrashPoints.Hit(BlobCrashPoints.PackCopied);
         lock (_pack.ChangeLock)
         {
-            using var current = _pack.Lease();
-            if (current?.Header?.Id != _source.Header?.Id)
+            using (var current = _pack.Lease())
             {
-                return;
+                if (current?.Header?.Id != _source.Header?.Id)
+                {
+                    return;
+                }
+
+                ApplyConcurrentDeletes(_pack.TableOf(current!));
             }
 
-            ApplyConcurrentDeletes(_pack.TableOf(current!));
+            ReleaseSource();
 #pragma warning disable CA2000 // The pack owns it.
             _pack.Replace(_path, new PackFile(_file, header, _table));
 #pragma warning restore CA2000
@@ -89,10 +95,20 @@ internal sealed class PackCopy : IDisposable
     /// <summary>Deletes the copy unless <see cref="Publish"/> has replaced the pack with it.</summary>
     public void Dispose()
     {
+        ReleaseSource();
         if (!_isPublished)
         {
             _file.Dispose();
             _directory.FileSystem.TryDelete(_path);
+        }
+    }
+
+    private void ReleaseSource()
+    {
+        if (!_isSourceReleased)
+        {
+            _isSourceReleased = true;
+            _source.Dispose();
         }
     }
 

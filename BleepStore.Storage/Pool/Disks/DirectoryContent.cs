@@ -78,9 +78,10 @@ internal sealed record DirectoryContent(string RealPath)
                     + $"Pass it with --data, and list {Path.Join(path, "objects")} as the disk."
             : $"The directory contains other files, such as '{names[0].ReplaceLineEndings(" ")}'. A new disk must be empty; use an empty subdirectory instead.";
 
-        // A new file system has lost+found. The other names below can be left over from an interrupted first start of the server.
+        // The names below can be left over from an interrupted first start of the server.
         bool IsIgnorable(FileEntry entry)
-            => entry.Name is "lost+found" or StorageRoot.LockFileName or StorageRoot.NextIdentityFile or DiskIdentity.FileName + DiskFiles.TemporarySuffix
+            => Volume.IsSystemEntry(entry.Name)
+                || entry.Name is StorageRoot.LockFileName or StorageRoot.NextIdentityFile or DiskIdentity.FileName + DiskFiles.TemporarySuffix
                 || (entry is { Name: "packs" or ".tmp" or ".multipart", Kind: FileKind.Directory } && !fileSystem.List(Path.Join(path, entry.Name)).Any());
     }
 }

@@ -5,6 +5,8 @@ internal static class DiskDevice
 {
     private const string MountTable = "/proc/self/mountinfo";
 
+    private static StringComparison PathComparison => OperatingSystem.IsWindows() ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
+
     /// <summary>
     /// Returns a device identifier. Directories have the same identifier if they are on the same file system, or on partitions of the same
     /// drive.
@@ -12,6 +14,11 @@ internal static class DiskDevice
     /// <param name="path">An absolute path without symbolic links.</param>
     public static string Of(string path)
     {
+        if (OperatingSystem.IsWindows())
+        {
+            return WindowsCalls.FindMountPoint(path)?.ToUpperInvariant() ?? "";
+        }
+
         if (!File.Exists(MountTable) || Find(File.ReadLines(MountTable), path) is not { } device)
         {
             return DriveInfo.GetDrives().Select(drive => drive.Name).Where(mount => Contains(mount, path)).MaxBy(mount => mount.Length) ?? "";
@@ -35,6 +42,6 @@ internal static class DiskDevice
 
     /// <summary>Returns true if <paramref name="path"/> is <paramref name="directory"/> or is inside it.</summary>
     public static bool Contains(string directory, string path)
-        => path == directory
-            || path.StartsWith(Path.EndsInDirectorySeparator(directory) ? directory : directory + Path.DirectorySeparatorChar, StringComparison.Ordinal);
+        => path.Equals(directory, PathComparison)
+            || path.StartsWith(Path.EndsInDirectorySeparator(directory) ? directory : directory + Path.DirectorySeparatorChar, PathComparison);
 }

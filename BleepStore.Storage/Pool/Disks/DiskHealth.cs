@@ -16,6 +16,8 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
     private const int AlreadyExists = 17;
     private const int TooManyFilesInSystem = 23;
     private const int TooManyFiles = 24;
+    private const int WindowsFileExists = unchecked((int)0x80070050);
+    private const int WindowsAlreadyExists = unchecked((int)0x800700B7);
 
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _failed = new();
@@ -50,7 +52,9 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
     public Task Stopped => _stopped.Task;
 
     /// <summary>Returns true for an error that says nothing about the disk, such as running out of file descriptors.</summary>
-    public static bool IsProcessError(Exception exception) => exception is IOException { HResult: OutOfMemory or TooManyFilesInSystem or TooManyFiles };
+    public static bool IsProcessError(Exception exception)
+        => exception is FileInUseException or IOException { HResult: OutOfMemory or TooManyFilesInSystem or TooManyFiles }
+            || FileInUseException.IsCause(exception);
 
     /// <summary>Starts tracking a file system call. Dispose the result when the call returns.</summary>
     /// <exception cref="StorageUnavailableException">The disk has failed.</exception>
@@ -143,7 +147,7 @@ internal sealed class DiskHealth(DiskErrorCounter errors)
     }
 
     private static bool IsDiskError(Exception exception)
-        => exception is UnauthorizedAccessException or IOException { HResult: not AlreadyExists }
+        => exception is UnauthorizedAccessException or IOException { HResult: not (AlreadyExists or WindowsFileExists or WindowsAlreadyExists) }
             && exception is not (StorageFullException or StorageUnavailableException)
             && !IsProcessError(exception);
 

@@ -272,7 +272,7 @@ internal sealed class DiskSession
 
     private void Measure()
     {
-        TotalBytes = Files.Watch(() => new DriveInfo(Root.Path).TotalSize);
+        TotalBytes = Files.Watch(() => Volume.GetTotalBytes(Root.Path));
         Space.Measure(() => Files.FreeBytes(Root.Path), TotalBytes);
     }
 
