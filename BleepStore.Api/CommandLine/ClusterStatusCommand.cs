@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
+using BleepStore.Metadata.Etcd;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Api.CommandLine;
@@ -59,7 +60,10 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
         var timeout = ParseTimeout(parsed.GetValue(_timeout), parsed.GetValue(_wait));
         var response = await (parsed.GetValue(_wait) ? WaitAsync(client, timeout, cancellationToken) : QueryAsync(client, cancellationToken));
         await cli.PrintAsync(response);
-        await WriteWarningsAsync(cli.Errors, response);
+
+        // The warning about etcd can apply to every run on a healthy cluster. Scripts and cron jobs get it only in the JSON.
+        var warnings = (ReadMessages(response, "warnings") ?? []).Where(warning => cli.IsInteractive || !EtcdVersions.IsWarning(warning));
+        await WriteAsync(cli.Errors, "warning", warnings);
         var problems = parsed.GetValue(_check) ? ReadProblems(response) : [];
         await WriteAsync(cli.Errors, "degraded", problems);
         return problems.Length == 0 ? ExitCodes.Success : ExitCodes.Failure;

@@ -17,6 +17,9 @@ internal sealed class CommandBuilder(IReadOnlyDictionary<string, string> environ
 
     public TextWriter Errors => errors;
 
+    /// <summary>True if the command runs in a terminal.</summary>
+    public bool IsInteractive => readAnswer is not null;
+
     /// <summary>Creates a command that takes only the given arguments and options.</summary>
     public Command Create(string name, string description, IEnumerable<Symbol> symbols, Func<ParseResult, CancellationToken, Task<int>> action)
     {

@@ -6,6 +6,7 @@ namespace BleepStore.Metadata.Etcd;
 /// </summary>
 internal static class EtcdVersions
 {
+    private const string Issue = "etcd issue 20418";
     private const string Fixed = "3.4.42, 3.5.28, 3.6.9 or 3.7, or to a later patch release of one of them";
 
     /// <summary>Returns a warning if any of the versions is affected, or null. A version that cannot be parsed is ignored.</summary>
@@ -14,9 +15,12 @@ internal static class EtcdVersions
         var affected = versions.Select(Parse).OfType<Version>().Where(IsAffected).Distinct().Order().ToList();
         return affected.Count == 0
             ? null
-            : $"etcd {string.Join(" and ", affected)} can return stale reads after a member is paused (etcd issue 20418), "
+            : $"etcd {string.Join(" and ", affected)} can return stale reads after a member is paused ({Issue}), "
                 + $"so a request can miss an acknowledged write. Upgrade every etcd member to {Fixed}.";
     }
+
+    /// <summary>Returns true for a result of <see cref="FindWarning"/>.</summary>
+    public static bool IsWarning(string text) => text.Contains(Issue, StringComparison.Ordinal);
 
     private static bool IsAffected(Version version) => version < version switch
     {

@@ -38,6 +38,8 @@ public sealed class ExternalEtcdMembershipTests : IAsyncLifetime
         members.Select(member => member.Peer).ShouldBe(Peers);
         members.ShouldAllBe(member => member.HasStarted && !member.IsLearner);
         members.DistinctBy(member => member.MemberId).Count().ShouldBe(Peers.Length);
+        var status = await all[0].GetStatusAsync(Peers[0], members, [.. members.Select(_ => (ReplicaStatus?)null)], Token);
+        status.EtcdWarning.ShouldBe(await EtcdServer.FindVersionWarningAsync());
 
         await JoinAsync(Peers[3], Peers);
         (await all[0].FindAsync(Token))!.Value.ShouldBe(members);

@@ -42,9 +42,13 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
     private readonly Lock _lock = new();
     private readonly Dictionary<FileOperation, int> _counts = [];
     private readonly List<(FileOperation Operation, int Number, Func<Exception> Fault)> _faults = [];
+    private readonly Dictionary<FaultyFile, string> _open = [];
 
     /// <summary>True to simulate a file system without sparse files.</summary>
     public bool CannotPunch { get; set; }
+
+    /// <summary>True to fail the replacement of a file that is open, as Windows does.</summary>
+    public bool CannotReplaceOpenFiles { get; set; }
 
     /// <summary>File ranges that cannot be read, as on a disk with bad sectors.</summary>
     public List<(string Path, long Offset, long Length)> BadStretches { get; } = [];
@@ -87,14 +91,14 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
     public IStorageFile CreateFile(string path, long preallocateBytes)
     {
         Throw(Next(FileOperation.Create));
-        return new FaultyFile(this, inner.CreateFile(path, preallocateBytes), path);
+        return Track(inner.CreateFile(path, preallocateBytes), path);
     }
 
     public IStorageFile? OpenFile(string path, bool writable)
     {
         Throw(Next(FileOperation.Open));
         var file = inner.OpenFile(path, writable);
-        return file is null ? null : new FaultyFile(this, file, path);
+        return file is null ? null : Track(file, path);
     }
 
     public IStorageDirectory OpenDirectory(string path)
@@ -114,7 +118,16 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
     public void Replace(string from, string to)
     {
         Throw(Next(FileOperation.Replace));
+        lock (_lock)
+        {
+            Throw(CannotReplaceOpenFiles && _open.ContainsValue(to) ? new FileInUseException(to) : null);
+        }
+
         inner.Replace(from, to);
+        lock (_lock)
+        {
+            _open.Keys.Where(file => _open[file] == from).ToList().ForEach(file => _open[file] = to);
+        }
     }
 
     public bool Delete(string path)
@@ -135,6 +148,17 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
         {
             throw fault;
         }
+    }
+
+    private FaultyFile Track(IStorageFile opened, string path)
+    {
+        var file = new FaultyFile(this, opened, path);
+        lock (_lock)
+        {
+            _open.Add(file, path);
+        }
+
+        return file;
     }
 
     private Exception? Next(FileOperation operation)
@@ -207,7 +231,14 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
 
         public void Forget() => inner.Forget();
 
-        public void Dispose() => inner.Dispose();
+        public void Dispose()
+        {
+            inner.Dispose();
+            lock (owner._lock)
+            {
+                owner._open.Remove(this);
+            }
+        }
     }
 
     private sealed class FaultyDirectory(FaultyFileSystem owner, IStorageDirectory inner, string path) : IStorageDirectory

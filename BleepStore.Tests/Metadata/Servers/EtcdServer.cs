@@ -1,4 +1,5 @@
 using System.Globalization;
+using BleepStore.Metadata.Etcd;
 using BleepStore.Tests.Events.Brokers;
 using BleepStore.Tests.Support.Processes;
 
@@ -36,6 +37,13 @@ internal sealed class EtcdServer : IAsyncDisposable
 
     /// <summary>Starts etcd with additional flags.</summary>
     public static Task<EtcdServer> StartWithAsync(params string[] flags) => StartAsync("http", ["--unsafe-no-fsync", "--heartbeat-interval=10", "--election-timeout=100", .. flags]);
+
+    /// <summary>Returns the warning that the installed etcd must cause, or null if it is a fixed version.</summary>
+    public static async Task<string?> FindVersionWarningAsync()
+    {
+        var output = (await ToolProcess.RunSuccessfullyAsync(new ToolCommand("etcd", "--version"), TestContext.Current.CancellationToken)).StandardOutput;
+        return EtcdVersions.FindWarning([output.Split('\n')[0].Split(' ')[^1]]);
+    }
 
     /// <summary>Runs etcdctl with space-separated arguments and returns its output.</summary>
     public async Task<string> ControlAsync(string arguments)

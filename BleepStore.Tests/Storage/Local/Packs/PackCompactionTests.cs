@@ -134,6 +134,7 @@ public sealed class PackCompactionTests
     [Fact]
     public async Task A_corrupt_blob_prevents_compaction_of_its_pack()
     {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows postpones compaction until the reader has finished.");
         await using var store = new LocalStore(packs: Options);
         var (path, live, dead) = await MostlyDeadAsync(store);
         byte[] before = await File.ReadAllBytesAsync(path, Token);
@@ -185,9 +186,10 @@ public sealed class PackCompactionTests
         await using var store = new LocalStore(packs: Options);
         var (path, live, dead) = await MostlyDeadAsync(store);
         var pack = store.Packs.Directory.Find(ulong.Parse(Path.GetFileNameWithoutExtension(path), System.Globalization.NumberStyles.HexNumber, null))!;
-        using var source = pack.Lease()!;
+        var source = pack.Lease()!;
         using (var copy = new PackCopy(store.Packs.Directory, pack, source, [.. pack.TableOf(source).ToArray().Where(entry => !entry.IsDead)]))
         {
+            source.Dispose();
             await store.Storage.DeleteAsync(live[0], Token);
             copy.CopyStride();
             copy.IsComplete.ShouldBeTrue();
@@ -223,6 +225,29 @@ public sealed class PackCompactionTests
         var bytes = new byte[150_000];
         await stream!.ReadExactlyAsync(bytes, Token);
         bytes.ShouldBe(TestBytes.Make(150_000));
+    }
+
+    [Fact]
+    public async Task Where_an_open_file_cannot_be_replaced_compaction_waits_for_the_last_reader()
+    {
+        await using var store = new LocalStore(packs: Options);
+        store.FileSystem.CannotReplaceOpenFiles = true;
+        var (path, live, dead) = await MostlyDeadAsync(store);
+        long before = new FileInfo(path).Length;
+        using (store.Packs.Directory.All().Single(pack => pack.Path == path).Lease())
+        {
+            await store.Packs.Compactor.PassAsync(Token);
+            store.Packs.Compactor.Compactions.ShouldBe(0);
+            store.Leftovers().ShouldBeEmpty();
+            await store.Storage.DeleteAsync(live[0], Token);
+            (live, dead) = (live[1..], [.. dead, live[0]]);
+            await ShouldHoldAsync(store, live, dead);
+        }
+
+        await store.Packs.Compactor.PassAsync(Token);
+
+        new FileInfo(path).Length.ShouldBeLessThan(before / 2);
+        await ShouldHoldAsync(store, live, dead);
     }
 
     [Fact]
