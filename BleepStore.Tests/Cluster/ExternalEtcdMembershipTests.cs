@@ -1,5 +1,6 @@
 using BleepStore.Cluster;
 using BleepStore.Cluster.Coordination;
+using BleepStore.Cluster.Peers;
 using BleepStore.Metadata.Etcd;
 using BleepStore.Metadata.Etcd.Api;
 using BleepStore.Tests.Metadata.Servers;

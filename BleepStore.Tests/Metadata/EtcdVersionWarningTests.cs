@@ -6,7 +6,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.Metadata;
 
 /// <summary>Tests the warning about etcd versions that can return stale reads.</summary>
-public sealed class EtcdVersionTests
+public sealed class EtcdVersionWarningTests
 {
     [Theory]
     [InlineData("3.3.25", true)]
