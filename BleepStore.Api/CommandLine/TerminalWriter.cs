@@ -5,7 +5,7 @@ namespace BleepStore.Api.CommandLine;
 
 /// <summary>
 /// Escapes the control characters in a command's output, except line feeds, so that an object key or a server's response cannot send control
-/// sequences to the terminal. Thread-safe if the destination is.
+/// sequences to the terminal. Lines end with a line feed on every system. Thread-safe if the destination is.
 /// </summary>
 internal sealed class TerminalWriter(TextWriter destination) : TextWriter
 {
@@ -20,16 +20,16 @@ internal sealed class TerminalWriter(TextWriter destination) : TextWriter
 
     public override void Write(string? value) => destination.Write(Escape(value));
 
-    public override void WriteLine() => destination.WriteLine();
+    public override void WriteLine() => destination.Write('\n');
 
-    public override void WriteLine(string? value) => destination.WriteLine(Escape(value));
+    public override void WriteLine(string? value) => destination.Write(Escape(value) + '\n');
 
     public override Task WriteAsync(string? value) => destination.WriteAsync(Escape(value));
 
-    public override Task WriteLineAsync(string? value) => destination.WriteLineAsync(Escape(value));
+    public override Task WriteLineAsync(string? value) => destination.WriteAsync(Escape(value) + '\n');
 
     public override void Flush() => destination.Flush();
 
     private static string Escape(string? text)
-        => string.Join(Environment.NewLine, (text ?? "").Split([Environment.NewLine, "\n"], StringSplitOptions.None).Select(LogText.EscapeControls));
+        => string.Join('\n', (text ?? "").Split([Environment.NewLine, "\n"], StringSplitOptions.None).Select(LogText.EscapeControls));
 }

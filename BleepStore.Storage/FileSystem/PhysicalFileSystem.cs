@@ -27,7 +27,7 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
     {
         if (!OperatingSystem.IsLinux())
         {
-            return Wrap(File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, SharedWithAll), path);
+            return Wrap(CreatePortably(path), path);
         }
 
         // Check the free space first. If fallocate asks for too much, it takes all free space before it fails, and other writes fail in the
@@ -68,6 +68,11 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
 
         try
         {
+            if (File.GetAttributes(path).HasFlag(FileAttributes.ReparsePoint) && new FileInfo(path).LinkTarget is not null)
+            {
+                throw new IOException($"Could not open {path}: it is a symbolic link.");
+            }
+
             var access = writable ? FileAccess.ReadWrite : FileAccess.Read;
             return Wrap(File.OpenHandle(path, FileMode.Open, access, SharedWithAll), path);
         }
@@ -190,6 +195,31 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
         catch (IOException exception) when (DurableFile.IsFull(exception))
         {
             throw new StorageFullException(exception.Message);
+        }
+    }
+
+    private static SafeFileHandle CreatePortably(string path)
+    {
+        SafeFileHandle? handle = null;
+        try
+        {
+            handle = File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, SharedWithAll);
+            if (!OperatingSystem.IsWindows())
+            {
+                File.SetUnixFileMode(handle, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+            }
+
+            return handle;
+        }
+        catch (UnauthorizedAccessException) when (handle is not null)
+        {
+            // Some file systems, such as exFAT, have no permissions.
+            return handle;
+        }
+        catch (IOException exception) when (DurableFile.IsFull(exception))
+        {
+            handle?.Dispose();
+            throw new StorageFullException($"Not enough free space to create {path}", exception);
         }
     }
 

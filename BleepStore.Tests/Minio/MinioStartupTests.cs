@@ -24,7 +24,7 @@ public sealed class MinioStartupTests : IDisposable
         options.Server.ShouldSatisfyAllConditions(
             server => (server.Compatibility, server.Host, server.Port, server.AdminHost, server.AdminPort).ShouldBe((Compatibility.Minio, "*", 9000, "*", 9090)),
             server => (server.Region, server.Domains.Single()).ShouldBe(("eu-west-1", "s3.test")));
-        (options.Auth.AccessKey, options.Auth.SecretKey, options.Storage.LocalRoot, options.Logging.Format).ShouldBe(("rootuser", "root-secret-1", "/data/objects", LogFormat.Json));
+        (options.Auth.AccessKey, options.Auth.SecretKey, options.Storage.LocalRoot, options.Logging.Format).ShouldBe(("rootuser", "root-secret-1", Path.Join("/data", "objects"), LogFormat.Json));
         MinioStartup.FindWarnings(options, _variables).ShouldBeEmpty();
         ServerCommand.TrimProgramName(["minio", "server", "/data"]).ShouldBe(["server", "/data"]);
     }
@@ -52,7 +52,7 @@ public sealed class MinioStartupTests : IDisposable
         string[] lines = ["# MINIO_ROOT_USER=old", "export MINIO_ROOT_USER=\"fileuser\"", "MINIO_VOLUMES='/mnt/data'", $"MINIO_ROOT_PASSWORD_FILE={_directory.Join("password")}"];
         File.WriteAllText(_variables["MINIO_CONFIG_ENV_FILE"] = _directory.Join("env"), string.Join(newline, lines), Encoding.GetEncoding(encoding));
         var options = Load();
-        (options.Auth.AccessKey, options.Auth.SecretKey, options.Storage.LocalRoot).ShouldBe(("fileuser", "file-secret", "/mnt/data/objects"));
+        (options.Auth.AccessKey, options.Auth.SecretKey, options.Storage.LocalRoot).ShouldBe(("fileuser", "file-secret", Path.Join("/mnt/data", "objects")));
         options.MinioWarnings.ShouldBeEmpty();
     }
 

@@ -43,5 +43,6 @@ internal static class DiskDevice
     /// <summary>Returns true if <paramref name="path"/> is <paramref name="directory"/> or is inside it.</summary>
     public static bool Contains(string directory, string path)
         => path.Equals(directory, PathComparison)
-            || path.StartsWith(Path.EndsInDirectorySeparator(directory) ? directory : directory + Path.DirectorySeparatorChar, PathComparison);
+            || (path.StartsWith(directory, PathComparison)
+                && (Path.EndsInDirectorySeparator(directory) || Path.EndsInDirectorySeparator(path.AsSpan(0, directory.Length + 1))));
 }

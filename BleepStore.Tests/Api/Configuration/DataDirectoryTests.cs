@@ -10,6 +10,7 @@ public sealed class DataDirectoryTests : IDisposable
     [Fact]
     public void Metadata_and_objects_are_stored_in_the_data_directory()
     {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Compares Unix paths.");
         var options = Load(("data", "/srv/data"));
         options.Metadata.SqlitePath.ShouldBe("/srv/data/metadata.db");
         options.Storage.LocalRoot.ShouldBe("/srv/data/objects");
@@ -20,6 +21,7 @@ public sealed class DataDirectoryTests : IDisposable
     [Fact]
     public void An_explicit_path_overrides_the_default_but_must_not_conflict_with_an_explicit_data_directory()
     {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Compares Unix paths.");
         Load(("storage:local:root_dir", "/disk/objects")).Metadata.SqlitePath.ShouldBe("./data/metadata.db");
         Load(("data", "/srv/data"), ("metadata:sqlite:path", "/srv/data/../data/metadata.db")).Storage.LocalRoot.ShouldBe("/srv/data/objects");
         Should.Throw<ConfigurationException>(() => Load(("data", "/srv/data"), ("storage:local:root_dir", "/disk/objects"))).Lines.ShouldBe([

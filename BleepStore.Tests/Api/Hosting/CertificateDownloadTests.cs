@@ -36,7 +36,7 @@ public sealed class CertificateDownloadTests : IDisposable
         request.CertificateExtensions.Add(new X509AuthorityInformationAccessExtension([url], [url]));
         request.CertificateExtensions.Add(CertificateRevocationListBuilder.BuildCrlDistributionPointExtension([url]));
         using var signed = request.Create(new X500DistinguishedName("CN=unknown"), X509SignatureGenerator.CreateForECDsa(issuerKey), now.AddDays(-1), now.AddDays(1), [1]);
-        _certificate = signed.CopyWithPrivateKey(key);
+        _certificate = TlsIdentity.From(signed.CopyWithPrivateKey(key));
     }
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;

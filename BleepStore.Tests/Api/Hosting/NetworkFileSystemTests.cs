@@ -11,6 +11,7 @@ public sealed class NetworkFileSystemTests
     [InlineData("objects")]
     public void A_directory_on_a_network_file_system_is_reported_with_its_type(string network)
     {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Compares Unix paths.");
         var options = new TestServerOptions { DataDirectory = "/mnt" }
             .Set("metadata.sqlite.path", "/mnt/metadata/metadata.db").Set("storage.local.root_dir", "/mnt/objects").Load(ownedDirectory: null);
 

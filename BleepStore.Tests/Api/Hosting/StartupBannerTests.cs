@@ -16,7 +16,7 @@ public sealed class StartupBannerTests
             "Console  http://127.0.0.1:9001   (open in a browser)",
             "S3       http://127.0.0.1:9000   (endpoint for S3 clients)",
             "Admin    http://127.0.0.1:9001/admin",
-            "Data     /srv/data",
+            $"Data     {Path.GetFullPath("/srv/data")}",
             "Keys     access key bleepstore, secret bleepstore-secret (defaults)"]);
 
     [Fact]
@@ -27,7 +27,7 @@ public sealed class StartupBannerTests
         lines.ShouldNotContain("Keys");
         lines.ShouldNotContain("Admin");
         lines.ShouldNotContain("Console");
-        lines.ShouldContain("Data     memory and /disk/o");
+        lines.ShouldContain($"Data     memory and {Path.GetFullPath("/disk/o")}");
     }
 
     [Fact]

@@ -65,14 +65,16 @@ public sealed class WindowsTests(WinePrefix wine) : IClassFixture<WinePrefix>, I
         await using var server = await wine.StartServerAsync(_directory.Path);
         using var client = Connect(server);
         await client.PutBucketAsync(Bucket, Token);
-        var longest = 0L;
-        await TestTimeout.UntilAsync(async () =>
+        var (journal, before) = (new FileInfo(_directory.Join("data", "metadata", "metadata.jsonl")), 0L);
+        while (journal.Length > before)
         {
-            await Task.WhenAll(Enumerable.Range(0, 16).Select(number => PutAsync(client, Key(number), 32_000)));
-            var length = new FileInfo(_directory.Join("data", "metadata", "metadata.jsonl")).Length;
-            longest = Math.Max(longest, length);
-            return length < longest;
-        });
+            before = journal.Length;
+            before.ShouldBeLessThan(70 << 20, "the journal is compacted at 64 MiB");
+            await Task.WhenAll(Enumerable.Range(0, 32).Select(number => PutAsync(client, Key(number), 32_000)));
+            journal.Refresh();
+        }
+
+        (before >> 20).ShouldBeGreaterThan(55);
         await PutAsync(client, "after", 100);
 
         await server.KillAsync(Token);
@@ -93,10 +95,10 @@ public sealed class WindowsTests(WinePrefix wine) : IClassFixture<WinePrefix>, I
             await RunAsync("bucket", "create", Bucket, "--url", server.S3Url.ToString());
             await WriteObjectsAsync(client);
             await RunAsync("backup", @"back ups\ünï", "--with-root-key");
-            await RunAsync("meta", "export", "export.json");
         }
 
         await StopAsync(server);
+        await RunAsync("meta", "export", "export.json");
         Directory.Delete(_directory.Join("data"), recursive: true);
         await RunAsync("restore", @"back ups\ünï");
         (await RunAsync("backup", "verify", @"back ups\ünï")).ShouldNotBeEmpty();

@@ -33,7 +33,9 @@ public sealed class WinePrefix(ReleaseBuild release) : IAsyncLifetime
         Executable = Path.Join(build, "bleepstore.exe");
 
         // Wine's background processes outlive the command that starts them, so they must not inherit its output pipes.
-        var boot = new ToolCommand("/bin/sh", "-c", $"exec > /dev/null 2>&1; {WineServer} --persistent && {Wine} wineboot --init") { Environment = Variables };
+        // They are started twice, because the service manager that runs while the prefix is created cannot start a .NET service.
+        var script = $"exec > /dev/null 2>&1; {Wine} wineboot --init && {WineServer} --wait && {WineServer} --persistent && {Wine} wineboot";
+        var boot = new ToolCommand("/bin/sh", "-c", script) { Environment = Variables };
         await ToolProcess.RunSuccessfullyAsync(boot, CancellationToken.None);
     }
 

@@ -19,6 +19,6 @@ internal static class LoopbackCertificate
         names.AddIpAddress(IPAddress.Loopback);
         request.CertificateExtensions.Add(names.Build());
         var now = TimeProvider.System.GetUtcNow();
-        return request.CreateSelfSigned(now.AddDays(-1), now.AddDays(2));
+        return TlsIdentity.From(request.CreateSelfSigned(now.AddDays(-1), now.AddDays(2)));
     }
 }

@@ -107,6 +107,6 @@ public sealed class OidcDiscoveryClientTests
         request.CertificateExtensions.Add(names.Build());
         var now = TimeProvider.System.GetUtcNow();
         using var certificate = request.Create(authority, now.AddHours(-1), now.AddDays(1), [1, 2, 3, 4]);
-        return certificate.CopyWithPrivateKey(key);
+        return TlsIdentity.From(certificate.CopyWithPrivateKey(key));
     }
 }

@@ -281,6 +281,7 @@ public sealed class PackCompactionTests
     [InlineData(false)]
     public async Task Compaction_reclaims_space_that_deletes_could_not_release(bool isRefused)
     {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Only Linux punches holes.");
         await using var store = new LocalStore(packs: Options);
         var blobs = new List<StoredBlob>();
         while (blobs.Count < 2 || store.PackOf(blobs[^1]).Path == store.PackOf(blobs[0]).Path)
