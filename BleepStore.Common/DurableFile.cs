@@ -144,7 +144,8 @@ internal static class DurableFile
         // Some file systems do not support fsync on a directory. Ignore the errors that report this, because they would recur after a
         // restart.
         error = LinuxCalls.Sync(directory);
-        return error is 0 or LinuxCalls.InvalidArgument or LinuxCalls.NotImplemented or LinuxCalls.NotSupported || (error == MacNotSupported && OperatingSystem.IsMacOS())
+        return error is 0 or LinuxCalls.InvalidArgument or LinuxCalls.NotImplemented or LinuxCalls.NotSupported
+            || (error == MacNotSupported && OperatingSystem.IsMacOS())
             ? 0
             : throw new IOException($"Failed to sync {path} (error {error}).");
     }

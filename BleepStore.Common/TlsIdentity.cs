@@ -2,7 +2,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace BleepStore.Common;
 
-/// <summary>Prepares a certificate and its private key for TLS. Windows runs handshakes in another process, which cannot use a key that is only in memory.</summary>
+/// <summary>Prepares a certificate for TLS. Windows runs handshakes in another process, which cannot use a key that is only in memory.</summary>
 internal static class TlsIdentity
 {
     /// <summary>Returns a certificate that every platform accepts for a handshake, and takes ownership of <paramref name="certificate"/>.</summary>

@@ -4,7 +4,7 @@ using BleepStore.Common;
 
 namespace BleepStore.Api.CommandLine;
 
-/// <summary>Makes standard output and standard error behave as on other systems. By default, Windows uses a legacy code page that garbles object keys.</summary>
+/// <summary>Makes the output behave as on other systems. By default, Windows uses a legacy code page that garbles object keys.</summary>
 [SupportedOSPlatform("windows")]
 internal static class WindowsConsole
 {

@@ -61,7 +61,7 @@ public sealed class DataDirectoryTests : IDisposable
 
     public void Dispose() => _checkout.Delete(recursive: true);
 
-    private string In(string path) => Path.Join(_checkout.FullName, path);
+    private string In(string path) => Path.GetFullPath(path, _checkout.FullName);
 
     private void MakeStore(string folder)
     {
