@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Store.MetadataLogs;
+using BleepStore.Common;
 using BleepStore.Metadata.Engines;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool.Disks;
@@ -89,7 +90,7 @@ internal sealed class CheckpointWriter(BleepStoreOptions options, ILoggedDatabas
     private long FindSpace(MetadataDisk disk)
     {
         var free = disk.Files.FreeBytes(disk.Path);
-        var reserve = DiskSpaceBudget.ReserveOf(new DriveInfo(disk.Path).TotalSize, options.Storage.MinFree);
+        var reserve = DiskSpaceBudget.ReserveOf(Volume.GetTotalBytes(disk.Path), options.Storage.MinFree);
         return Math.Min(free, Math.Max(free - reserve, free / 2) + new SnapshotFolder(disk.Path).MeasureBytes());
     }
 }
