@@ -1,12 +1,13 @@
 using System.Globalization;
 using BleepStore.Tests.Cluster.Faults;
+using BleepStore.Tests.Faults.Operators;
 using BleepStore.Tests.S3.Mutation;
 using Xunit.MicrosoftTestingPlatform;
 using Xunit.Runner.InProc.SystemConsole;
 
 namespace BleepStore.Tests;
 
-/// <summary>Entry point of the test runner and of its mutation and cluster fault worker processes.</summary>
+/// <summary>Entry point of the test runner and of its mutation and fault worker processes.</summary>
 internal static class Program
 {
     public static Task<int> Main(string[] args)
@@ -27,6 +28,8 @@ internal static class Program
     {
         [MutantWorker.Word, .. var testClasses] => new MutantWorker(testClasses).RunAsync(Console.In),
         [ClusterFaultRun.Word, .. var numbers] => ClusterFaultRun.Of([.. numbers.Select(number => int.Parse(number, CultureInfo.InvariantCulture))]).RunAsync(Console.Out),
+        [OperatorFaultRun.Word, var seed, var seconds] => OperatorFaultRun.RunAsync(
+            int.Parse(seed, CultureInfo.InvariantCulture), TimeSpan.FromSeconds(int.Parse(seconds, CultureInfo.InvariantCulture)), Console.Out, Console.Error),
         _ when args.Any(arg => arg is "--server" or "--internal-msbuild-node") => TestPlatformTestFramework.RunAsync(args, SelfRegisteredExtensions.AddSelfRegisteredExtensions),
         _ when args.Contains(QuickSuite.Option) => ConsoleRunner.Run(ReleaseAttribute.Apply([.. args.Where(arg => arg != QuickSuite.Option), .. QuickSuite.GetFilters()])),
         _ => ConsoleRunner.Run(ReleaseAttribute.Apply(args)),

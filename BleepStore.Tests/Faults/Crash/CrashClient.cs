@@ -22,7 +22,8 @@ internal sealed partial class CrashClient(int connections = int.MaxValue) : IDis
         Timeout = TestTimeout.Limit,
     };
 
-    private readonly TestSigner _signer = new(ServerProcess.AccessKey, ServerProcess.SecretKey);
+    /// <summary>Signs its requests. The default has the root credentials.</summary>
+    public TestSigner Signer { get; set; } = new(ServerProcess.AccessKey, ServerProcess.SecretKey);
 
     /// <summary>The bucket of its requests.</summary>
     public string Name { get; init; } = Bucket;
@@ -150,7 +151,7 @@ internal sealed partial class CrashClient(int connections = int.MaxValue) : IDis
             signed.With(name, value);
         }
 
-        _signer.Presign(signed, TimeProvider.System.GetUtcNow(), alsoSign: [.. headers.Select(header => header.Name)]);
+        Signer.Presign(signed, TimeProvider.System.GetUtcNow(), alsoSign: [.. headers.Select(header => header.Name)]);
         using var request = new HttpRequestMessage(new HttpMethod(method), new Uri(endpoint, signed.Target));
         if (method is "PUT" or "POST")
         {

@@ -42,7 +42,7 @@ internal enum TraceOperation
 
 /// <summary>One change to a file, a directory or their durability.</summary>
 /// <param name="Operation">What happened.</param>
-/// <param name="Inode">The inode number, which is unique among existing files.</param>
+/// <param name="Inode">The device and inode number, which are unique among existing files.</param>
 /// <param name="Number">The sync's number within its process, or the process ID for a start.</param>
 /// <param name="Offset">Where the range begins.</param>
 /// <param name="Length">Length of the range, or the new size.</param>

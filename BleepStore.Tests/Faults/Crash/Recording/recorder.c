@@ -23,8 +23,8 @@
         fstat(file, &status); \
         errno = saved; \
         if ((flags & O_TMPFILE) == O_TMPFILE) append(UNMODELLED, 0, 0, 0, 0, "O_TMPFILE", name, NULL); \
-        else if (!existed) append(CREATE, status.st_ino, 0, 0, 0, name, "", NULL); \
-        else if ((flags & O_TRUNC) && before.st_size > 0) append(TRUNCATE, status.st_ino, 0, 0, 0, "", "", NULL); \
+        else if (!existed) append(CREATE, identity(&status), 0, 0, 0, name, "", NULL); \
+        else if ((flags & O_TRUNC) && before.st_size > 0) append(TRUNCATE, identity(&status), 0, 0, 0, "", "", NULL); \
     } \
     pthread_mutex_unlock(&lock); \
     return file
@@ -48,7 +48,7 @@ static void append_written(int file, const struct stat *status, const struct iov
     int64_t at = offset >= 0 ? offset : lseek64(file, 0, SEEK_CUR) - done;
     for (int i = 0; i < count && done > 0; i++) {
         ssize_t some = (ssize_t)parts[i].iov_len < done ? (ssize_t)parts[i].iov_len : done;
-        if (some > 0) append(WRITE, status->st_ino, 0, at, some, "", "", parts[i].iov_base);
+        if (some > 0) append(WRITE, identity(status), 0, at, some, "", "", parts[i].iov_base);
         at += some;
         done -= some;
     }
@@ -86,7 +86,7 @@ ssize_t pwritev64v2(int file, const struct iovec *parts, int count, off64_t offs
     if (!is_ours(file, &status)) return call; \
     pthread_mutex_lock(&lock); \
     int result = call; \
-    if (result == 0) append(operation, status.st_ino, 0, offset, length, "", "", NULL); \
+    if (result == 0) append(operation, identity(&status), 0, offset, length, "", "", NULL); \
     pthread_mutex_unlock(&lock); \
     return result
 
@@ -117,7 +117,7 @@ static int truncate_path(int (*change)(const char *, off64_t), const char *path,
     if (name == NULL) return change(path, length);
     pthread_mutex_lock(&lock);
     int result = change(path, length);
-    if (result == 0 && stat(path, &status) == 0) append(TRUNCATE, status.st_ino, 0, 0, length, "", "", NULL);
+    if (result == 0 && stat(path, &status) == 0) append(TRUNCATE, identity(&status), 0, 0, length, "", "", NULL);
     pthread_mutex_unlock(&lock);
     return result;
 }
@@ -131,9 +131,9 @@ int truncate64(const char *path, off64_t length) { REAL(truncate64); return trun
         if (!is_ours(file, &status)) return real(file); \
         pthread_mutex_lock(&lock); \
         uint64_t number = ++syncs; \
-        append(SYNC_BEGIN, status.st_ino, number, 0, 0, "", "", NULL); \
+        append(SYNC_BEGIN, identity(&status), number, 0, 0, "", "", NULL); \
         if (must_fail(file)) { \
-            append(SYNC_FAIL, status.st_ino, number, 0, 0, "", "", NULL); \
+            append(SYNC_FAIL, identity(&status), number, 0, 0, "", "", NULL); \
             pthread_mutex_unlock(&lock); \
             errno = EIO; \
             return -1; \
@@ -142,7 +142,7 @@ int truncate64(const char *path, off64_t length) { REAL(truncate64); return trun
         int result = real(file); \
         if (result == 0) { \
             pthread_mutex_lock(&lock); \
-            append(SYNC_END, status.st_ino, number, 0, 0, "", "", NULL); \
+            append(SYNC_END, identity(&status), number, 0, 0, "", "", NULL); \
             pthread_mutex_unlock(&lock); \
         } \
         return result; \
@@ -158,7 +158,7 @@ SYNCING(fdatasync)
         int result = real(file, offset, length, advice); \
         if (result == 0 && advice == POSIX_FADV_DONTNEED && is_ours(file, &status)) { \
             pthread_mutex_lock(&lock); \
-            append(FORGET, status.st_ino, 0, 0, 0, "", "", NULL); \
+            append(FORGET, identity(&status), 0, 0, 0, "", "", NULL); \
             pthread_mutex_unlock(&lock); \
         } \
         return result; \
@@ -214,7 +214,7 @@ int ioctl(int file, unsigned long request, ...)
         void *result = real(address, length, protection, flags, file, offset); \
         if (result != MAP_FAILED && file >= 0 && (flags & MAP_SHARED) && (protection & PROT_WRITE) && is_ours(file, &status)) { \
             pthread_mutex_lock(&lock); \
-            append(UNMODELLED, status.st_ino, 0, offset, length, "mmap", "", NULL); \
+            append(UNMODELLED, identity(&status), 0, offset, length, "mmap", "", NULL); \
             pthread_mutex_unlock(&lock); \
         } \
         return result; \
@@ -276,7 +276,7 @@ int mkdirat(int directory, const char *path, mode_t mode)
     if (name == NULL) return real(directory, path, mode);
     pthread_mutex_lock(&lock);
     int result = real(directory, path, mode);
-    if (result == 0 && fstatat(directory, path, &status, 0) == 0) append(MKDIR, status.st_ino, 0, 0, 0, name, "", NULL);
+    if (result == 0 && fstatat(directory, path, &status, 0) == 0) append(MKDIR, identity(&status), 0, 0, 0, name, "", NULL);
     pthread_mutex_unlock(&lock);
     return result;
 }

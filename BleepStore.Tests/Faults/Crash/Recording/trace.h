@@ -46,6 +46,12 @@ static size_t root_length;
 static long records, kill_after;
 static uint64_t syncs;
 
+/* Inode numbers are unique only within a file system, and the root may hold several. */
+static uint64_t identity(const struct stat *status)
+{
+    return status->st_ino ^ ((uint64_t)status->st_dev << 36);
+}
+
 static void die(const char *what)
 {
     perror(what);
@@ -178,7 +184,7 @@ static void append_descriptor_range(int file, int64_t offset, int64_t length)
     struct stat status;
     snprintf(link, sizeof link, "/proc/self/fd/%d", file);
     fstat(file, &status);
-    append_range(link, status.st_ino, offset, length);
+    append_range(link, identity(&status), offset, length);
 }
 
 static int append_existing(const char *path, const struct stat *status, int kind, struct FTW *walk)
@@ -187,10 +193,10 @@ static int append_existing(const char *path, const struct stat *status, int kind
     (void)kind;
     (void)walk;
     if (name == NULL || name[0] == 0) return 0;
-    append(S_ISDIR(status->st_mode) ? MKDIR : CREATE, status->st_ino, 0, 0, 0, name, "", NULL);
+    append(S_ISDIR(status->st_mode) ? MKDIR : CREATE, identity(status), 0, 0, 0, name, "", NULL);
     if (!S_ISREG(status->st_mode)) return 0;
-    append_range(path, status->st_ino, 0, status->st_size);
-    append(TRUNCATE, status->st_ino, 0, 0, status->st_size, "", "", NULL);
+    append_range(path, identity(status), 0, status->st_size);
+    append(TRUNCATE, identity(status), 0, 0, status->st_size, "", "", NULL);
     return 0;
 }
 
@@ -207,11 +213,11 @@ __attribute__((constructor)) static void begin(void)
     struct stat written;
     fstat(opened, &written);
     trace = opened;
-    append(START, status.st_ino, getpid(), 0, 0, "", "", NULL);
+    append(START, identity(&status), getpid(), 0, 0, "", "", NULL);
     if (written.st_size == 0) {
         /* What the first server finds was there before, durably. */
         nftw(root, append_existing, 16, FTW_PHYS);
-        append(DURABLE, status.st_ino, 0, 0, 0, "", "", NULL);
+        append(DURABLE, identity(&status), 0, 0, 0, "", "", NULL);
     }
     records = 0;
     kill_path = getenv("RECORDER_KILL_PATH");
