@@ -1,11 +1,14 @@
 using System.Collections.Immutable;
-using BleepStore.Tests.AppHost;
 using BleepStore.Tests.Cluster;
+using BleepStore.Tests.Cluster.Faults;
+using BleepStore.Tests.Deployment.Kubernetes;
+using BleepStore.Tests.EndToEnd;
 using BleepStore.Tests.EndToEnd.Clients;
 using BleepStore.Tests.EndToEnd.Clients.Cli;
 using BleepStore.Tests.EndToEnd.Formats;
 using BleepStore.Tests.EndToEnd.OpenTofu;
 using BleepStore.Tests.Events;
+using BleepStore.Tests.Faults;
 using BleepStore.Tests.Faults.Crash;
 using BleepStore.Tests.Support.Progress;
 using Xunit.v3;
@@ -21,8 +24,9 @@ public sealed class LongestFirst : ITestCollectionOrderer
     [
         .. new[]
         {
-            typeof(OpenTofuTests), typeof(ClientTests), typeof(ClusterMembersTests), typeof(ClusterRecoveryTests), typeof(ClusterKillTests), typeof(KillTests),
-            typeof(EventKillTests), typeof(GraphTests), typeof(CrashDiskTests), typeof(CliStoryTests), typeof(FormatTests),
+            typeof(OpenTofuTests), typeof(ClientTests), typeof(FormatTests), typeof(FailedSyncTests), typeof(ClusterMembersTests), typeof(CliStoryTests),
+            typeof(HelmChartTests), typeof(SmallHeapTests), typeof(ClusterRecoveryTests), typeof(RabbitMqSinkTests), typeof(EventKillTests),
+            typeof(ClusterFaultTests), typeof(ClusterKillTests), typeof(CrashDiskTests), typeof(VersionKillTests), typeof(SharedKillTests),
         }.Select(static type => $" {type.FullName} "),
     ];
 
