@@ -26,6 +26,7 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
             {
                 problems.AddRange((await disks.RefreshAsync(testsWrites: true, cancellationToken)).Select(path => $"{path} does not respond."));
                 await (problems.Count == 0 ? pool.Inventory.RecheckAsync(cancellationToken) : Task.CompletedTask);
+                await (problems.Count == 0 && snapshots is not null ? snapshots.CatchUpAsync(cancellationToken) : Task.CompletedTask);
             }
             catch (IOException e)
             {
@@ -148,7 +149,7 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
         disk.Id.ToString(),
         NameOf(disk.State),
         disk.Status,
-        disk.State == DiskState.Drained && (snapshots is null || snapshots.Latest?.Drained.Contains(disk.Id) == true));
+        disk.State == DiskState.Drained && (snapshots is null || (snapshots.Latest is { IsComplete: true } latest && latest.Drained.Contains(disk.Id))));
 
     private string?[] ListVoterZones()
         => cluster?.Latest is { } status ? [.. status.Nodes.Where(node => node.State != "learner").Select(node => node.Zone)]

@@ -56,10 +56,11 @@ internal sealed class SegmentWriter
             _synced.Clear();
         }
 
+        var place = new RecordPlace(index, Bytes);
         Bytes += header.Length + changes.Length;
         foreach (var copy in _copies)
         {
-            copy.Enqueue(header, changes, index);
+            copy.Enqueue(header, changes, place);
         }
     }
 
@@ -80,12 +81,12 @@ internal sealed class SegmentWriter
     /// <summary>Closes each file after its queued records are written. On a hung disk, the task does not complete.</summary>
     public Task CloseAsync() => Task.WhenAll(_copies.Select(copy => copy.CloseAsync()));
 
-    private void OnSynced(Copy copy, long index)
+    private void OnSynced(Copy copy, RecordPlace last)
     {
-        Copies.Add(copy.Disk, index);
+        Copies.Add(copy.Disk, last);
         lock (_progress)
         {
-            if (index == _awaited)
+            if (last.Index == _awaited)
             {
                 _synced.Add(copy.Disk.Device);
                 if (Header.Quorum.IsMetBy(_synced))
@@ -110,7 +111,7 @@ internal sealed class SegmentWriter
         private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private ArrayBufferWriter<byte> _queued = new();
         private ArrayBufferWriter<byte> _writing = new();
-        private long _queuedIndex;
+        private RecordPlace _lastQueued;
         private long _syncedIndex = -1;
         private bool _isClosing;
         private volatile string? _error;
@@ -121,7 +122,7 @@ internal sealed class SegmentWriter
 
         public long SyncedIndex => Volatile.Read(ref _syncedIndex);
 
-        public void Enqueue(ReadOnlySpan<byte> header, ReadOnlySpan<byte> changes, long index)
+        public void Enqueue(ReadOnlySpan<byte> header, ReadOnlySpan<byte> changes, RecordPlace place)
         {
             lock (_gate)
             {
@@ -135,7 +136,7 @@ internal sealed class SegmentWriter
                 {
                     _queued.Write(header);
                     _queued.Write(changes);
-                    _queuedIndex = index;
+                    _lastQueued = place;
                     Monitor.Pulse(_gate);
                 }
             }
@@ -157,13 +158,13 @@ internal sealed class SegmentWriter
             try
             {
                 using var file = Create();
-                for (var (offset, allocated) = (0L, 0L); Take() is { } index; offset += _writing.WrittenCount)
+                for (var (offset, allocated) = (0L, 0L); Take() is { } last; offset += _writing.WrittenCount)
                 {
                     file.Write(_writing.WrittenSpan, offset);
                     allocated = offset + _writing.WrittenCount is var end && end > allocated ? Allocate(file, end) : allocated;
                     file.Sync();
-                    Volatile.Write(ref _syncedIndex, index);
-                    segment.OnSynced(this, index);
+                    Volatile.Write(ref _syncedIndex, last.Index);
+                    segment.OnSynced(this, last);
                 }
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -219,7 +220,7 @@ internal sealed class SegmentWriter
             }
         }
 
-        private long? Take()
+        private RecordPlace? Take()
         {
             lock (_gate)
             {
@@ -230,7 +231,7 @@ internal sealed class SegmentWriter
 
                 _writing.ResetWrittenCount();
                 (_writing, _queued) = (_queued, _writing);
-                return _writing.WrittenCount > 0 ? _queuedIndex : null;
+                return _writing.WrittenCount > 0 ? _lastQueued : null;
             }
         }
     }

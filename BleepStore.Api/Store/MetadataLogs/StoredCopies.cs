@@ -3,11 +3,14 @@ using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Api.Store.MetadataLogs;
 
+/// <summary>The index of a log record and its offset in a segment. The offset is 0 if there is no record.</summary>
+internal readonly record struct RecordPlace(long Index, long Offset);
+
 /// <summary>Tracks which disks hold a file that a restore needs: a snapshot or a log segment. Thread-safe.</summary>
 /// <param name="path">The path within each disk.</param>
 internal sealed class StoredCopies(string path)
 {
-    private readonly ConcurrentDictionary<MetadataDisk, long> _reached = new();
+    private readonly ConcurrentDictionary<MetadataDisk, RecordPlace> _reached = new();
     private long _neededIndex;
 
     /// <summary>A copy is complete once it contains the log record with this index. It is 0 for a snapshot and for an empty segment.</summary>
@@ -19,29 +22,36 @@ internal sealed class StoredCopies(string path)
 
     /// <summary>The online disks with a complete copy.</summary>
     public List<MetadataDisk> Disks
-        => NeededIndex is var needed ? [.. _reached.Where(copy => copy.Value >= needed && copy.Key.IsOnline).Select(copy => copy.Key)] : [];
+        => NeededIndex is var needed ? [.. _reached.Where(copy => copy.Value.Index >= needed && copy.Key.IsOnline).Select(copy => copy.Key)] : [];
 
     public static StoredCopies Of(string path, IEnumerable<MetadataDisk> disks)
     {
         var copies = new StoredCopies(path);
         foreach (var disk in disks)
         {
-            copies.Add(disk, index: 0);
+            copies.Add(disk, last: default);
         }
 
         return copies;
     }
 
     /// <summary>Records that a disk's copy is durable up to a log record.</summary>
-    public void Add(MetadataDisk disk, long index) => _reached[disk] = index;
+    public void Add(MetadataDisk disk, RecordPlace last) => _reached[disk] = last;
 
-    /// <summary>Forgets a disk's copy if the file no longer exists or the disk has failed. Returns true in that case. Blocks.</summary>
+    /// <summary>Forgets a disk's copy if it is gone, unreadable or was replaced by an earlier version. Returns true in that case. Blocks.</summary>
     public bool ForgetIfLost(MetadataDisk disk)
     {
+        if (!_reached.TryGetValue(disk, out var last))
+        {
+            return false;
+        }
+
         try
         {
-            using var file = _reached.ContainsKey(disk) ? disk.Files.OpenFile(Path.Join(disk.Path, path), writable: false) : null;
-            return file is null && _reached.TryRemove(disk, out _);
+            using var file = disk.Files.OpenFile(Path.Join(disk.Path, path), writable: false);
+            var isIntact = file is { Length: > 0 }
+                && (last.Offset == 0 || SegmentFormat.ReadRecordHeader(file, last.Offset, last.Index, new byte[SegmentFormat.RecordHeaderBytes]) is not null);
+            return !isIntact && _reached.TryRemove(disk, out _);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

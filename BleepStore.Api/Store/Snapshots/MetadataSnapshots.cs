@@ -138,10 +138,26 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         }
     }
 
+    /// <summary>Restores missing copies now if that is quick, so that a check right after a disk change sees the result.</summary>
+    public async Task CatchUpAsync(CancellationToken cancellationToken)
+    {
+        await _protection.InspectAsync(cancellationToken);
+        if (_error is null && Latest is { Bytes: <= MinLogBytes } && (ListProblems().Any() || DescribeCircumstances() != _attempt?.Circumstances))
+        {
+            await UpdateAsync(cancellationToken);
+        }
+    }
+
     /// <summary>Saves the new key of a rotation on the disks. Logged secrets could otherwise not be decrypted after a restore.</summary>
     /// <exception cref="RootKeyException">The key is not on enough disks.</exception>
     public async Task SaveNextKeyAsync(CancellationToken cancellationToken)
     {
+        // Metadata that does not own the storage is neither logged nor saved.
+        if (_protection.Log is null && _store.Ownership.Mismatch is not null)
+        {
+            return;
+        }
+
         await UpdateAsync(cancellationToken);
         if (_error is not null || Latest is not { IsComplete: true })
         {

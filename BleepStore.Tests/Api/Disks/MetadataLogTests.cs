@@ -192,6 +192,23 @@ public sealed class MetadataLogTests : IAsyncDisposable
         Read(0).ShouldBe(("a", true));
     }
 
+    [Fact]
+    public async Task A_copy_that_was_replaced_by_an_earlier_version_of_itself_is_not_counted()
+    {
+        Open("ab");
+        Commit("a");
+        var path = Directory.GetFiles(Path.Join(_disks[0].Path, SegmentId.Folder)).ShouldHaveSingleItem();
+        var earlier = await File.ReadAllBytesAsync(path, Token);
+        Commit("b");
+        Log.Verify(_disks[0]);
+        Log.Tolerance.Disks.ShouldBe(2);
+
+        await File.WriteAllBytesAsync(path, earlier, Token);
+        Log.Verify(_disks[0]);
+
+        (Log.Tolerance.Disks, Log.Revision).ShouldBe((1, 1));
+    }
+
     private void Open(string devices, long term = 2, LogPosition? position = null)
     {
         _disks.AddRange(devices.Select((device, index) => new MetadataDisk(
