@@ -67,7 +67,8 @@ internal sealed partial class MetadataLog : IChangeLog, IAsyncDisposable
 
     public bool AcceptsUploads => _acceptsUploads;
 
-    public long Term => _segment.Header.Term;
+    /// <summary>True to record the end of the log when it is closed.</summary>
+    public bool IsCleanShutdown { get; set; }
 
     /// <summary>The disks that receive new records.</summary>
     public IReadOnlyList<MetadataDisk> Disks => _segment.Disks;
@@ -211,6 +212,13 @@ internal sealed partial class MetadataLog : IChangeLog, IAsyncDisposable
     {
         lock (_lock)
         {
+            if (IsCleanShutdown && !_isClosed)
+            {
+                _closing.Add(_segment.CloseAsync());
+                var header = _segment.Header with { Number = _segment.Header.Number + 1, Previous = _position, IsFinal = true };
+                _segment = new SegmentWriter(header, _segment.Disks);
+            }
+
             _isClosed = true;
             _hash.Dispose();
         }

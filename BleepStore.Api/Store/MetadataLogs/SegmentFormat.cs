@@ -46,6 +46,9 @@ internal sealed record SegmentHeader(int Format, string StoreId, long Term, long
 {
     public const int CurrentFormat = 1;
 
+    /// <summary>True for the empty segment that a clean shutdown writes. It proves that the run made no later changes.</summary>
+    public bool IsFinal { get; init; }
+
     [JsonIgnore]
     public SegmentId Id => new(Term, Number);
 

@@ -191,7 +191,11 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
             // kept metadata.
             var hasLaterToken = Kept is null && ledger.Values.SelectMany(slot => slot.Tokens).All(token => token.Generation < disks.OwnerGeneration)
                 && disks.OwnerGeneration > 0;
-            var doubts = ListDoubts(disks, info, log, map, hasLaterToken).ToList();
+
+            // No disk can hold later changes if the server was stopped cleanly and not started again.
+            var hasEnded = log.Newest is { IsFinal: true }
+                && (await metadata.ListBootsAsync(StoreOpener.Node, cancellationToken)).Any(row => row.Boot >= disks.HighestBoot);
+            var doubts = ListDoubts(disks, info, log, hasEnded ? null : map, hasLaterToken).ToList();
             var isComplete = doubts.Count == 0 && info.Log is not null;
             if (!isComplete)
             {

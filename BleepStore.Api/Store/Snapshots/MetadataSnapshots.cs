@@ -168,6 +168,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
     /// <summary>Takes the last snapshot, after all other services have stopped. A complete log makes that unnecessary.</summary>
     public async Task FinishAsync(CancellationToken abort)
     {
+        _protection.Log?.IsCleanShutdown = !abort.IsCancellationRequested;
         if (HasLog && !ListProblems().Any() && Latest is not null && DescribeCircumstances() == _attempt?.Circumstances)
         {
             return;

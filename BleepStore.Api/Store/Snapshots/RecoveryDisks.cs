@@ -31,6 +31,9 @@ internal sealed class RecoveryDisks(string? kept, Action<string> warn) : IDispos
     /// <summary>The highest generation of an ownership token on any disk.</summary>
     public long OwnerGeneration { get; private set; }
 
+    /// <summary>The number of the last server run that any of the disks has seen.</summary>
+    public uint HighestBoot => _roots.Max(root => root.HighestBoot);
+
     /// <summary>Locks and lists more disks. Skips those that are unusable or already known.</summary>
     /// <exception cref="StartException">The disks belong to different stores.</exception>
     public void Add(IEnumerable<string> disks)

@@ -198,6 +198,7 @@ public sealed class MetadataLogTests : IAsyncDisposable
         Open("ab");
         Commit("a");
         var path = Directory.GetFiles(Path.Join(_disks[0].Path, SegmentId.Folder)).ShouldHaveSingleItem();
+        await File.WriteAllTextAsync(Path.Join(_disks[0].Path, "snapshot"), "snapshot", Token);
         var earlier = await File.ReadAllBytesAsync(path, Token);
         Commit("b");
         Log.Verify(_disks[0]);
