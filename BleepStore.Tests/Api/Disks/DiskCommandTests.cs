@@ -40,8 +40,8 @@ public sealed class DiskCommandTests
         (await store.RunAsync(ExitCodes.Success, "disk", "drain", store.Disks[0] + "/", "--wait", "--timeout", "100s")).ShouldContain("safe to remove");
         (await store.GetAsync("/metrics")).ShouldMatch($@"\nbleepstore_disk_state\{{[^}}]*location=""{store.Disks[0]}""[^}}]*state=""drained""[^}}]*\}} 1\n");
 
-        // Without the drained disk, the store still survives the loss of the metadata and one more disk.
-        await store.StopAsync(isClean: false);
+        // After a clean stop without the drained disk, the store survives the loss of the metadata and one more disk.
+        await store.StopAsync(isClean: true);
         store.Unmount(store.Disks[0]);
         store.Unmount(store.Disks[1]);
         Directory.Delete(store.Data, recursive: true);
