@@ -67,7 +67,8 @@ internal static class DiskTable
 
     public static string Describe(RepairView repair)
         => $"{Tally(repair.Queued)} queued, {Tally(repair.UnderReplicated)} under-replicated, "
-            + $"{Tally(repair.Unreadable)} unreadable{(repair.IsCounting ? " (still counting)" : "")}{(repair.Progress is { } progress ? Describe(progress) : "")}";
+            + $"{Tally(repair.Unreadable)} unreadable{(repair.IsCounting ? " (still counting)" : "")}"
+            + (repair.Progress is { } progress ? Describe(progress) : "");
 
     public static string Describe(RebalanceStatus status)
         => $"{status.State}. Disk usage differs by {RedundancyText.Count(status.GapPercent, "percentage point")}. {status.Reason}".TrimEnd();

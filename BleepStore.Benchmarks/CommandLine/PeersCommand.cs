@@ -9,7 +9,7 @@ namespace BleepStore.Benchmarks.CommandLine;
 /// <summary><c>peers</c>: compares throughput with MinIO and Garage.</summary>
 internal sealed class PeersCommand : Command
 {
-    private readonly Argument<string> _mode = new("mode") { Description = "single: one node. pool: one node with six disks, without Garage. cluster: three nodes" };
+    private readonly Argument<string> _mode = new("mode") { Description = "One node, one node with six disks (without Garage), or three nodes" };
     private readonly Option<FileInfo> _server = new("--server") { HelpName = "FILE", Description = "Server executable (default: the one from this build)" };
     private readonly Option<FileInfo> _minio = new("--minio") { HelpName = "FILE", Description = "MinIO executable (default: minio on PATH)" };
     private readonly Option<FileInfo> _garage = new("--garage") { HelpName = "FILE", Description = "Garage executable (default: garage on PATH)" };

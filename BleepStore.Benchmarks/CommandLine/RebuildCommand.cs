@@ -52,7 +52,8 @@ internal sealed class RebuildCommand : Command
 
         static string Seconds(TimeSpan? time) => time is { } known ? FormattableString.Invariant($"{known.TotalSeconds:0.0} s") : "none";
 
-        static string Target(double value, double limit, string unit) => FormattableString.Invariant($"≤ {limit}{unit}{(value > limit ? " (**missed**)" : "")}");
+        static string Target(double value, double limit, string unit)
+            => FormattableString.Invariant($"≤ {limit}{unit}{(value > limit ? " (**missed**)" : "")}");
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)

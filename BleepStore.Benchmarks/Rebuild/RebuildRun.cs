@@ -52,7 +52,8 @@ internal sealed class RebuildRun(ScaleServer server, long sizeBytes, TextWriter 
         }
 
         _progress.Clear();
-        await output.WriteLineAsync(FormattableString.Invariant($"Grew the store to {objects:n0} objects in {Stopwatch.GetElapsedTime(started).TotalSeconds:0} s."));
+        await output.WriteLineAsync(
+            FormattableString.Invariant($"Grew the store to {objects:n0} objects in {Stopwatch.GetElapsedTime(started).TotalSeconds:0} s."));
     }
 
     /// <summary>Swaps a disk for an empty directory, and waits until the status shows full redundancy again.</summary>
