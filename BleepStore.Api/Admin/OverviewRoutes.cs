@@ -61,7 +61,7 @@ internal sealed class OverviewRoutes(
         return new OverviewView(
             report.Status == HealthStatus.Unhealthy || drain.IsDraining ? "unavailable" : found.Length > 0 ? "degraded" : OverviewView.Healthy,
             found,
-            [.. cluster?.Warnings ?? [], .. DescribeDeadLetters(counts?.Backlog.DeadLetters)],
+            [.. cluster?.Warnings ?? [], .. space?.Disks.MetadataNotes ?? [], .. DescribeDeadLetters(counts?.Backlog.DeadLetters)],
             DescribeServer(),
             counts?.Usage,
             space?.Capacity,

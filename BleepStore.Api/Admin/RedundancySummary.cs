@@ -47,7 +47,7 @@ internal sealed record RedundancySummary(string Level, string Summary)
         return disks == 0 ? new("none", survives.Disks == 0 ? "No redundancy" : "No redundancy, because disks share a device")
             : options.Metadata.Engine == MetadataEngine.Memory ? InMemory
             : nodes > 0 ? SurvivesNodes(nodes)
-            : new("protected", $"Object data survives the loss of any {RedundancyText.Count(disks, "disk")}");
+            : new("protected", $"{(view.MetadataLog is null ? "Object data" : "The store")} survives the loss of any {RedundancyText.Count(disks, "disk")}");
     }
 
     private static RedundancySummary InMemory => new("none", "No redundancy: the data is lost when the server stops");

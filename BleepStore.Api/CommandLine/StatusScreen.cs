@@ -33,6 +33,9 @@ internal static class StatusScreen
             ("Redundancy", view is { Redundancy: { } redundancy, Disks.Redundancy: { } details }
                 ? [redundancy.Summary, $"Object data: {details.ObjectData}", $"Metadata: {details.Metadata}"]
                 : ["Unknown"]),
+            ("Log", [view.Disks?.MetadataLog is { } log
+                ? $"{Size(log.Bytes)} of metadata changes since the snapshot, on {Count(log.Disks.Length, "disk")}"
+                : null]),
             ("Repair", [view.Disks?.Repair is { } repair ? DiskTable.Describe(repair) : null]),
             ("Events", [view.Backlog is { PendingEvents: { } pending, DeadLetters: { } dead }
                 ? $"{Count(pending, "event")} pending, {Count(dead, "dead letter")}"
