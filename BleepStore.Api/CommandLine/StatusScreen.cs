@@ -37,6 +37,7 @@ internal static class StatusScreen
                 ? $"{Size(log.Bytes)} of metadata changes since the snapshot, on {Count(log.Disks.Length, "disk")}"
                 : null]),
             ("Repair", [view.Disks?.Repair is { } repair ? DiskTable.Describe(repair) : null]),
+            ("Rebalancing", [view.Disks?.Rebalancing is { } rebalancing ? DiskTable.Describe(rebalancing) : null]),
             ("Events", [view.Backlog is { PendingEvents: { } pending, DeadLetters: { } dead }
                 ? $"{Count(pending, "event")} pending, {Count(dead, "dead letter")}"
                 : "Unknown"]),

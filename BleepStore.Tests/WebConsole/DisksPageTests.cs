@@ -25,7 +25,7 @@ public sealed class DisksPageTests(ConsoleFixture fixture) : ConsoleTest(fixture
         await store.StartAsync();
         Console = store.Server.AdminEndpoint!;
         await SignInAsync("#/server/disks", store.Server.AccessKey, store.Server.SecretKey);
-        await Page.GetByText("survives the loss of any 1 disk").WaitForAsync();
+        await Page.GetByText("on 2 disks survives the loss of any 1 disk").WaitForAsync();
 
         await Button("Pause: rebalancing").ClickAsync();
         await Button("Resume: rebalancing").ClickAsync();

@@ -86,7 +86,7 @@ public sealed class StatusCommandTests
         JsonNode view = null!;
         await TestTimeout.UntilAsync(async () => (string?)(view = await ReadAsync())["health"] == "healthy");
         ((long)view["capacity"]!["total_bytes"]!).ShouldBe(new DriveInfo(store.Disks[0]).TotalSize);
-        (await store.RunAsync(0, "status")).ShouldMatch("(?s)Disks +3 active.*No redundancy, because disks share a device.*Log +.*since the snapshot.*Repair +0 blobs queued");
+        (await store.RunAsync(0, "status")).ShouldMatch("(?s)Disks +3 active.*No redundancy, because disks share a device.*Log +.*since the snapshot.*Repair +0 blobs queued.*Rebalancing +balanced");
 
         store.Unmount(store.Disks[1]);
 
