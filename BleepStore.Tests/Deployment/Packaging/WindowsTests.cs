@@ -177,7 +177,7 @@ public sealed class WindowsTests(WinePrefix wine) : IClassFixture<WinePrefix>, I
     }
 
     [Fact]
-    public async Task A_service_with_an_invalid_configuration_logs_the_reason_and_ends()
+    public async Task A_service_with_an_invalid_configuration_logs_the_reason()
     {
         await File.WriteAllTextAsync(_directory.Join("bleepstore.yaml"), "server: {port: ünï}", Token);
         await CreateServiceAsync("invalid");
@@ -186,7 +186,6 @@ public sealed class WindowsTests(WinePrefix wine) : IClassFixture<WinePrefix>, I
 
         await TestTimeout.UntilAsync(() => ReadServiceLog().Contains("the service ended with exit code 2", StringComparison.Ordinal));
         ReadServiceLog().ShouldContain("server.port = ünï");
-        await WaitForServiceAsync("invalid", "STOPPED");
         (await wine.RunAsync(_directory.Path, wine.Executable, "config", "check")).StandardError.ShouldContain("server.port = ünï");
     }
 

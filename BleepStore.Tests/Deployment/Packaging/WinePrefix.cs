@@ -33,9 +33,18 @@ public sealed class WinePrefix(ReleaseBuild release) : IAsyncLifetime
         Executable = Path.Join(build, "bleepstore.exe");
 
         // Wine's background processes outlive the command that starts them, so they must not inherit its output pipes.
-        // They are started twice, because the service manager that runs while the prefix is created cannot start a .NET service.
-        var script = $"exec > /dev/null 2>&1; {Wine} wineboot --init && {WineServer} --wait && {WineServer} --persistent && {Wine} wineboot";
-        var boot = new ToolCommand("/bin/sh", "-c", script) { Environment = Variables };
+        // They are restarted, because the service manager that runs while the prefix is created cannot start a .NET service.
+        // Services take their environment from the registry. Under Wine, .NET crashes unless W^X is disabled.
+        const string Script = $"""
+            exec > /dev/null 2>&1
+            set -e
+            {Wine} wineboot --init
+            {Wine} reg add 'HKLM\System\CurrentControlSet\Control\Session Manager\Environment' /v DOTNET_EnableWriteXorExecute /d 0 /f
+            {WineServer} --wait
+            {WineServer} --persistent
+            {Wine} wineboot
+            """;
+        var boot = new ToolCommand("/bin/sh", "-c", Script) { Environment = Variables };
         await ToolProcess.RunSuccessfullyAsync(boot, CancellationToken.None);
     }
 
