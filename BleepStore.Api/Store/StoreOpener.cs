@@ -36,6 +36,7 @@ internal static class StoreOpener
 
     /// <summary>Opens the store for serving.</summary>
     /// <exception cref="StartException">The store cannot be opened.</exception>
+    [SuppressMessage("Reliability", "CA2000", Justification = "The caller owns the returned store.")]
     public static async Task<OpenedStore> OpenAsync(
         BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {

@@ -11,7 +11,7 @@ internal sealed class LogChain
     private readonly string _storeId;
     private readonly List<SegmentHeader> _headers = [];
 
-    /// <param name="segments">The segments on the disks, in any order and with duplicates.</param>
+    /// <summary>Finds the chain in <paramref name="segments"/>, which may be in any order and contain duplicates.</summary>
     public LogChain(IFileSystem files, IReadOnlyList<string> disks, IEnumerable<SegmentId> segments, string storeId)
     {
         (_files, _disks, _storeId) = (files, disks, storeId);

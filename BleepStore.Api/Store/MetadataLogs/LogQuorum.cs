@@ -11,7 +11,7 @@ internal sealed record LogQuorum(int Disks, int Devices, string MetadataDevice)
         return new LogQuorum(Math.Min(all.Disks, needed), Math.Min(all.Devices, needed), disks.MetadataDevice);
     }
 
-    /// <param name="devices">The device of each disk.</param>
+    /// <summary>Returns whether copies on a set of disks are enough, given the device of each disk.</summary>
     public bool IsMetBy(IReadOnlyCollection<string> devices)
         => devices.Count >= Disks && (Devices == 0 || devices.Where(device => device != MetadataDevice).Distinct(StringComparer.Ordinal).Count() >= Devices);
 }

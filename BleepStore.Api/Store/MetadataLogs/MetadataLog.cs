@@ -153,7 +153,7 @@ internal sealed partial class MetadataLog : IChangeLog, IAsyncDisposable
                 Rotate();
             }
 
-            if (_copies.Count(copies => copies.ForgetOffline()) > 0)
+            if (_copies.Sum(copies => copies.ForgetOffline()) > 0)
             {
                 _revision++;
             }

@@ -59,6 +59,6 @@ internal sealed class StoredCopies(string path)
         }
     }
 
-    /// <summary>Forgets the copies on failed disks. Returns true if there were any.</summary>
-    public bool ForgetOffline() => _reached.Keys.Where(disk => !disk.IsOnline).Count(disk => _reached.TryRemove(disk, out _)) > 0;
+    /// <summary>Forgets the copies on failed disks. Returns their number.</summary>
+    public int ForgetOffline() => _reached.Keys.Count(disk => !disk.IsOnline && _reached.TryRemove(disk, out _));
 }

@@ -131,6 +131,7 @@ internal sealed class DiskHistory
         return new SegmentCopy(disk, reader.Header, reader.Position, time, next);
     }
 
+    /// <summary>One disk's copy of a log segment.</summary>
     /// <param name="Time">The time of the last intact record, or null if there is none.</param>
     /// <param name="Next">The record that follows the database's last commit, if this copy has it.</param>
     private sealed record SegmentCopy(MetadataDisk Disk, SegmentHeader Header, LogPosition Last, DateTimeOffset? Time, LoggedCommit? Next);

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
@@ -61,6 +62,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
         }
     }
 
+    /// <summary>Restores the newest intact snapshot, and replays the log.</summary>
     /// <exception cref="StartException">Metadata exists, a server is running, there is no intact snapshot, or changes may be missing.</exception>
     public async Task<RecoveredMetadata> RunAsync(CancellationToken cancellationToken)
     {
@@ -239,6 +241,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
         }
     }
 
+    [SuppressMessage("Reliability", "CA2000", Justification = "The using declaration disposes the stream.")]
     private void CopyFiles(SnapshotInfo info, string directory, CancellationToken cancellationToken)
     {
         // Delete files left by an interrupted restore. Otherwise, SQLite would replay a leftover WAL into the new copy.

@@ -38,6 +38,7 @@ internal sealed class BaseImageRegistry : IAsyncDisposable
     /// <summary>The image, for <c>ContainerBaseImage</c>.</summary>
     public string Image => $"{Authority}/base:1";
 
+    /// <summary>Starts a registry that serves one image.</summary>
     /// <param name="layer">The image's file system as a tar file. The default has a single file, and cannot run.</param>
     public static async Task<BaseImageRegistry> StartAsync(byte[]? layer = null)
     {

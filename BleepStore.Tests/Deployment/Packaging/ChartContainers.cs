@@ -84,7 +84,7 @@ internal sealed class ChartContainers(PodmanHost host, string network, IReadOnly
         var path = Path.Join(host.Directory, $"{network}-{pod}-{name}");
         if (name == "config")
         {
-            await File.WriteAllTextAsync(path, $"{Resource("ConfigMap", "bleepstore")["data"]["bleepstore.yaml"]}");
+            await File.WriteAllTextAsync(path, $"{Resource("ConfigMap", "bleepstore")["data"]["bleepstore.yaml"]}", CancellationToken.None);
             await host.RunAsync("chmod", "644", path);
         }
         else

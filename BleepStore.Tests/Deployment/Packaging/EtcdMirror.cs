@@ -23,11 +23,11 @@ internal sealed record EtcdMirror(string Url, string Archive, string Checksums)
         await using (var content = File.OpenRead(executable))
         await using (var writer = new TarWriter(new GZipStream(File.Create(mirror.Archive), CompressionLevel.Fastest)))
         {
-            await writer.WriteEntryAsync(new PaxTarEntry(TarEntryType.RegularFile, name + "/etcd") { DataStream = content });
+            await writer.WriteEntryAsync(new PaxTarEntry(TarEntryType.RegularFile, name + "/etcd") { DataStream = content }, CancellationToken.None);
         }
 
-        var checksum = Convert.ToHexStringLower(SHA256.HashData(await File.ReadAllBytesAsync(mirror.Archive)));
-        await File.WriteAllTextAsync(mirror.Checksums, $"{checksum}  {name}.tar.gz\n");
+        var checksum = Convert.ToHexStringLower(SHA256.HashData(await File.ReadAllBytesAsync(mirror.Archive, CancellationToken.None)));
+        await File.WriteAllTextAsync(mirror.Checksums, $"{checksum}  {name}.tar.gz\n", CancellationToken.None);
         return mirror;
     }
 }

@@ -14,7 +14,7 @@ internal sealed record ImageArchive(JsonElement Manifest, JsonElement Config, Di
     {
         var files = ReadTar(File.OpenRead(path));
         var manifest = JsonElement.Parse(files["manifest.json"].Content)[0];
-        var config = JsonElement.Parse(files[manifest.GetProperty("Config").GetString()!].Content).GetProperty("config");
+        var config = JsonElement.Parse(files[manifest.GetProperty("Config"u8).GetString()!].Content).GetProperty("config");
         var top = files[manifest.GetProperty("Layers").EnumerateArray().Last().GetString()!].Content;
         return new ImageArchive(manifest, config, ReadTar(new GZipStream(new MemoryStream(top), CompressionMode.Decompress)));
     }

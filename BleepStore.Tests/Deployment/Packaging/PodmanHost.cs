@@ -76,7 +76,7 @@ public sealed class PodmanHost(ReleaseBuild release) : IAsyncDisposable
         if (_namespaces is not null)
         {
             _namespaces.StandardInput.Close();
-            await _namespaces.WaitForExitAsync();
+            await _namespaces.WaitForExitAsync(CancellationToken.None);
             _namespaces.Dispose();
         }
 
@@ -104,6 +104,7 @@ public sealed class PodmanHost(ReleaseBuild release) : IAsyncDisposable
         var start = new ProcessStartInfo("unshare", ["--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child", "bash", "-ec", Init])
         {
             WorkingDirectory = Directory,
+            UseShellExecute = false,
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
         };
@@ -111,7 +112,7 @@ public sealed class PodmanHost(ReleaseBuild release) : IAsyncDisposable
         foreach (var (name, value) in Variables)
             start.Environment[name] = value;
         _namespaces = Process.Start(start)!;
-        (await _namespaces.StandardOutput.ReadLineAsync()).ShouldBe("ready");
+        (await _namespaces.StandardOutput.ReadLineAsync(CancellationToken.None)).ShouldBe("ready");
         await UntilAsync("", "curl", "--fail", "--unix-socket", "/run/podman.sock", "http://podman/_ping");
         foreach (var image in images)
             await RunAsync("podman", "load", "--quiet", "--input", image);
@@ -131,17 +132,17 @@ public sealed class PodmanHost(ReleaseBuild release) : IAsyncDisposable
             [network]
             network_backend = "cni"
             network_config_dir = "{home.Join("networks")}"
-            """);
+            """, CancellationToken.None);
         await File.WriteAllTextAsync(home.Join("storage.conf"), $"""
             [storage]
             driver = "overlay"
             graphroot = "{home.Join("storage")}"
             runroot = "/run/containers/storage"
-            """);
+            """, CancellationToken.None);
         await File.WriteAllTextAsync(home.Join("registries.conf"), $"""
             [[registry]]
             location = "{Registry}"
             insecure = true
-            """);
+            """, CancellationToken.None);
     }
 }

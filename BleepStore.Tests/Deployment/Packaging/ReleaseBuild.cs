@@ -1,5 +1,4 @@
 using System.Collections;
-using System.Collections.Concurrent;
 using System.IO.Compression;
 using System.Runtime.InteropServices;
 using BleepStore.S3.Wire.Protocol;
@@ -20,7 +19,7 @@ public sealed class ReleaseBuild : IDisposable
     private static readonly bool IsArm = RuntimeInformation.OSArchitecture == Architecture.Arm64;
 
     private readonly Lazy<TemporaryDirectory> _home = new(() => new TemporaryDirectory());
-    private readonly ConcurrentDictionary<string, Lazy<Task<string>>> _steps = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Task<string>> _steps = new(StringComparer.Ordinal);
 
     /// <summary>The Linux runtime that this host can run.</summary>
     public static string LinuxRuntime => IsArm ? "linux-arm64" : "linux-x64";
@@ -57,7 +56,7 @@ public sealed class ReleaseBuild : IDisposable
         var name = $"bleepstore-{BuildInformation.Version}-{runtime}";
         var archive = Path.Join(await GetDirectoryAsync(), name);
         if (runtime.StartsWith("win-", StringComparison.Ordinal))
-            await ZipFile.ExtractToDirectoryAsync(archive + ".zip", _home.Value.Path);
+            await ZipFile.ExtractToDirectoryAsync(archive + ".zip", _home.Value.Path, CancellationToken.None);
         else
             await RunAsync(_home.Value.Path, [], "tar", "-xzf", archive + ".tar.gz");
         return _home.Value.Join(name);
@@ -81,10 +80,14 @@ public sealed class ReleaseBuild : IDisposable
             tar -rf base.tar -C net ./usr/share/dotnet ./usr/bin/dotnet
             """;
         await RunAsync(directory, [], "bash", "-ec", Script);
-        return await File.ReadAllBytesAsync(Path.Join(directory, "base.tar"));
+        return await File.ReadAllBytesAsync(Path.Join(directory, "base.tar"), CancellationToken.None);
     }
 
-    private Task<string> OnceAsync(string step, Func<Task<string>> run) => _steps.GetOrAdd(step, _ => new Lazy<Task<string>>(run)).Value;
+    private Task<string> OnceAsync(string step, Func<Task<string>> run)
+    {
+        lock (_steps)
+            return _steps.TryGetValue(step, out var started) ? started : _steps[step] = Task.Run(run, CancellationToken.None);
+    }
 
     private async Task<string> BuildAsync()
     {

@@ -23,7 +23,7 @@ internal sealed class ChangeLoad(OperatedNode node, Random random) : IDisposable
     public void Start()
     {
         _isRunning = true;
-        _running = [.. _writers.Select(writer => Task.Run(() => RunAsync(writer)))];
+        _running = [.. _writers.Select(writer => Task.Run(() => RunAsync(writer), CancellationToken.None))];
     }
 
     /// <summary>Waits for the requests in progress, and throws if a writer has failed.</summary>
@@ -53,7 +53,7 @@ internal sealed class ChangeLoad(OperatedNode node, Random random) : IDisposable
     private async Task RunAsync(ChangeWriter writer)
     {
         using var pace = new PeriodicTimer(Pause);
-        while (await pace.WaitForNextTickAsync() && _isRunning)
+        while (await pace.WaitForNextTickAsync(CancellationToken.None) && _isRunning)
         {
             if (node.Endpoints is not { } server)
             {

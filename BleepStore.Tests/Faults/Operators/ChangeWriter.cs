@@ -268,8 +268,8 @@ internal sealed class ChangeWriter(string name, int seed) : IDisposable
         using var request = new HttpRequestMessage(method, new Uri(_adminUrl, "/admin/credentials" + path)) { Content = body is null ? null : JsonContent.Create(body) };
         try
         {
-            using var response = await _admin.SendAsync(request);
-            var text = await response.Content.ReadAsStringAsync();
+            using var response = await _admin.SendAsync(request, CancellationToken.None);
+            var text = await response.Content.ReadAsStringAsync(CancellationToken.None);
             return response.IsSuccessStatusCode || (mayBeAbsent && response.StatusCode == HttpStatusCode.NotFound)
                 ? text
                 : throw new UnexpectedResponseException(response.StatusCode, $"{method} {request.RequestUri}: {response.StatusCode} {text}");

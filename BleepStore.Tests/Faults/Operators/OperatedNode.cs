@@ -90,7 +90,8 @@ internal sealed class OperatedNode(DriveBay bay, string directory) : IAsyncDispo
     }
 
     public async Task<DisksView> ReadStatusAsync()
-        => JsonSerializer.Deserialize(await _admin.GetStringAsync(new Uri(Server.AdminUrl!, "/admin/disks")), DiskClientJson.Default.DisksView)!;
+        => JsonSerializer.Deserialize(
+            await _admin.GetStringAsync(new Uri(Server.AdminUrl!, "/admin/disks"), CancellationToken.None), DiskClientJson.Default.DisksView)!;
 
     /// <summary>Polls the status until it satisfies a condition.</summary>
     public async Task<DisksView> WaitForStatusAsync(string description, Func<DisksView, bool> condition)

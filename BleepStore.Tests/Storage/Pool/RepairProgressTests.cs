@@ -59,7 +59,7 @@ public sealed class RepairProgressTests : PoolTest
         await StartAsync(".......");
         await FillAsync(12);
         (await SettleAsync()).Progress.ShouldBeNull();
-        var shards = Disks[0].Shards.Count();
+        var shards = Disks[0].Shards.Count;
         await Pool.Admin.DrainAsync(Disks[0].Id, Cancellation);
 
         await new BleepStore.Storage.Pool.Status.PoolSurvey(Pool.Context).RunStepAsync(Cancellation);
