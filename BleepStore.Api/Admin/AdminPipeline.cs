@@ -16,6 +16,8 @@ internal sealed partial class AdminPipeline(
     S3RequestParser parser, AdminAuthenticator authenticator, IEnumerable<IAdminRoutes> routes, ReadOnlyMode readOnly, AuditLog audit,
     RequestAdmission admission, TimeProvider time, ILogger<AdminPipeline> logger)
 {
+    public const string DeniedMessage = "Access denied.";
+
     private const int MaxLoggedLength = 256;
 
     // Gives the admin API its own share of the memory budget. No account has this ID.
@@ -78,8 +80,8 @@ internal sealed partial class AdminPipeline(
         {
             Log.Denied(logger, record.RequestId, record.RemoteAddress?.ToString() ?? "-");
             return incoming.Headers.Authorization.Count == 0
-                ? AdminResponse.Error(StatusCodes.Status401Unauthorized, "Unauthorized", "Sign the request with the root credential, or send the admin token.")
-                : AdminResponse.Error(StatusCodes.Status403Forbidden, "AccessDenied", "Access denied.");
+                ? AdminResponse.Error(StatusCodes.Status401Unauthorized, "Unauthorized", DescribeUnsigned(incoming.RawPath))
+                : AdminResponse.Error(StatusCodes.Status403Forbidden, "AccessDenied", DeniedMessage);
         }
 
         AdminAudit.AddQuery(record, incoming.Query);
@@ -118,6 +120,10 @@ internal sealed partial class AdminPipeline(
 
         return result with { Recheck = recheck };
     }
+
+    // A browser or curl that requests a public object from this port cannot be recognized as an S3 client.
+    private static string DescribeUnsigned(string path) => "Sign the request with the root credential, or send the admin token."
+        + (path.StartsWith("/admin/", StringComparison.Ordinal) ? "" : " For buckets and objects, use the S3 port (server.port, 9000 by default).");
 
     private async Task WriteAsync(HttpContext context, AdminResponse result, string requestId, CancellationToken cancellationToken)
     {

@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using BleepStore.Api.Admin;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.S3.Authentication.Signatures;
@@ -137,7 +138,7 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
                 var text = await response.Content.ReadAsStringAsync(cancellationToken);
                 var message = response.Content.Headers.ContentType?.MediaType == "application/xml"
                     ? $"{_server} responded like an S3 port. This command needs the admin port (server.admin_port, 9001 by default)."
-                    : GetErrorMessage(text);
+                    : AddAdvice(GetErrorMessage(text));
                 throw new StartException(
                     ExitCodes.Failure,
                     $"Request failed ({(int)response.StatusCode}): {message}",
@@ -146,7 +147,7 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
         }
         catch (HttpRequestException e)
         {
-            throw new StartException(ExitCodes.Failure, $"Cannot connect to the admin API at {_server}: {e.Message}", e);
+            throw new StartException(ExitCodes.Failure, $"Cannot connect to the admin API at {_server}: {ServerConnection.Explain(e)}", e);
         }
     }
 
@@ -170,6 +171,12 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
 
     private void Sign(HttpRequestMessage request, byte[] body) => new ClientSigner(TimeProvider.System).Sign(
         request, Convert.ToHexStringLower(SHA256.HashData(body)), options.Server.Region, (options.Auth.AccessKey, options.Auth.SecretKey), headers: []);
+
+    // The server does not say what is wrong with a credential, but the client knows which one it sent.
+    private string AddAdvice(string message) => message != AdminPipeline.DeniedMessage ? message
+        : options.Server.AdminToken is null
+            ? $"{message} Set auth.access_key and auth.secret_key to the server's root credentials, or pass the server's --config file."
+            : $"{message} Set server.admin_token to the server's token, or pass the server's --config file.";
 
     private static string GetErrorMessage(string text)
     {

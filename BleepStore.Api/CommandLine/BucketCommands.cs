@@ -7,6 +7,7 @@ using Amazon.S3;
 using BleepStore.Api.Admin;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Api.CommandLine;
 
@@ -34,19 +35,23 @@ internal sealed class BucketCommands(CommandBuilder cli)
             }),
             Request("create", "Create a bucket.", [name], async (connection, parsed, token) =>
             {
-                var bucket = parsed.GetValue(name)!;
+                var bucket = CheckName(parsed.GetValue(name)!);
                 await connection.Client.PutBucketAsync(bucket, token);
                 return new BucketView(bucket, Created: null);
             }),
             Request("delete", "Delete an empty bucket.", [name], async (connection, parsed, token) =>
             {
-                await connection.Client.DeleteBucketAsync(parsed.GetValue(name)!, token);
+                await connection.Client.DeleteBucketAsync(CheckName(parsed.GetValue(name)!), token);
                 return null;
             }),
             Reassign(),
             new QuotaCommands(cli).Create(),
         };
     }
+
+    // The SDK puts the name into the URL as it is, so "s3://photos" or "photos/a" would address something other than a bucket.
+    private static string CheckName(string name) => BucketName.CouldExist(name) ? name : throw new StartException(
+        ExitCodes.Failure, BucketName.ToError(name).Message + (name.StartsWith("s3://", StringComparison.Ordinal) ? " Omit s3://." : ""));
 
     private Command Reassign()
     {
@@ -86,7 +91,7 @@ internal sealed class BucketCommands(CommandBuilder cli)
             }
             catch (Exception e) when (e is HttpRequestException or AmazonClientException)
             {
-                throw new StartException(ExitCodes.Failure, $"Cannot connect to {server}: {e.Message}", e);
+                throw new StartException(ExitCodes.Failure, $"Cannot connect to {server}: {ServerConnection.Explain(e)}", e);
             }
         });
 

@@ -33,7 +33,7 @@ internal sealed class HealthCommand(CommandBuilder cli)
         }
         catch (Exception e) when (e is HttpRequestException or TaskCanceledException && !cancellationToken.IsCancellationRequested)
         {
-            throw new StartException(ExitCodes.Failure, $"Cannot connect to {server}: {e.Message}", e);
+            throw new StartException(ExitCodes.Failure, $"Cannot connect to {server}: {ServerConnection.Explain(e)}", e);
         }
     }
 }

@@ -43,6 +43,18 @@ internal static class ServerConnection
         return handler;
     }
 
+    /// <summary>Returns the cause of a failed connection, and what to check.</summary>
+    public static string Explain(Exception error) => error switch
+    {
+        HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError }
+            => $"{error.Message}. Check that the server is running, or name it with --config or --url.",
+
+        // The outer message only refers to the inner exception.
+        HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
+            => $"The TLS handshake failed: {error.GetBaseException().Message.TrimEnd('.')}. Check that the port uses TLS with a trusted certificate.",
+        _ => error.Message,
+    };
+
     private static bool MatchesCertificateFile(string path, X509Certificate presented)
     {
         try

@@ -28,9 +28,15 @@ internal static class UsageErrors
         var path = string.Join(' ', Path(parsed.CommandResult));
         var error = FindUnknownName(parsed, path)
             ?? (command.Action is null ? $"{path["bleepstore ".Length..]} needs a command. {ListCommands(command)}" : null)
-            ?? (parsed.Errors is [var first, ..] ? first.Message : FindIgnoredInput(parsed));
+            ?? (parsed.Errors is [var first, ..] ? Describe(first) : FindIgnoredInput(parsed));
         return error is null ? null : $"{error} (see {path} --help)";
     }
+
+    // The parser's message for a missing argument names only the command.
+    private static string Describe(ParseError error)
+        => error.SymbolResult is ArgumentResult { Tokens.Count: 0, Parent: CommandResult, Argument: var argument }
+            ? $"missing argument {argument.Name}."
+            : error.Message;
 
     private static string? FindUnknownName(ParseResult parsed, string path)
     {

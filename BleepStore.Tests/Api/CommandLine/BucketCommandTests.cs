@@ -15,6 +15,8 @@ public sealed class BucketCommandTests
         (await RunAsync("list")).Output.ShouldStartWith("{\"buckets\":[{\"name\":\"photos\",\"created\":\"20");
 
         (await RunAsync("create", "Not_A_Name")).Errors.ShouldStartWith("bleepstore: Request failed (400): ");
+        (await RunAsync("create", "s3://videos")).Errors.ShouldEndWith("hyphens and dots. Omit s3://.");
+        (await RunAsync("delete", "photos/a")).Errors.ShouldContain("only lowercase letters, digits, hyphens and dots");
         (await RunAsync("delete", "photos")).ShouldBe((0, "", ""));
         var again = await RunAsync("delete", "photos");
         again.ExitCode.ShouldBe(1);

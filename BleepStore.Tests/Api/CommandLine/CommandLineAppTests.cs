@@ -88,6 +88,7 @@ public sealed class CommandLineAppTests
     [InlineData("backup --verbose", "unknown option --verbose. (see bleepstore backup --help)")]
     [InlineData("import --dryrun", "did you mean --dry-run?")]
     [InlineData("user create ann --password=hush", "unknown option --password. ")]
+    [InlineData("bucket create", "missing argument BUCKET. (see bleepstore bucket create --help)")]
     [InlineData("user create -- --name", null)]
     [InlineData("user create -x", null)]
     [InlineData("backup last", null)]

@@ -55,8 +55,25 @@ public sealed class FirstMistakeTests(TestServerFixture fixture) : IClassFixture
     }
 
     [Fact]
+    public async Task An_unsigned_download_from_the_admin_port_is_told_to_use_the_S3_port()
+        => (await SendAsync(Server.AdminEndpoint!, new TestRequest("GET", "/photos/a", Server.AdminEndpoint!.Authority))).ShouldContain("use the S3 port");
+
+    [Fact]
     public async Task An_admin_command_on_the_S3_port_is_told_to_use_the_admin_port()
         => (await RunAsync(Server, Server.Endpoint)).ShouldContain("This command needs the admin port");
+
+    [Theory]
+    [InlineData("BLEEPSTORE__AUTH__SECRET_KEY", "Access denied. Set auth.access_key and auth.secret_key")]
+    [InlineData("BLEEPSTORE__SERVER__ADMIN_TOKEN", "Access denied. Set server.admin_token")]
+    public async Task A_command_with_a_wrong_credential_names_the_setting(string variable, string expected)
+        => (await RunAsync(Server, Server.AdminEndpoint!, (variable, new string('x', 40)))).ShouldContain(expected);
+
+    [Fact]
+    public async Task A_command_that_cannot_connect_says_what_to_check()
+    {
+        (await RunAsync(Server, new Uri("http://127.0.0.1:1"))).ShouldContain("Check that the server is running");
+        (await RunAsync(Server, new UriBuilder(Server.AdminEndpoint!) { Scheme = "https" }.Uri)).ShouldContain("Check that the port uses TLS");
+    }
 
     [Fact]
     public async Task Every_error_about_a_region_names_the_region_of_the_server()
@@ -101,7 +118,7 @@ public sealed class FirstMistakeTests(TestServerFixture fixture) : IClassFixture
         body.ShouldContain($"The signed header {header} is missing");
     }
 
-    private static async Task<string> RunAsync(TestServer server, Uri url)
+    private static async Task<string> RunAsync(TestServer server, Uri url, params (string Name, string Value)[] overrides)
     {
         await using StringWriter output = new(), errors = new();
         var environment = new Dictionary<string, string>
@@ -109,6 +126,8 @@ public sealed class FirstMistakeTests(TestServerFixture fixture) : IClassFixture
             ["BLEEPSTORE__AUTH__ACCESS_KEY"] = server.AccessKey,
             ["BLEEPSTORE__AUTH__SECRET_KEY"] = server.SecretKey,
         };
+        foreach (var (name, value) in overrides)
+            environment[name] = value;
         (await CommandLineApp.RunAsync(["user", "list", "--url", url.ToString()], environment, output, errors)).ShouldBe(1);
         return errors.ToString();
     }
