@@ -120,7 +120,7 @@ internal sealed class LocalDiskSet : IDiskSet
 
         void Measure(DiskDirectory directory, DiskId replaces)
         {
-            var total = new DriveInfo(directory.Path).TotalSize;
+            var total = Volume.GetTotalBytes(directory.Path);
             status = new DiskStatus(_settings.Node, directory.Path)
             {
                 Zone = _settings.Zone,
