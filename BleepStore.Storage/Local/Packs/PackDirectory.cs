@@ -19,7 +19,9 @@ internal sealed class PackDirectory : IDisposable
     private readonly Lock _lock = new();
     private readonly List<Pack> _open = [];
     private readonly IStorageDirectory? _handle;
-    private volatile bool _cannotPunch;
+
+    // Only Linux punches holes. Other systems must not wait for a delete to show this, or packs from an earlier run would look compact.
+    private volatile bool _cannotPunch = !OperatingSystem.IsLinux();
 
     public PackDirectory(StorageRoot root, PackOptions options, SyncThreads syncThreads, ICrashPoints crashPoints)
     {

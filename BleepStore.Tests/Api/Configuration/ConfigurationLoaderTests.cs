@@ -139,8 +139,8 @@ public sealed class ConfigurationLoaderTests
         options.Auth.AccessKey.ShouldBe("bleepstore");
         options.Auth.SecretKey.ShouldBe("bleepstore-secret");
         options.Auth.SignatureV2.ShouldBe(SignatureV2Mode.Presigned);
-        options.Metadata.SqlitePath.ShouldBe("./data/metadata.db");
-        options.Storage.LocalRoot.ShouldBe("./data/objects");
+        options.Metadata.SqlitePath.ShouldBe(Path.Join("./data", "metadata.db"));
+        options.Storage.LocalRoot.ShouldBe(Path.Join("./data", "objects"));
         options.Limits.UploadLease.ShouldBe(TimeSpan.FromDays(7));
         options.RootKeyPath.ShouldBe(Path.GetFullPath("./data/root.key"));
         options.Logging.Level.ShouldBe(LogLevel.Information);

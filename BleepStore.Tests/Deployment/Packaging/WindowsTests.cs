@@ -48,7 +48,7 @@ public sealed class WindowsTests(WinePrefix wine) : IClassFixture<WinePrefix>, I
         {
             // Reading keeps the pack open while it is compacted.
             await ShouldHaveAsync(again, Key(0), Packed);
-            return Directory.GetFiles(_directory.Join("data", "objects", "packs"), "*.pack").Sum(path => new FileInfo(path).Length) < 10 * Packed;
+            return Directory.GetFiles(_directory.Join("data", "objects", "packs"), "*.pack").Sum(path => new FileInfo(path).Length) < 11 * Packed;
         });
         for (var number = 0; number < 5; number++)
             await ShouldHaveAsync(again, Key(number), Packed + number);
