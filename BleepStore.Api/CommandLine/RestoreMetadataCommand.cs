@@ -54,6 +54,11 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
         var restored = await recovery.RunAsync(cancellationToken);
         var info = restored.Info;
         restored.Doubts.ForEach(Warn);
+        if (restored.HasUnknownBoot)
+        {
+            Warn("A server has since run on these disks with another copy of the metadata. Its changes are only in that copy.");
+        }
+
         try
         {
             await StoreOpener.ClaimAsync(options, acceptEmptyStorage: false, environment, cancellationToken, restored.LeavesHistory);

@@ -17,7 +17,7 @@ internal static class DiskMatch
     private const int SampledBlobs = 64;
 
     private const string Remedy = "If you restored a backup, use the directories that it was restored to, or restore it again to empty disks. "
-        + "If these disks are newer than the metadata, move the data directory away and run 'bleepstore disk restore-metadata'. Nothing was changed.";
+        + "If these disks are newer than the metadata, move the database away and run 'bleepstore disk restore-metadata'. Nothing was changed.";
 
     /// <summary>Checks the configured directories of a standalone server whose metadata references blobs of a pool.</summary>
     /// <exception cref="StartException">The directories hold disks, but the metadata knows none of them.</exception>

@@ -13,8 +13,8 @@ namespace BleepStore.Api.Store;
 internal static class OfflineSnapshot
 {
     /// <summary>
-    /// Takes a metadata snapshot of a closed store, unless the disks already have its state or belong to other metadata. A failure is only
-    /// reported, because the command itself has succeeded.
+    /// Takes a metadata snapshot of a closed store, unless the disks already have its state. If they belong to other metadata, warns of
+    /// its copies instead. A failure is only reported, because the command itself has succeeded.
     /// </summary>
     public static async Task TakeAsync(BleepStoreOptions options, HostEnvironmentValues environment, TextWriter errors, CancellationToken cancellationToken)
     {
@@ -29,7 +29,14 @@ internal static class OfflineSnapshot
             var pairing = new StoragePairing(options, metadata, environment) { IsReadOnly = true };
             await using var storage = await pairing.OpenAsync(DiskAccess.Repair, cancellationToken);
             var ownership = await pairing.CreateOwnershipAsync(storage, cancellationToken);
-            if (pairing.Protection is { IsSaved: false } protection && await ownership.VerifyAsync(cancellationToken))
+            if (!await ownership.VerifyAsync(cancellationToken))
+            {
+                if (pairing.Protection?.Advice is { } advice)
+                {
+                    await errors.WriteLineAsync($"bleepstore: warning: {advice}");
+                }
+            }
+            else if (pairing.Protection is { IsSaved: false } protection)
             {
                 var saved = await protection.TakeSnapshotAsync(RootKeyFile.Open(options, environment.Variables, mayCreate: false).Id, cancellationToken);
                 if (!saved.IsComplete)

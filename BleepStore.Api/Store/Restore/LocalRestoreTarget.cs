@@ -8,6 +8,7 @@ using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Local.Packs;
+using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Api.Store.Restore;
 
@@ -86,7 +87,11 @@ internal sealed class LocalRestoreTarget : RestoreTarget
     {
         if (Directory.Exists(root) && !Directory.EnumerateFileSystemEntries(root).All(IsIgnorableEntry))
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"{root} is not empty. Restore to an empty directory, or move the existing files elsewhere.");
+            var hint = File.Exists(Path.Join(root, DiskIdentity.FileName))
+                ? " If only the metadata of a single node is lost, run 'bleepstore disk restore-metadata' instead, which also restores the later changes."
+                : "";
+            throw new StartException(
+                ExitCodes.StoreUnavailable, $"{root} is not empty. Restore to an empty directory, or move the existing files elsewhere.{hint}");
         }
     }
 

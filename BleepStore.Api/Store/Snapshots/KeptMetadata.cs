@@ -17,6 +17,9 @@ internal static class KeptMetadata
 
     public static string NameOf(long term) => term.ToString(CultureInfo.InvariantCulture);
 
+    /// <summary>Reverses <see cref="NameOf"/>. Returns 0 for any other text.</summary>
+    public static long TermOf(string? name) => long.TryParse(name, CultureInfo.InvariantCulture, out var term) ? term : 0;
+
     /// <summary>Returns the directory that has the same layout as a disk, and holds one set of kept files.</summary>
     public static string PathOf(string disk, string name) => Path.Join(disk, Folder, name);
 

@@ -80,7 +80,8 @@ internal sealed class MetadataProtection : IMetadataHistory, IAsyncDisposable
         ? string.Create(
             CultureInfo.InvariantCulture,
             $"The disks hold a metadata snapshot or log from {time.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC that {(IsNewer ? "is" : "may be")} newer. To use it, ")
-            + "stop the server, move the data directory away, and run 'bleepstore disk restore-metadata'. A claim keeps it on the disks."
+            + "copy out any objects written to this metadata since then, stop the server, move the database away, "
+            + "and run 'bleepstore disk restore-metadata'. A claim keeps it on the disks."
         : null;
 
     /// <summary>Returns true if a server with these options takes snapshots, provided that it has a disk pool.</summary>
@@ -105,8 +106,7 @@ internal sealed class MetadataProtection : IMetadataHistory, IAsyncDisposable
         }
 
         var map = await new MetadataPoolCatalog(metadata, environment.Time).ReadMapAsync(cancellationToken) is { } text ? PoolMap.Parse(text) : PoolMap.Empty;
-        var stored = await metadata.FindPropertyAsync(KeptMetadata.Property, cancellationToken);
-        var kept = long.TryParse(stored, CultureInfo.InvariantCulture, out var term) ? term : 0;
+        var kept = KeptMetadata.TermOf(await metadata.FindPropertyAsync(KeptMetadata.Property, cancellationToken));
         var (mark, logger) = (database.ReadMark(), createLogger());
         var history = await DiskHistory.ReadAsync(
             MetadataDisks.ListOnline(disks.Disks), metadata.StoreId, mark, kept, new DiskCalls(environment.Time, logger), cancellationToken);

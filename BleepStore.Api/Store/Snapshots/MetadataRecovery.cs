@@ -25,8 +25,14 @@ namespace BleepStore.Api.Store.Snapshots;
 /// <param name="Doubts">The reasons why changes that the log should have had may be missing.</param>
 internal sealed record RecoveredMetadata(SnapshotInfo Info, string Directory, DateTimeOffset Time, long Commits, List<string> Doubts)
 {
+    /// <summary>True if the log was replayed to its end.</summary>
+    public bool IsCurrent => Doubts.Count == 0 && Info.Log is not null;
+
+    /// <summary>True if a server has since run on the disks with other metadata. Such a server does not log its changes.</summary>
+    public bool HasUnknownBoot { get; init; }
+
     /// <summary>True if every acknowledged change was restored.</summary>
-    public bool IsComplete { get; init; }
+    public bool IsComplete => IsCurrent && !HasUnknownBoot;
 
     /// <summary>True if the disks may hold something newer, which must not be deleted.</summary>
     public bool LeavesHistory { get; init; }
@@ -155,7 +161,9 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
 
             // Move the database into place last, so that an interrupted restore can simply be repeated.
             RestoreKeys(info);
-            if (new DiskLocations(options).ListPath is { } list && !File.Exists(list))
+
+            // A list that was left with outdated metadata lacks the disks that were added since then.
+            if (new DiskLocations(options).ListPath is { } list && (result.IsCurrent || !File.Exists(list)))
             {
                 var known = map?.Disks.Where(entry => entry is { IsGone: false, State: not DiskState.Drained })
                     .Select(entry => new KnownDisk(entry.Id, entry.Path, entry.HasLegacyBlobs));
@@ -195,17 +203,16 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
                 && disks.OwnerGeneration > 0;
 
             // No disk can hold later changes if the server was stopped cleanly and not started again.
-            var hasEnded = log.Newest is { IsFinal: true }
-                && (await metadata.ListBootsAsync(StoreOpener.Node, cancellationToken)).Any(row => row.Boot >= disks.HighestBoot);
-            var doubts = ListDoubts(disks, info, log, hasEnded ? null : map, hasLaterToken).ToList();
-            var isComplete = doubts.Count == 0 && info.Log is not null;
-            if (!isComplete)
+            var hasLastBoot = (await metadata.ListBootsAsync(StoreOpener.Node, cancellationToken)).Any(row => row.Boot >= disks.HighestBoot);
+            var hasEnded = log.Newest is { IsFinal: true } && hasLastBoot;
+            var result = new RecoveredMetadata(info, directory, time, commits, [.. ListDoubts(disks, info, log, hasEnded ? null : map, hasLaterToken)]);
+            if (!result.IsCurrent)
             {
                 await KeepLaterBlobsAsync(metadata, cancellationToken);
             }
 
-            var leavesHistory = Kept is not null || doubts.Count > 0 || (!isComplete && disks.Snapshots[0].Info.Order != info.Order);
-            return (new RecoveredMetadata(info, directory, time, commits, doubts) { IsComplete = isComplete, LeavesHistory = leavesHistory }, map);
+            var leavesHistory = Kept is not null || result.Doubts.Count > 0 || (!result.IsCurrent && disks.Snapshots[0].Info.Order != info.Order);
+            return (result with { HasUnknownBoot = Kept is null && result.IsCurrent && !hasLastBoot, LeavesHistory = leavesHistory }, map);
         }
         catch (Exception e) when (e is InvalidDataException or MetadataFormatException or UnauthorizedAccessException
             || (e is IOException error and not SqliteException { IsFull: true } && !DurableFile.IsFull(error)))

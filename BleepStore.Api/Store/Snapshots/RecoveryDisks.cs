@@ -20,7 +20,8 @@ internal sealed class RecoveryDisks(string? kept, Action<string> warn) : IDispos
     private readonly List<(SnapshotInfo Info, string Directory)> _snapshots = [];
 
     /// <summary>All copies of all snapshots, newest first.</summary>
-    public List<(SnapshotInfo Info, string Directory)> Snapshots => [.. _snapshots.OrderByDescending(snapshot => snapshot.Info.Order)];
+    public List<(SnapshotInfo Info, string Directory)> Snapshots
+        => kept is null || KeptNames.Contains(kept) ? [.. _snapshots.OrderByDescending(snapshot => snapshot.Info.Order)] : [];
 
     /// <summary>The paths of the disks that could be read.</summary>
     public Dictionary<DiskId, string> Present { get; } = [];
@@ -79,22 +80,14 @@ internal sealed class RecoveryDisks(string? kept, Action<string> warn) : IDispos
 
     private void Read(StorageRoot root)
     {
-        var path = kept is null ? root.Path : KeptMetadata.PathOf(root.Path, kept);
-        foreach (var directory in new SnapshotFolder(path).List())
+        // A disk that was missing when a set was kept still has its part of that set in the usual place, or in a later set.
+        var (names, end) = (KeptMetadata.List(root.Path), kept is null ? long.MaxValue : KeptMetadata.TermOf(kept));
+        foreach (var path in names.Where(name => KeptMetadata.TermOf(name) >= end).Select(name => KeptMetadata.PathOf(root.Path, name)).Append(root.Path))
         {
-            if (SnapshotFolder.FindInfo(directory) is { } info && info.StoreId == root.StoreId)
-            {
-                _snapshots.Add((info, directory));
-            }
-            else
-            {
-                warn($"Skipped the snapshot {directory}. Its snapshot.json is corrupt, or is from another store or a newer release.");
-            }
+            ReadFiles(path, root.StoreId, end);
         }
 
-        _segments.AddRange(SegmentId.List(_files, path));
-        _directories.Add(path);
-        KeptNames.UnionWith(KeptMetadata.List(root.Path));
+        KeptNames.UnionWith(names);
         if (new LocalOwnerFile(root).Read() is { } content && OwnerMarker.TryParse(content) is { } owner)
         {
             OwnerGeneration = Math.Max(OwnerGeneration, owner.Token.Generation);
@@ -104,5 +97,23 @@ internal sealed class RecoveryDisks(string? kept, Action<string> warn) : IDispos
         {
             Present[identity.Id] = root.Path;
         }
+    }
+
+    private void ReadFiles(string path, string? storeId, long endTerm)
+    {
+        foreach (var directory in new SnapshotFolder(path).List())
+        {
+            if (SnapshotFolder.FindInfo(directory) is not { } info || info.StoreId != storeId)
+            {
+                warn($"Skipped the snapshot {directory}. Its snapshot.json is corrupt, or is from another store or a newer release.");
+            }
+            else if (info.Term < endTerm)
+            {
+                _snapshots.Add((info, directory));
+            }
+        }
+
+        _segments.AddRange(SegmentId.List(_files, path).Where(segment => segment.Term < endTerm));
+        _directories.Add(path);
     }
 }

@@ -92,6 +92,61 @@ public sealed class MetadataRestoreTests
         await store.RunAsync(ExitCodes.Success, "storage", "status");
     }
 
+    [Fact]
+    public async Task Kept_metadata_includes_the_records_on_a_disk_that_returned_after_a_forced_restore()
+    {
+        await using var store = new PoolDeployment(disks: 2, "1+1");
+        await store.StartAsync();
+        await store.PauseSnapshotsAsync();
+        await store.PutAsync("only-on-one-disk", 100);
+        await store.StopAsync(isClean: false);
+
+        // The first disk was slow, so only the second one has the last records.
+        foreach (var file in store.LogFiles.Where(file => file.StartsWith(store.Disks[0], StringComparison.Ordinal)))
+        {
+            var bytes = await File.ReadAllBytesAsync(file, Token);
+            await File.WriteAllBytesAsync(file, bytes.AsSpan().IndexOf("only-on-one-disk"u8) is >= 0 and var end ? bytes[..end] : bytes, Token);
+        }
+
+        Directory.Delete(store.Data, recursive: true);
+        Directory.Move(store.Disks[1], store.Disks[1] + "-away");
+        await store.RunAsync(ExitCodes.Success, "disk", "restore-metadata", "--force");
+        Directory.Move(store.Disks[1] + "-away", store.Disks[1]);
+
+        Directory.Delete(store.Data, recursive: true);
+        (await store.RunAsync(ExitCodes.StoreUnavailable, "disk", "restore-metadata", "--kept", $"{long.MaxValue}")).ShouldContain("no such metadata");
+        await store.RunAsync(ExitCodes.Success, "disk", "restore-metadata", "--kept", KeptMetadata.List(store.Disks[0]).ShouldHaveSingleItem());
+        await store.StartAsync();
+        await store.ShouldHaveAsync("only-on-one-disk");
+    }
+
+    [Fact]
+    public async Task A_restore_over_outdated_metadata_finds_added_disks_and_reports_the_changes_that_were_not_logged()
+    {
+        await using var store = new PoolDeployment(disks: 2, "1+1");
+        var (outdated, added, export) = (store.CreateDirectory("outdated"), store.CreateDirectory("added"), store.Data + ".json");
+        await store.StartAsync();
+        await store.StopAsync(isClean: true);
+        await store.RunAsync(ExitCodes.Success, "meta", "export", export);
+        TestDeployment.CopyDirectory(store.Data, outdated);
+        await store.StartAsync();
+        await store.RunAsync(ExitCodes.Success, "disk", "add", added, "--force");
+        await store.StopAsync(isClean: true);
+        Directory.Delete(store.Data, recursive: true);
+        Directory.Move(outdated, store.Data);
+        (await store.RunAsync(ExitCodes.Success, "meta", "import", export)).ShouldMatch("that is newer.*disk restore-metadata");
+        await store.StartAsync();
+        await store.StopAsync(isClean: true);
+
+        Array.ForEach(Directory.GetFiles(store.Data, "metadata.db*"), File.Delete);
+        var output = await store.RunAsync(ExitCodes.Success, "disk", "restore-metadata");
+
+        output.ShouldContain("another copy of the metadata");
+        output.ShouldNotContain("Every acknowledged change");
+        await store.StartAsync();
+        store.Pool.Status.Disks.Count(disk => disk.Status.IsOnline).ShouldBe(3);
+    }
+
     [Theory]
     [InlineData("sqlite", 1)]
     [InlineData("local", 1)]
@@ -172,6 +227,7 @@ public sealed class MetadataRestoreTests
         await store.PutAsync("key", 300_000);
         await store.StopAsync(isClean: true);
         await store.RunAsync(ExitCodes.Success, "backup", backup);
+        (await store.RunAsync(ExitCodes.StoreUnavailable, "restore", backup)).ShouldMatch("is not empty.*disk restore-metadata");
         string[] fresh = [store.CreateDirectory("e0"), store.CreateDirectory("e1")];
 
         foreach (var (arguments, message) in new[] { (Array.Empty<string>(), "no disks are listed"), (fresh, "restore") })
