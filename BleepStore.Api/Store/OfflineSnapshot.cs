@@ -38,7 +38,10 @@ internal static class OfflineSnapshot
             }
             else if (pairing.Protection is { IsSaved: false } protection)
             {
-                var saved = await protection.TakeSnapshotAsync(RootKeyFile.Open(options, environment.Variables, mayCreate: false).Id, cancellationToken);
+                // The snapshots to be replaced may hold the only copies of the right key, so check that this key decrypts the secrets.
+                var rootKey = RootKeyFile.Open(options, environment.Variables, mayCreate: false);
+                await StoreOpener.OpenRootKeyAsync(options, environment, metadata, cancellationToken);
+                var saved = await protection.TakeSnapshotAsync(rootKey.Id, cancellationToken);
                 if (!saved.IsComplete)
                 {
                     throw new IOException("Too few disks accepted a copy.");

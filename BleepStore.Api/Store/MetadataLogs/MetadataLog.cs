@@ -192,7 +192,7 @@ internal sealed partial class MetadataLog : IChangeLog, IAsyncDisposable
         lock (_lock)
         {
             Rotate();
-            return new LogCut(_segment.Header.Id, [.. _copies], Bytes);
+            return new LogCut(_segment.Header.Id, _position, [.. _copies], Bytes);
         }
     }
 
@@ -316,4 +316,10 @@ internal sealed partial class MetadataLog : IChangeLog, IAsyncDisposable
 
 /// <summary>The point in the log at which a snapshot began.</summary>
 /// <param name="First">The first segment that a restore from the snapshot needs.</param>
-internal sealed record LogCut(SegmentId First, ImmutableHashSet<StoredCopies> Obsolete, long Bytes);
+/// <param name="Position">The last commit before that segment.</param>
+internal sealed record LogCut(SegmentId First, LogPosition Position, ImmutableHashSet<StoredCopies> Obsolete, long Bytes)
+{
+    /// <summary>Returns true if a database with this mark contains every commit before the cut.</summary>
+    public bool IsReachedBy(LogMark? mark)
+        => mark is { IsCurrent: true, Position: var own } && (own == Position || (own.Term >= First.Term && own.Index > Position.Index));
+}

@@ -1,15 +1,18 @@
 using System.Security.Cryptography;
+using System.Text;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Store.MetadataLogs;
 using BleepStore.Common;
 using BleepStore.Metadata.Engines;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Api.Store.Snapshots;
 
 /// <summary>Copies the metadata to one disk, and from there to the others. The metadata's own drive needs no free space.</summary>
-internal sealed class CheckpointWriter(BleepStoreOptions options, ILoggedDatabase database, DiskCalls calls)
+/// <param name="cut">The point in the log that the snapshot must have reached, or null without a log.</param>
+internal sealed class CheckpointWriter(BleepStoreOptions options, ILoggedDatabase database, DiskCalls calls, LogCut? cut)
 {
     // The first sync of a copy may have to write most of it.
     private const long SlowestBytesPerSecond = 20 << 20;
@@ -23,7 +26,7 @@ internal sealed class CheckpointWriter(BleepStoreOptions options, ILoggedDatabas
         SnapshotInfo info, string? keyPath, MetadataDisks disks, List<MetadataDisk> previous, CancellationToken cancellationToken)
     {
         var (candidates, written, errors) = (disks.Usable.ToList(), new List<MetadataDisk>(), new List<Exception>());
-        var (keys, bytes) = (SnapshotFiles.ReadKeys(keyPath), new FileInfo(SnapshotFiles.DatabaseOf(options.Metadata)).Length);
+        var (keys, bytes) = (ReadKeys(keyPath, info.RootKeyId), new FileInfo(SnapshotFiles.DatabaseOf(options.Metadata)).Length);
         while (written.Count < disks.Wanted && candidates.Count > 0)
         {
             var targets = disks.Choose(candidates, written, written.Count == 0 ? 1 : disks.Wanted - written.Count, disk => previous.Contains(disk) ? 0 : 1);
@@ -69,6 +72,14 @@ internal sealed class CheckpointWriter(BleepStoreOptions options, ILoggedDatabas
                     throw Full();
                 }
             });
+
+            // The copy is read by path, which leads to another database if the data directory was replaced or unmounted.
+            if (cut?.IsReachedBy(mark) == false)
+            {
+                throw new IOException(
+                    $"{options.Metadata.Location} lacks logged changes. If it was replaced, stop the server and run 'bleepstore disk restore-metadata'.");
+            }
+
             using var copy = File.OpenRead(path);
             var files = new Dictionary<string, string>(StringComparer.Ordinal) { [name] = SnapshotFolder.Hash(copy, onProgress) };
             foreach (var (key, content) in keys)
@@ -78,7 +89,23 @@ internal sealed class CheckpointWriter(BleepStoreOptions options, ILoggedDatabas
             }
 
             bytes = copy.Length;
-            return info with { Files = files, Log = info.Quorum is not null && mark is { IsCurrent: true } ? mark.Position : null };
+            return info with { Files = files, Log = cut is null ? null : mark!.Position };
+        }
+    }
+
+    // The older snapshots may hold the only copies of the key, so they must not be replaced by one with a wrong key.
+    private static Dictionary<string, byte[]> ReadKeys(string? path, string id)
+    {
+        var keys = SnapshotFiles.ReadKeys(path);
+        try
+        {
+            return path is null || keys.Values.Select(key => RootKey.Parse(Encoding.ASCII.GetString(key), path).Id).ToList().Contains(id)
+                ? keys
+                : throw new RootKeyException($"{path} is not the root key in use ({id}).");
+        }
+        catch (RootKeyException e)
+        {
+            throw new IOException($"{e.Message} Copy the key back from {SnapshotFolder.Name} on a disk.", e);
         }
     }
 

@@ -158,13 +158,8 @@ internal sealed class MetadataProtection : IMetadataHistory, IAsyncDisposable
             Term = cut?.First.Term ?? _term,
             Quorum = log?.Quorum,
         };
-        var (info, bytes, written) = await new CheckpointWriter(_options, _database, _calls)
+        var (info, bytes, written) = await new CheckpointWriter(_options, _database, _calls, cut)
             .WriteAsync(template, _keyPath, disks, _latest?.Copies.Disks ?? [], cancellationToken);
-        if (log is not null && info.Log is null)
-        {
-            throw new IOException("The metadata has had no commit since its log was started.");
-        }
-
         var saved = new SavedSnapshot(info, bytes, StoredCopies.Of(SnapshotFolder.DatabasePathOf(info), written), written.Count >= disks.Wanted, drained);
         if (cut is not null)
         {

@@ -204,6 +204,52 @@ public sealed class MetadataRestoreTests
     }
 
     [Fact]
+    public async Task A_wrong_root_key_does_not_replace_the_right_one_in_the_snapshots()
+    {
+        await using var store = new PoolDeployment(disks: 2, "1+1");
+        await store.StartAsync();
+        await store.PauseSnapshotsAsync();
+        await store.PutAsync("encrypted", 100, isEncrypted: true);
+        await File.WriteAllTextAsync(Path.Join(store.Data, SnapshotFiles.KeyFile), new string('a', 64), Token);
+
+        await store.Snapshots.UpdateAsync(Token);
+        store.Snapshots.Error.ShouldNotBeNull().ShouldContain("is not the root key in use");
+        await store.StopAsync(isClean: false);
+        (await store.RunAsync(ExitCodes.Success, "storage", "claim", "--offline")).ShouldContain("Failed to save a metadata snapshot");
+
+        Directory.Delete(store.Data, recursive: true);
+        await store.RunAsync(ExitCodes.Success, "disk", "restore-metadata");
+        await store.StartAsync();
+        await store.ShouldHaveAsync("encrypted");
+    }
+
+    [Fact]
+    public async Task A_database_that_is_swapped_under_the_server_does_not_replace_the_snapshot_and_the_log()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows cannot move a directory with open files.");
+        await using var store = new PoolDeployment(disks: 2, "1+1");
+        var outdated = store.CreateDirectory("outdated");
+        await store.StartAsync();
+        await store.StopAsync(isClean: true);
+        TestDeployment.CopyDirectory(store.Data, outdated);
+        await store.StartAsync();
+        await store.PauseSnapshotsAsync();
+        await store.PutAsync("newer", 100);
+        Directory.Move(store.Data, store.Data + "-away");
+        Directory.Move(outdated, store.Data);
+
+        var opened = store.Server.Services.GetRequiredService<OpenedStore>();
+        var error = await Should.ThrowAsync<IOException>(() => opened.Protection!.TakeSnapshotAsync(opened.RootKey.Id, Token));
+        error.Message.ShouldContain("lacks logged changes");
+        await store.StopAsync(isClean: false);
+
+        Directory.Delete(store.Data, recursive: true);
+        await store.RunAsync(ExitCodes.Success, "disk", "restore-metadata");
+        await store.StartAsync();
+        await store.ShouldHaveAsync("newer");
+    }
+
+    [Fact]
     public async Task A_drained_disk_gives_up_the_log_and_the_snapshot()
     {
         await using var store = new PoolDeployment(disks: 3, "1+1");
