@@ -28,7 +28,11 @@ internal static class OpenedStoreRegistration
         services.AddSingleton(store);
         services.AddSingleton(environment.Time);
         services.AddSingleton<IMetadataStore>(_ => new TracedMetadataStore(store.Metadata));
-        services.AddSingleton<IObjectStorage>(_ => new TracedObjectStorage(store.Storage));
+
+        // The container would dispose the result of a factory, and so close the disks before the metadata log on them.
+#pragma warning disable CA2000 // The store owns the storage.
+        services.AddSingleton<IObjectStorage>(new TracedObjectStorage(store.Storage));
+#pragma warning restore CA2000
         if (store is { Pool: { } pool, Disks: { } disks })
         {
             services.AddSingleton(pool);
