@@ -122,7 +122,7 @@ internal sealed class OverviewRoutes(
 
     private async Task<Space> ReadDisksAsync(bool verifies, CancellationToken cancellationToken)
     {
-        var view = await (verifies ? reporter.VerifyAsync(cancellationToken) : reporter.ReadAsync(cancellationToken));
+        var view = await (verifies ? reporter.VerifyQuicklyAsync(cancellationToken) : reporter.ReadAsync(cancellationToken));
         var devices = view.Disks.Where(disk => disk is { State: "active", Online: true })
             .OrderByDescending(disk => disk.AvailableBytes)
             .DistinctBy(disk => (disk.Node, disk.Device ?? disk.Path))

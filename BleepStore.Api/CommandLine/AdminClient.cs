@@ -14,15 +14,20 @@ namespace BleepStore.Api.CommandLine;
 /// <summary>An admin API client. Authenticates with the admin token if one is configured, and otherwise signs with the root credentials.</summary>
 internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMessageHandler? handler = null) : IDisposable
 {
-    private readonly HttpClient _http = new(handler ?? ServerConnection.CreateHandler(options.Server));
+    private readonly HttpMessageHandler _handler = handler ?? ServerConnection.CreateHandler(options.Server);
     private readonly Uri _server = ResolveUrl(options, url);
+    private HttpClient? _http;
     private bool _isDataChecked = !DataDirectoryCheck.IsNeeded(options);
 
     /// <summary>The base URL of the admin API.</summary>
     public Uri Server => _server;
 
-    /// <summary>Removes the response timeout, for operations whose duration depends on the size of the store. Call this before the first request.</summary>
-    public void DisableTimeout() => _http.Timeout = Timeout.InfiniteTimeSpan;
+    /// <summary>Removes the response timeout, for operations whose duration depends on the size of the store. No request may be running.</summary>
+    public void DisableTimeout()
+    {
+        _http?.Dispose();
+        _http = new HttpClient(_handler, disposeHandler: false) { Timeout = Timeout.InfiniteTimeSpan };
+    }
 
     /// <summary>Sends a request and returns the JSON response body, which may be empty.</summary>
     /// <param name="pathAndQuery">The path and query string, already percent-encoded.</param>
@@ -98,7 +103,11 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
         }
     }
 
-    public void Dispose() => _http.Dispose();
+    public void Dispose()
+    {
+        _http?.Dispose();
+        _handler.Dispose();
+    }
 
     private async Task<HttpResponseMessage> OpenAsync(string method, string pathAndQuery, string? body, CancellationToken cancellationToken)
     {
@@ -127,6 +136,7 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
 
         try
         {
+            _http ??= new HttpClient(_handler, disposeHandler: false);
             var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
             if (response.IsSuccessStatusCode)
             {

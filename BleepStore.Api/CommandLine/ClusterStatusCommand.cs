@@ -55,16 +55,31 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
     private static Task<string> QueryAsync(AdminClient client, CancellationToken cancellationToken)
         => client.SendAsync("GET", "/admin/cluster/status", body: null, cancellationToken);
 
+    /// <summary>Queries the status. If it is healthy, has the shards on all nodes verified, because the status knows only of losses that were found.</summary>
+    private static async Task<(string Response, string[] Problems)> CheckAsync(AdminClient client, CancellationToken cancellationToken)
+    {
+        var response = await QueryAsync(client, cancellationToken);
+        if (ReadProblems(response) is [_, ..] known)
+        {
+            return (response, known);
+        }
+
+        var (disks, _) = await DiskCommands.VerifyAsync(client, cancellationToken);
+        response = await QueryAsync(client, cancellationToken);
+        return (response, disks.Repair is { IsCounting: true } or { UnderReplicated.Blobs: > 0 } ? disks.Problems : ReadProblems(response));
+    }
+
     private async Task<int> RunAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
         var timeout = ParseTimeout(parsed.GetValue(_timeout), parsed.GetValue(_wait));
-        var response = await (parsed.GetValue(_wait) ? WaitAsync(client, timeout, cancellationToken) : QueryAsync(client, cancellationToken));
+        var (response, problems) = parsed.GetValue(_wait) ? (await WaitAsync(client, timeout, cancellationToken), Array.Empty<string>())
+            : parsed.GetValue(_check) ? await CheckAsync(client, cancellationToken)
+            : (await QueryAsync(client, cancellationToken), Array.Empty<string>());
         await cli.PrintAsync(response);
 
         // The warning about etcd can apply to every run on a healthy cluster. Scripts and cron jobs get it only in the JSON.
         var warnings = (ReadMessages(response, "warnings") ?? []).Where(warning => cli.IsInteractive || !EtcdVersions.IsWarning(warning));
         await WriteAsync(cli.Errors, "warning", warnings);
-        var problems = parsed.GetValue(_check) ? ReadProblems(response) : [];
         await WriteAsync(cli.Errors, "degraded", problems);
         return problems.Length == 0 ? ExitCodes.Success : ExitCodes.Failure;
     }
@@ -100,8 +115,7 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
     {
         try
         {
-            var response = await QueryAsync(client, cancellationToken);
-            return (response, ReadProblems(response));
+            return await CheckAsync(client, cancellationToken);
         }
         catch (Exception e) when (e is HttpRequestException
             or StartException { InnerException: HttpRequestException { StatusCode: null or >= System.Net.HttpStatusCode.InternalServerError } })

@@ -60,12 +60,19 @@ internal sealed class DiskCommands(CommandBuilder cli)
         new RestoreMetadataCommand(cli).Create(),
     };
 
+    /// <summary>Has the server compare its disks with the metadata. Waits without a time limit, because the duration grows with the store.</summary>
+    public static Task<(DisksView View, string Json)> VerifyAsync(AdminClient client, CancellationToken cancellationToken)
+    {
+        client.DisableTimeout();
+        return QueryAsync(client, "?verify=true", cancellationToken);
+    }
+
     // Make a relative path absolute only if the server runs on this machine. A local directory means nothing to a remote server.
     private static string ToServerPath(AdminClient client, string name) => client.Server.IsLoopback && Directory.Exists(name) ? Path.GetFullPath(name) : name;
 
-    private static async Task<(DisksView View, string Json)> QueryAsync(AdminClient client, bool verifies, CancellationToken cancellationToken)
+    private static async Task<(DisksView View, string Json)> QueryAsync(AdminClient client, string query, CancellationToken cancellationToken)
     {
-        var response = await client.SendAsync("GET", DiskRoutes.ListPath + (verifies ? "?verify=true" : ""), body: null, cancellationToken);
+        var response = await client.SendAsync("GET", DiskRoutes.ListPath + query, body: null, cancellationToken);
         return (JsonSerializer.Deserialize(response, DiskClientJson.Default.DisksView)!, response);
     }
 
@@ -80,11 +87,13 @@ internal sealed class DiskCommands(CommandBuilder cli)
     private async Task<int> ListAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
         var verifies = parsed.GetValue(_check);
-        var (view, json) = await QueryAsync(client, verifies, cancellationToken);
-        for (var poll = 0; verifies && view.Problems is [PoolStatus.Unconfirmed] && poll < MaxUnconfirmedPolls; poll++)
+
+        // Unlike the verification, this query times out if the server hangs.
+        var (view, json) = await QueryAsync(client, "", cancellationToken);
+        for (var poll = 0; verifies && (poll == 0 || view.Problems is [PoolStatus.Unconfirmed]) && poll <= MaxUnconfirmedPolls; poll++)
         {
-            await Task.Delay(PollInterval, cancellationToken);
-            (view, json) = await QueryAsync(client, verifies, cancellationToken);
+            await Task.Delay(poll == 0 ? TimeSpan.Zero : PollInterval, cancellationToken);
+            (view, json) = await VerifyAsync(client, cancellationToken);
         }
 
         await cli.PrintAsync(parsed.GetValue(_json) ? json : DiskTable.Format(view));
@@ -199,12 +208,17 @@ internal sealed class DiskCommands(CommandBuilder cli)
                 string[] lines;
                 try
                 {
-                    var (view, _) = await QueryAsync(client, verifies: false, limit.Token);
-                    var repair = view.Repair ?? throw new StartException(ExitCodes.Failure, "The server no longer has a disk pool.");
-                    if (isDone(view) && isDone((await QueryAsync(client, verifies: true, limit.Token)).View))
+                    var (view, _) = await QueryAsync(client, "", limit.Token);
+                    if (view.Repair is not null && isDone(view))
                     {
-                        return;
+                        (view, _) = await VerifyAsync(client, limit.Token);
+                        if (isDone(view))
+                        {
+                            return;
+                        }
                     }
+
+                    var repair = view.Repair ?? throw new StartException(ExitCodes.Failure, "The server no longer has a disk pool.");
 
                     // Blobs that are under-replicated but not queued have a shard on another offline disk, which no repair changes.
                     var isStuck = !repair.IsCounting && repair.Queued.Blobs <= repair.Lost.Blobs

@@ -16,27 +16,13 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
 {
     public static string NameOf(DiskState state) => state.ToString().ToLowerInvariant();
 
-    /// <summary>Tests the disks and compares their shards with the metadata, and then describes them.</summary>
-    public async ValueTask<DisksView> VerifyAsync(CancellationToken cancellationToken)
-    {
-        var problems = new List<string>();
-        if (store is { Pool: { } pool, Disks: { } disks })
-        {
-            try
-            {
-                problems.AddRange((await disks.RefreshAsync(testsWrites: true, cancellationToken)).Select(path => $"{path} does not respond."));
-                await (problems.Count == 0 ? pool.Inventory.RecheckAsync(cancellationToken) : Task.CompletedTask);
-                await (problems.Count == 0 && snapshots is not null ? snapshots.CatchUpAsync(cancellationToken) : Task.CompletedTask);
-            }
-            catch (IOException e)
-            {
-                problems.Add($"The shards could not be checked: {e.Message}");
-            }
-        }
+    /// <summary>Tests the disks and compares their shards with the metadata, and then describes them. The duration grows with the store.</summary>
+    public ValueTask<DisksView> VerifyAsync(CancellationToken cancellationToken)
+        => VerifyAsync(inventory => inventory.RecheckAsync(cancellationToken), cancellationToken);
 
-        var view = await ReadAsync(cancellationToken);
-        return problems.Count == 0 ? view : view with { Problems = [.. problems, .. view.Problems], Repair = view.Repair! with { IsCounting = true } };
-    }
+    /// <summary>Like <see cref="VerifyAsync(CancellationToken)"/>, but relies on the previous comparison if a new one would be slow.</summary>
+    public ValueTask<DisksView> VerifyQuicklyAsync(CancellationToken cancellationToken)
+        => VerifyAsync(inventory => inventory.RecheckIfQuickAsync(cancellationToken), cancellationToken);
 
     public async ValueTask<DisksView> ReadAsync(CancellationToken cancellationToken)
     {
@@ -144,6 +130,31 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
         WriteErrors = id is null ? null : status.Errors.Write,
         ChecksumErrors = id is null ? null : status.Errors.Checksum,
     };
+
+    private async ValueTask<DisksView> VerifyAsync(Func<ShardInventory, Task> recheck, CancellationToken cancellationToken)
+    {
+        var problems = new List<string>();
+        if (store is { Pool: { } pool, Disks: { } disks })
+        {
+            try
+            {
+                problems.AddRange((await disks.RefreshAsync(testsWrites: true, cancellationToken)).Select(path => $"{path} does not respond."));
+                await (problems.Count == 0 ? recheck(pool.Inventory) : Task.CompletedTask);
+                await (problems.Count == 0 && snapshots is not null ? snapshots.CatchUpAsync(cancellationToken) : Task.CompletedTask);
+            }
+            catch (IOException e)
+            {
+                problems.Add($"The shards could not be checked: {e.Message}");
+            }
+        }
+
+        var view = await ReadAsync(cancellationToken);
+        return problems.Count == 0 ? view : view with
+        {
+            Problems = [.. problems, .. view.Problems.Union([PoolStatus.Unconfirmed], StringComparer.Ordinal)],
+            Repair = view.Repair! with { IsCounting = true },
+        };
+    }
 
     private DiskView Describe(DiskReport disk) => Describe(
         disk.Id.ToString(),

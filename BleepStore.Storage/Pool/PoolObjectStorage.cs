@@ -40,16 +40,19 @@ internal sealed class PoolObjectStorage : IObjectStorage
 
     /// <summary>
     /// An estimate of how much more object data fits. It excludes the space for parity and the space that must stay free on each disk.
+    /// Null while no disk accepts writes, because such a pool is unavailable rather than full.
     /// </summary>
     public long? FreeBytes
     {
         get
         {
             var layout = Context.Layout;
-            var available = layout.Map.Disks.Where(entry => entry.State == DiskState.Active).Select(entry => layout.Find(entry.Id)?.Status).OfType<DiskStatus>()
-                .Where(status => status is { IsOnline: true, AvailableBytes: > 0 })
+            var writable = layout.Map.Disks.Where(entry => entry.State == DiskState.Active).Select(entry => layout.Find(entry.Id)?.Status).OfType<DiskStatus>()
+                .Where(status => status.IsWritable)
+                .ToList();
+            var available = writable.Where(status => status.AvailableBytes > 0)
                 .DistinctBy(status => (status.Node, status.Device.Length > 0 ? status.Device : status.Path));
-            return available.Sum(status => Math.Max(0, status.AvailableBytes)) / layout.Code.Width * layout.Code.Data;
+            return writable.Count == 0 ? null : available.Sum(status => status.AvailableBytes) / layout.Code.Width * layout.Code.Data;
         }
     }
 

@@ -31,6 +31,7 @@ public sealed class ClusterHealthTests
 
         await TestTimeout.UntilAsync(() => cluster.Nodes.All(node => InProcessCluster.BlobFiles(node).Length == Objects));
         await EveryNodeScrubsItsReplicasAsync(cluster.Nodes);
+        await AWaitCoversAShardThatWasJustLostAsync(cluster.Nodes);
         await OneNodeIsDownAsync(cluster.Nodes);
         await ARefillIsDegradedUntilItCompletesAsync(cluster.Nodes);
         await TheQuorumIsLostAsync(cluster.Nodes);
@@ -66,6 +67,15 @@ public sealed class ClusterHealthTests
         var metrics = await GetAsync(nodes[0], "/metrics");
         metrics.ShouldContain("bleepstore_cluster_members 3");
         metrics.ShouldContain("\nbleepstore_storage_free_bytes ");
+    }
+
+    private static async Task AWaitCoversAShardThatWasJustLostAsync(TestDeployment[] nodes)
+    {
+        File.Delete(InProcessCluster.BlobFiles(nodes[1])[0]);
+
+        await WaitUntilHealthyAsync(nodes[0]);
+
+        InProcessCluster.BlobFiles(nodes[1]).Length.ShouldBe(Objects);
     }
 
     private static async Task OneNodeIsDownAsync(TestDeployment[] nodes)

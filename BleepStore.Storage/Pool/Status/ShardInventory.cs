@@ -32,7 +32,7 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
     /// <summary>The number of blobs that a cluster node samples for evidence of a loss, such as emptied shard directories.</summary>
     public int SampleSize { get; init; } = 256;
 
-    /// <summary>How long an operator's request or a restarting cluster node waits for a search.</summary>
+    /// <summary>How long the status overview or a restarting cluster node waits for a search.</summary>
     public TimeSpan WaitLimit { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>True while an online disk of this node has not been checked since it came online.</summary>
@@ -45,6 +45,8 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
     public long UnrecordedLosses => _unrecorded.Sum(disk => disk.Value);
 
     private IEnumerable<ILocalDisk> OnlineDisks => _context.DiskSet.Disks.OfType<ILocalDisk>().Where(static disk => disk.Status.IsOnline);
+
+    private List<IDisk> OnlineDisksOfAllNodes => [.. _context.Layout.Disks.Where(static disk => disk.Status.IsOnline)];
 
     private bool IsCluster => _context.DiskSet.Nodes.Length > 1;
 
@@ -78,7 +80,7 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
         }
         else if (!await TrySearchAsync([.. pending], cancellationToken))
         {
-            // A rolling restart waits for each node's check, so that wait must not grow with the store. The next pass completes the search.
+            // A restarted node is degraded until its check ends, so the check must not grow with the store. The next pass completes the search.
             _last = null;
         }
 
@@ -86,12 +88,19 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
         pending.ForEach(disk => disk.MarkChecked(found[disk.Id], recorded.GetValueOrDefault(disk.Id)));
     }
 
-    /// <summary>Searches the online disks of all nodes now, unless the store is too large for that to finish within <see cref="WaitLimit"/>.</summary>
+    /// <summary>Searches the online disks of all nodes and updates the pool's counts, however long that takes.</summary>
     public async Task RecheckAsync(CancellationToken cancellationToken)
+    {
+        await SearchAsync(OnlineDisksOfAllNodes, cancellationToken);
+        await pool.Census.CountQueueAsync(cancellationToken);
+    }
+
+    /// <summary>Searches the online disks of all nodes now, unless the store is too large for that to finish within <see cref="WaitLimit"/>.</summary>
+    public async Task RecheckIfQuickAsync(CancellationToken cancellationToken)
     {
         if (!_isTooSlowToWaitFor && !IsPending)
         {
-            await TrySearchAsync([.. _context.Layout.Disks.Where(static disk => disk.Status.IsOnline)], cancellationToken);
+            await TrySearchAsync(OnlineDisksOfAllNodes, cancellationToken);
         }
     }
 

@@ -104,6 +104,28 @@ public sealed class ProvenStatusTests
         await store.ShouldHaveAsync("large");
     }
 
+    [Fact]
+    [Slow]
+    public async Task A_wait_for_a_rebuild_fails_while_objects_have_shards_on_another_offline_disk()
+    {
+        await using var store = new PoolDeployment(disks: 4, "2+2");
+        await store.StartAsync();
+        await store.PutAsync("large", 600_000);
+        await store.RunAsync(ExitCodes.Success, "disk", "add", store.CreateDirectory("spare"));
+        Array.ForEach(store.Disks[..2], store.Unmount);
+        await store.Server.Services.GetRequiredService<LocalDiskSet>().RefreshAsync(testsWrites: false, Token);
+
+        foreach (var action in new[] { "fail", "replace" })
+        {
+            (await store.RunAsync(ExitCodes.Failure, "disk", action, store.Disks[0], "--wait", "--timeout", "100s"))
+                .ShouldContain("objects still have shards on an offline disk");
+        }
+
+        await store.RunAsync(ExitCodes.Success, "disk", "replace", store.Disks[1], "--wait", "--timeout", "100s");
+        Array.ForEach(store.Disks[2..], store.Unmount);
+        await store.ShouldHaveAsync("large");
+    }
+
     private static string[] ShardFilesOf(string disk)
         => [.. Directory.GetDirectories(disk, "??").SelectMany(Directory.GetFiles), .. Directory.GetFiles(Path.Join(disk, "packs"), "*.pack")];
 

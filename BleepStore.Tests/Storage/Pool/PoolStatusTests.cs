@@ -28,6 +28,33 @@ public sealed class PoolStatusTests : PoolTest
         await ShouldBeFullyRedundantAsync();
     }
 
+    [Fact]
+    public async Task A_requested_search_finds_a_lost_shard_even_if_it_is_slow()
+    {
+        await StartAsync("...");
+        await PutAsync("large");
+        await SettleAsync();
+        await Pool.Inventory.CheckAsync(Cancellation);
+        await RunSlowlyAsync(Pool.Inventory.RecheckIfQuickAsync, isAbandoned: true);
+        var (disk, shard) = await ShardAsync("large", 1);
+        disk.Remove(shard);
+
+        await RunSlowlyAsync(Pool.Inventory.RecheckAsync, isAbandoned: false);
+
+        Pool.Status.UnderReplicated.Blobs.ShouldBe(1);
+
+        async Task RunSlowlyAsync(Func<CancellationToken, Task> search, bool isAbandoned)
+        {
+            Disks[0].Hang();
+            var searching = search(Cancellation);
+            await TestTimeout.UntilAsync(() => Disks[0].Hung == 1);
+            Clock.Advance(2 * Pool.Inventory.WaitLimit);
+            await (isAbandoned ? searching : Task.CompletedTask);
+            Disks[0].Resume();
+            await searching;
+        }
+    }
+
     [Theory]
     [InlineData(false, 1)]
     [InlineData(true, 0)]
@@ -126,5 +153,8 @@ public sealed class PoolStatusTests : PoolTest
         (await SettleAsync()).Problems.ShouldBe(["Disk 00000001 (/mnt/d1) is read-only: It was remounted."]);
         SetOnline(Disks[1], isOnline: false);
         await ShouldReadAllAsync();
+
+        // With 0 free bytes, uploads would be rejected with 507 before they reach the pool.
+        Pool.FreeBytes.ShouldBeNull();
     }
 }
