@@ -5,6 +5,7 @@ using BleepStore.Api.Store.Snapshots;
 using BleepStore.Cluster.Monitoring;
 using BleepStore.Metadata;
 using BleepStore.S3.Content.Writing;
+using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Repair;
 using BleepStore.Storage.Pool.Status;
@@ -78,7 +79,7 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
                 .. problems,
                 .. isCounting && status.Problems.IsEmpty ? [PoolStatus.Unconfirmed] : status.Problems,
                 .. obstacle is null ? [] : new[] { obstacle },
-                .. unusable.Select(directory => $"{directory.Path} is not used: {directory.Problem}"),
+                .. unusable.Select(directory => $"{directory.Path} is not used: {directory.Problem}{AdviseIfDrained(pool, directory)}"),
                 .. snapshots?.ListProblems() ?? [],
             ])
         {
@@ -110,6 +111,12 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
             inline > 0 ? $"{metadata} Objects of up to {ByteSizes.Describe(inline)} are stored in the metadata." : metadata,
             MetadataReport.Limit(status?.CurrentTolerance, snapshots));
     }
+
+    private static string AdviseIfDrained(PoolObjectStorage pool, DiskStatus directory)
+        => pool.Context.Layout.Map.Disks.Any(
+            entry => entry is { State: DiskState.Drained, IsGone: false } && (entry.Node, entry.Path) == (directory.Node, directory.Path))
+            ? " The disk at this path was drained. If you have removed its drive, remove the path from storage.disks or the server's arguments."
+            : "";
 
     private static DiskView Describe(string? id, string state, DiskStatus status, bool isSafeToRemove) => new(
         id,

@@ -48,6 +48,7 @@ public sealed class DiskCommandTests
         await store.RunAsync(ExitCodes.Success, "disk", "restore-metadata");
         await store.StartAsync();
         await store.ShouldHaveAsync("large", "packed");
+        (await store.RunAsync(ExitCodes.Success, "disk", "list")).ShouldContain("remove the path from storage.disks");
     }
 
     [Fact]
