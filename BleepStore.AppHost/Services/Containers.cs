@@ -12,7 +12,7 @@ internal static class Containers
 {
     private const string AzuriteImage = "mcr.microsoft.com/azure-storage/azurite:3.37.0";
     private const string CosmosImage = "mcr.microsoft.com/cosmosdb/linux/azure-cosmos-emulator:vnext-EN20261019";
-    private const string EtcdImage = "quay.io/coreos/etcd:v3.5.28";
+    private const string EtcdImage = "quay.io/coreos/etcd:v3.5.36";
     private const string FirestoreImage = "docker.io/google/cloud-sdk:504.0.1-emulators";
     private const string KafkaImage = "docker.io/apache/kafka:4.1.0";
 

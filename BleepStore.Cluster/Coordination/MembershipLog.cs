@@ -17,7 +17,7 @@ internal static partial class MembershipLog
     [LoggerMessage(
         2372,
         LogLevel.Error,
-        "Failed to start etcd. Put etcd 3.5.28 or a later 3.5 release on the PATH. Only to try a cluster on Debian, install the etcd-server package")]
+        "Failed to start etcd. Put etcd 3.5.36 or a later 3.5 release on the PATH. Only to try a cluster on Debian, install the etcd-server package")]
     public static partial void EtcdMissing(ILogger logger);
 
     [LoggerMessage(2373, LogLevel.Warning, "etcd: {Line}")]
