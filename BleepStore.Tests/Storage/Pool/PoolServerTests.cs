@@ -72,8 +72,9 @@ public sealed class PoolServerTests : IDisposable
         await FillAsync(server);
         await VerifyAsync(server);
 
-        // The three replicas of the smallest object may all be on the other disks.
-        (await pool.RefreshStatusAsync(Token)).UnderReplicated.Blobs.ShouldBeInRange(Sizes.Length - 1, Sizes.Length);
+        // The three replicas of the smallest object may all be on the other disks. Once a probe has found the disk full, every object gets a
+        // narrower code with full parity instead of lacking a shard.
+        (await pool.RefreshStatusAsync(Token)).UnderReplicated.Blobs.ShouldBeInRange(fault == "full" ? 0 : Sizes.Length - 1, Sizes.Length);
 
         files.Intercept = null;
         resume.Set();
