@@ -69,12 +69,17 @@ public sealed class PoolServerTests : IDisposable
             ("full", FileOperation.Write) => DiskErrors.Full(),
             _ => null,
         };
+        if (fault == "full")
+        {
+            await TestTimeout.UntilAsync(async () => (await pool.RefreshStatusAsync(Token)).Disks.Any(disk => disk.Status.IsFull));
+        }
+
         await FillAsync(server);
         await VerifyAsync(server);
 
-        // The three replicas of the smallest object may all be on the other disks. Once a probe has found the disk full, every object gets a
-        // narrower code with full parity instead of lacking a shard.
-        (await pool.RefreshStatusAsync(Token)).UnderReplicated.Blobs.ShouldBeInRange(fault == "full" ? 0 : Sizes.Length - 1, Sizes.Length);
+        // A full disk causes a narrower code with full parity. Otherwise, only the smallest object may have all its shards on the other disks.
+        var (least, most) = fault == "full" ? (0, 0) : (Sizes.Length - 1, Sizes.Length);
+        (await pool.RefreshStatusAsync(Token)).UnderReplicated.Blobs.ShouldBeInRange(least, most);
 
         files.Intercept = null;
         resume.Set();
