@@ -52,6 +52,7 @@ internal static class S3Registration
         services.AddSingleton<PrincipalBinding>();
         services.AddSingleton<Authorizer>();
         services.AddSingleton<Reauthorizer>();
+        services.AddSingleton<RuleAuthors>();
         services.AddSingleton<AclReader>();
         services.AddSingleton<BucketConfigurations>();
         services.AddSingleton<BucketQuotas>();

@@ -182,6 +182,10 @@ internal sealed partial class VerifiedRequest
             BatchBudget = request.BatchBudget,
         };
 
+        /// <summary>Creates a request that the server makes itself, on behalf of a caller who was authenticated when storing a rule.</summary>
+        public static VerifiedRequest ForAuthor(IncomingRequest request, Caller.Account author, DateTimeOffset now)
+            => new(request, signer: null, FormPayload, isPresigned: false, now) { Caller = author };
+
         /// <summary>
         /// Looks up the credential of a request in progress again, and returns the request with the current caller. The request's time
         /// limit is not checked again.

@@ -20,7 +20,7 @@ internal sealed partial class VerifiedRequest
     /// <summary>The request as it was sent.</summary>
     public IncomingRequest Incoming { get; }
 
-    public Caller Caller { get; }
+    public Caller Caller { get; private init; }
 
     /// <summary>The credential that signed the request, or null for an anonymous request.</summary>
     public Signer? Signer { get; }

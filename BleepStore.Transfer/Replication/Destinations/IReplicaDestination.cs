@@ -1,0 +1,108 @@
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+
+namespace BleepStore.Transfer.Replication.Destinations;
+
+/// <summary>
+/// A bucket that receives replicas. Every call is idempotent and makes one attempt. A failure is returned as a
+/// <see cref="DeliveryResult"/>; only cancellation throws. Calls for different keys may run concurrently, but calls for one key must not.
+/// </summary>
+internal interface IReplicaDestination
+{
+    /// <summary>
+    /// Makes the destination hold a version or delete marker, with its present tags, ACL and lock. Send the versions of a key oldest first.
+    /// </summary>
+    Task<DeliveryResult> SendAsync(ReplicaJob job, CancellationToken cancellationToken);
+
+    /// <summary>Permanently deletes a version. Uses only the key and version ID of <see cref="ReplicaJob.Version"/>.</summary>
+    Task<DeliveryResult> DeleteAsync(ReplicaJob job, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Undoes the effect of a request that arrived late. Call it <see cref="DeliveryResult.RecheckAfter"/> after an unknown outcome. The
+    /// version may no longer exist at the source.
+    /// </summary>
+    Task<DeliveryResult> RecheckAsync(ReplicaJob job, CancellationToken cancellationToken);
+
+    /// <summary>Checks that the destination is reachable and accepts replicas under a key prefix. Writes nothing.</summary>
+    Task<DestinationCheck> CheckAsync(BucketRecord source, string prefix, Caller.Account author, CancellationToken cancellationToken);
+}
+
+/// <summary>One version to deliver, and the settings of the rule that selects it.</summary>
+/// <param name="Author">The rule's author. A destination on this server authorizes the author for every request.</param>
+internal sealed record ReplicaJob(BucketRecord Source, ObjectRecord Version, Caller.Account Author)
+{
+    /// <summary>False only if the version has certainly never been sent to this destination.</summary>
+    public bool MayExist { get; init; }
+
+    /// <summary>The <see cref="DeliveryResult.Receipt"/> of an earlier delivery. Without it, the destination may have to search for the copy.</summary>
+    public string? Receipt { get; init; }
+
+    /// <summary>Returns whether another version of the same key has been delivered to this destination.</summary>
+    public Func<ObjectRecord, bool> IsDelivered { get; init; } = _ => false;
+
+    /// <summary>The copy's storage class, or null for the source's.</summary>
+    public string? StorageClass { get; init; }
+
+    /// <summary>The KMS key for the copy of an SSE-KMS version, or null for the key that has the same ID as the source's.</summary>
+    public string? KmsKeyId { get; init; }
+
+    /// <summary>Whether the rule also replicates permanent deletes.</summary>
+    public bool ReplicatesDeletes { get; init; }
+
+    /// <summary>Called with the size of each chunk of object data before it is sent, to limit the bandwidth.</summary>
+    public Func<int, CancellationToken, ValueTask>? Throttle { get; init; }
+}
+
+/// <summary>The result of one attempt.</summary>
+internal enum DeliveryOutcome
+{
+    /// <summary>The destination matches.</summary>
+    Done,
+
+    /// <summary>The destination is unreachable or overloaded. The version stays pending.</summary>
+    Outage,
+
+    /// <summary>The destination rejected the version, or the source cannot read it. Retrying helps only after the cause is fixed.</summary>
+    Rejected,
+
+    /// <summary>The version can never be delivered to this destination, so it is left out.</summary>
+    NotReplicable,
+
+    /// <summary>The version was deleted at the source before its data could be read.</summary>
+    Vanished,
+}
+
+/// <summary>The result of a call to an <see cref="IReplicaDestination"/>.</summary>
+/// <param name="Reason">Why the attempt failed. For <see cref="DeliveryOutcome.Done"/>, what the destination could not keep, if anything.</param>
+internal sealed record DeliveryResult(DeliveryOutcome Outcome, string? Reason = null)
+{
+    public static readonly DeliveryResult Done = new(DeliveryOutcome.Done);
+
+    /// <summary>The ID that the destination assigned to the copy, if it differs from the source's. At most 256 characters.</summary>
+    public string? Receipt { get; init; }
+
+    /// <summary>
+    /// Set if a request may still take effect later. The key is not certain until <see cref="IReplicaDestination.RecheckAsync"/> has succeeded,
+    /// at least this long after the attempt.
+    /// </summary>
+    public TimeSpan? RecheckAfter { get; init; }
+
+    /// <summary>The number of surplus copies that a recheck found or created.</summary>
+    public int Duplicates { get; init; }
+}
+
+/// <summary>The state and capabilities of a destination.</summary>
+internal sealed record DestinationCheck(DeliveryResult Result)
+{
+    /// <summary>Whether copies keep their version IDs and times. Otherwise, the order of the requests decides which version is current.</summary>
+    public bool KeepsIdentity { get; init; }
+
+    /// <summary>False if the destination holds only the current objects.</summary>
+    public bool KeepsHistory { get; init; } = true;
+
+    /// <summary>How long a request can still take effect after its sender has stopped.</summary>
+    public TimeSpan RecheckAfter { get; init; }
+
+    /// <summary>One sentence for each property that the destination cannot keep.</summary>
+    public string[] Limitations { get; init; } = [];
+}
