@@ -238,6 +238,9 @@ public interface IMetadataTransaction
     /// <summary>Sets a store property. A null value deletes it.</summary>
     void PutProperty(string name, string? value) => throw new NotSupportedException("This metadata engine does not support store properties.");
 
+    /// <summary>Sets a store property whose name no concurrent command uses, which needs no protection against conflicts.</summary>
+    internal void AddProperty(string name, string value) => PutProperty(name, value);
+
     /// <summary>
     /// Deletes a store property that no command needs any more. If a concurrent command writes the property, the property may still exist
     /// afterward.

@@ -21,15 +21,16 @@ internal sealed class BucketReassignment(IMetadataStore metadata, ReaderRegistry
     public async Task ReassignAsync(BucketRecord bucket, OwnerChange change, CancellationToken cancellationToken)
     {
         // Reassign the contents before the bucket. If the run is interrupted, the next run still finds the bucket under its previous owner.
-        await ReassignContentsAsync(bucket.BucketId, change, cancellationToken);
+        await ReassignContentsAsync(bucket, change, cancellationToken);
         await metadata.ExecuteAsync(new ReassignBucket(bucket.Name, bucket.BucketId, change) { Time = time.GetUtcNow() }, cancellationToken);
 
         // Reassign the contents again, because the previous owner may have written more objects during the first pass.
-        await ReassignContentsAsync(bucket.BucketId, change, cancellationToken);
+        await ReassignContentsAsync(bucket, change, cancellationToken);
     }
 
-    private async Task ReassignContentsAsync(long bucketId, OwnerChange change, CancellationToken cancellationToken)
+    private async Task ReassignContentsAsync(BucketRecord bucket, OwnerChange change, CancellationToken cancellationToken)
     {
+        var bucketId = bucket.BucketId;
         await foreach (var upload in _scanner.UploadsAsync(bucketId, cancellationToken))
         {
             await metadata.ExecuteAsync(new ReassignUpload(bucketId, upload.Key, upload.UploadId, change) { Time = time.GetUtcNow() }, cancellationToken);
@@ -38,7 +39,7 @@ internal sealed class BucketReassignment(IMetadataStore metadata, ReaderRegistry
         await foreach (var page in _scanner.VersionsAsync(bucketId, cancellationToken))
         {
             var commands = page.Where(row => change.Affects(row.Version.Acl))
-                .Select(row => new ReassignVersion(bucketId, row.Version.Key, row.Version.Order, change) { Time = time.GetUtcNow() });
+                .Select(row => new ReassignVersion(bucket.Name, bucketId, row.Version.Key, row.Version.Order, change) { Time = time.GetUtcNow() });
             foreach (var batch in commands.Chunk(BatchSize))
             {
                 await Task.WhenAll(batch.Select(command => metadata.ExecuteAsync(command, cancellationToken).AsTask()));

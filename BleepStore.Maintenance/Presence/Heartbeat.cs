@@ -35,6 +35,9 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
     /// <summary>Supplies the event delivery state that each heartbeat carries.</summary>
     public Func<ServerEventStatus?>? GetEventStatus { get; set; }
 
+    /// <summary>Supplies <see cref="ServerRecord.ReplicationChanges"/>.</summary>
+    public Func<long>? GetReplicationChanges { get; set; }
+
     /// <summary>Receives the other servers' records after each heartbeat.</summary>
     public Action<ImmutableArray<ServerRecord>>? OnPeersRead { get; set; }
 
@@ -160,6 +163,8 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
                     HeldBlobs = blobs,
                     HeldUploads = uploads,
                     Events = GetEventStatus?.Invoke(),
+                    FeatureLevel = ServerFeatures.Current,
+                    ReplicationChanges = GetReplicationChanges?.Invoke() ?? 0,
                 },
             },
             cancellationToken);

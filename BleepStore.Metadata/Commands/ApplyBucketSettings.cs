@@ -14,8 +14,8 @@ internal sealed record BucketSettings(
     public static readonly BucketSettings None = new(Versioning: null, ObjectLock: null, DefaultRetention: null, ImmutableDictionary<string, string?>.Empty);
 
     /// <summary>
-    /// Returns a copy of the bucket record with these settings applied. Ignores any setting that would weaken the bucket's Object Lock. If
-    /// nothing changes, the copy equals the original.
+    /// Returns a copy of the bucket record with these settings applied. Ignores any setting that would weaken the bucket's Object Lock or
+    /// stop its replication. If nothing changes, the copy equals the original.
     /// </summary>
     public BucketRecord ApplyTo(BucketRecord bucket)
     {
@@ -28,7 +28,7 @@ internal sealed record BucketSettings(
         var isLocked = bucket.ObjectLockEnabled || ObjectLock == true;
         return bucket with
         {
-            Versioning = isLocked || Versioning == true ? VersioningState.Enabled
+            Versioning = isLocked || Versioning == true || ReplicationPlan.Of(bucket) is not null ? VersioningState.Enabled
                 : Versioning == false && bucket.Versioning == VersioningState.Enabled ? VersioningState.Suspended
                 : bucket.Versioning,
             ObjectLockEnabled = isLocked,

@@ -54,6 +54,11 @@ public sealed record DeleteBucket : MetadataCommand<WriteOutcome>
             return new WriteOutcome(WriteStatus.BucketNotEmpty);
         }
 
+        foreach (var destination in ReplicationPlan.Of(bucket)?.Destinations ?? [])
+        {
+            transaction.Retire(bucket, destination);
+        }
+
         var order = transaction.NextOrder(Time);
         transaction.DeleteBucket(bucket);
         transaction.AddGarbage(GarbageKind.Bucket, bucketId: BucketId);
@@ -108,7 +113,7 @@ public sealed record SetBucketVersioning : MetadataCommand<WriteOutcome>
             return new WriteOutcome(WriteStatus.BucketMissing);
         }
 
-        if (bucket.ObjectLockEnabled && !IsEnabled)
+        if (!IsEnabled && (bucket.ObjectLockEnabled || ReplicationPlan.Of(bucket) is not null))
         {
             return new WriteOutcome(WriteStatus.VersioningLocked);
         }

@@ -59,6 +59,9 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
     /// <summary>The timestamp of new delete markers, or null to use the command's time.</summary>
     internal DateTimeOffset? MarkerTime { get; init; }
 
+    /// <summary>The number of the bucket's replication destinations. Used only to split the command.</summary>
+    internal int ReplicationDestinations { get; init; }
+
     /// <inheritdoc/>
     public override bool FreesSpace => !AddsMarkers || Keys.All(key => key.VersionId is not null);
 
@@ -82,14 +85,15 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
         }
     }
 
-    // Each key can change up to five rows: the object, a version, a garbage collection entry, and one or two events.
+    // Each key can change up to five rows: the object, a version, a garbage collection entry, and one or two events. Each
+    // replication destination adds one.
 
     /// <inheritdoc/>
     internal override CommandParts<ImmutableArray<WriteOutcome>>? Split(int rows)
         => Retry is not null
             ? null
             : CommandParts.Of<ObjectToDelete, ImmutableArray<WriteOutcome>>(
-                Keys, rows / 6, Event, (keys, intent) => this with { Keys = keys, Event = intent }, CommandParts.Concat);
+                Keys, rows / (6 + ReplicationDestinations), Event, (keys, intent) => this with { Keys = keys, Event = intent }, CommandParts.Concat);
 
     /// <inheritdoc/>
     public override ImmutableArray<WriteOutcome> Apply(IMetadataTransaction transaction)
@@ -132,7 +136,7 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
 
         if (key.VersionId is { } versionId)
         {
-            return DeleteVersion(transaction, key.Key, versionId, current);
+            return DeleteVersion(transaction, bucket, key.Key, versionId, current);
         }
 
         if (bucket.Versioning != VersioningState.Unversioned)
@@ -155,7 +159,7 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
         return new WriteOutcome(WriteStatus.Done, order);
     }
 
-    private WriteOutcome DeleteVersion(IMetadataTransaction transaction, string key, string versionId, ObjectRecord? current)
+    private WriteOutcome DeleteVersion(IMetadataTransaction transaction, BucketRecord bucket, string key, string versionId, ObjectRecord? current)
     {
         var version = current is not null && current.VersionId == versionId ? current : transaction.FindVersion(BucketId, key, versionId);
         if (version is null)
@@ -169,6 +173,7 @@ public sealed record DeleteObjects : MetadataCommand<ImmutableArray<WriteOutcome
         }
 
         var order = transaction.NextOrder(Time);
+        transaction.ReplicateRemoval(bucket, version, Time);
         transaction.EnqueueRemovalEvent(Event, Bucket, version, order, isNewMarker: false);
         return new WriteOutcome(WriteStatus.Done, order, versionId, IsDeleteMarker: version.IsDeleteMarker);
     }

@@ -33,8 +33,8 @@ public sealed record Expiration(ExpirationKind Kind, ObjectRecord Version, int K
 
 /// <summary>
 /// Applies a batch of lifecycle expirations, each with its own outcome. Rejects the whole batch if the lifecycle rules have changed since
-/// they were evaluated. Skips versions that were overwritten or retagged, are protected by Object Lock, or are retained by
-/// NewerNoncurrentVersions.
+/// they were evaluated. Skips versions that were overwritten or retagged, are protected by Object Lock, are retained by
+/// NewerNoncurrentVersions, or have yet to be replicated.
 /// </summary>
 public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome>>
 {
@@ -109,6 +109,12 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
         var current = transaction.FindObject(BucketId, key);
         var newest = current ?? transaction.FindNewestVersion(BucketId, key);
         var isNewest = newest?.Order == order;
+        if (ReplicationPlan.Of(bucket) is not null && transaction.FindAt(BucketId, key, order, current) is { } stored
+            && ReplicationState.IsUnfinished(bucket, stored))
+        {
+            return new WriteOutcome(WriteStatus.PreconditionFailed);
+        }
+
         if (expiration.Trigger is { } trigger)
         {
             if (newest?.Order != trigger.Order || !newest.Tags.SequenceEqual(trigger.Tags))
@@ -155,7 +161,7 @@ public sealed record ExpireObjects : MetadataCommand<ImmutableArray<WriteOutcome
     {
         if (bucket.Versioning != VersioningState.Unversioned)
         {
-            var marker = transaction.PutMarker(bucket, current.Key, bucket.OwnerId, current, VersionSalt, MarkerTime ?? Time);
+            var marker = transaction.PutMarker(bucket, current.Key, bucket.OwnerId, current, VersionSalt, MarkerTime ?? Time, isExpiration: true);
             transaction.EnqueueRemovalEvent(Event, Bucket, marker, marker.Order, isNewMarker: true);
             return new WriteOutcome(WriteStatus.Done, marker.Order, marker.VersionId, marker.LastModified, IsDeleteMarker: true);
         }

@@ -54,20 +54,22 @@ public sealed record ImportRows : MetadataCommand<int>
                 transaction.NextOrder(new DateTimeOffset(numbers.LastOrder, TimeSpan.Zero));
                 return true;
             case BucketRecord bucket when transaction.FindBucket(bucket.Name) is var existing && (Replaces || existing is null):
-                transaction.PutBucket(ImportSteps.KeepProtection(bucket, existing) with { BucketId = existing?.BucketId ?? transaction.NextBucketId() });
+                bucket = ImportSteps.KeepReplication(ImportSteps.KeepProtection(bucket, existing), existing);
+                transaction.PutBucket(bucket with { BucketId = existing?.BucketId ?? transaction.NextBucketId() });
                 return true;
             case ManifestChunk chunk:
                 transaction.PutManifestChunk(chunk);
                 return true;
             case ObjectRecord or UploadRecord or PartRecord or CompletedUploadRecord:
-                return transaction.FindBucket(imported.Bucket) is { } parent && TryImport(transaction, imported.Row, parent.BucketId);
+                return transaction.FindBucket(imported.Bucket) is { } parent && TryImport(transaction, imported.Row, parent);
             default:
                 return false;
         }
     }
 
-    private bool TryImport(IMetadataTransaction transaction, SnapshotRow row, long bucketId)
+    private bool TryImport(IMetadataTransaction transaction, SnapshotRow row, BucketRecord bucket)
     {
+        var bucketId = bucket.BucketId;
         switch (row.Record)
         {
             case UploadRecord upload when transaction.FindUpload(bucketId, upload.Key, upload.UploadId) is null:
@@ -87,15 +89,17 @@ public sealed record ImportRows : MetadataCommand<int>
                 transaction.PutCompletedUpload(completed with { BucketId = bucketId });
                 return true;
             case ObjectRecord version:
-                return TryImport(transaction, bucketId, version, row.InlineBody);
+                return TryImport(transaction, bucket, version, row.InlineBody);
             default:
                 return false;
         }
     }
 
-    private bool TryImport(IMetadataTransaction transaction, long bucketId, ObjectRecord version, ReadOnlyMemory<byte> inlineBody)
+    private bool TryImport(IMetadataTransaction transaction, BucketRecord bucket, ObjectRecord version, ReadOnlyMemory<byte> inlineBody)
     {
-        if (transaction.FindSameVersion(bucketId, version) is { } existing)
+        var bucketId = bucket.BucketId;
+        var existing = transaction.FindSameVersion(bucketId, version);
+        if (existing is not null)
         {
             var isSameWrite = existing.Order == version.Order;
             if (!Replaces || existing.Order > version.Order || (!isSameWrite && existing.Lock.ForbidsRemoval(Time, bypassesGovernance: false)))
@@ -107,8 +111,22 @@ public sealed record ImportRows : MetadataCommand<int>
             transaction.UnlinkVersion(bucketId, existing);
         }
 
-        transaction.InsertVersion(bucketId, version, inlineBody);
+        transaction.InsertVersion(bucketId, Replicate(transaction, bucket, version, existing), inlineBody);
         transaction.QueueImportedBlobs(version.Segments);
         return true;
+    }
+
+    private ObjectRecord Replicate(IMetadataTransaction transaction, BucketRecord bucket, ObjectRecord version, ObjectRecord? existing)
+    {
+        if (existing?.Order == version.Order)
+        {
+            return transaction.ReplicateChange(bucket, version with { Replication = existing.Replication }, Time);
+        }
+
+        // Rules without a progress record came with the export, so the exported states belong to them. Resuming queues the unfinished versions.
+        return ReplicationPlan.Of(bucket) is { } plan && !plan.Destinations.Any(
+            destination => transaction.FindProgress(new ReplicationQueue(bucket.BucketId, destination.Id)) is not null)
+            ? version
+            : transaction.ReplicateNew(bucket, version, Time);
     }
 }

@@ -24,6 +24,13 @@ internal static class ImportSteps
         _ => bucket,
     };
 
+    /// <summary>Keeps an import from adding, changing or removing the replication rules of a bucket that already exists.</summary>
+    public static BucketRecord KeepReplication(BucketRecord bucket, BucketRecord? existing)
+        => existing is null ? bucket
+            : existing.Configurations.TryGetValue(ReplicationPlan.Configuration, out var plan)
+                ? bucket with { Versioning = VersioningState.Enabled, Configurations = bucket.Configurations.SetItem(ReplicationPlan.Configuration, plan) }
+                : bucket with { Configurations = bucket.Configurations.Remove(ReplicationPlan.Configuration) };
+
     /// <summary>Returns <paramref name="version"/> with a legal hold and retention at least as strong as those of <paramref name="other"/>.</summary>
     public static ObjectRecord KeepProtection(ObjectRecord version, ObjectRecord other, DateTimeOffset now)
     {

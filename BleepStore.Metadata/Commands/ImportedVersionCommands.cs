@@ -61,6 +61,7 @@ internal sealed record AddImportedVersion : MetadataCommand<WriteOutcome>
                 return new WriteOutcome(WriteStatus.ObjectLocked);
             }
 
+            transaction.ReplicateRemoval(bucket, replaced, Time);
             current = transaction.FindObject(BucketId, Version.Key);
         }
 
@@ -147,8 +148,13 @@ internal sealed record ChangeImportedVersion : MetadataCommand<WriteOutcome>
 
         if (Changed is null)
         {
-            return new WriteOutcome(
-                transaction.TryRemove(BucketId, version, current, Time, bypassesGovernance: false) ? WriteStatus.Done : WriteStatus.ObjectLocked);
+            if (!transaction.TryRemove(BucketId, version, current, Time, bypassesGovernance: false))
+            {
+                return new WriteOutcome(WriteStatus.ObjectLocked);
+            }
+
+            transaction.ReplicateRemoval(bucket, version, Time);
+            return new WriteOutcome(WriteStatus.Done);
         }
 
         if (Changed.Lock.ForbidsRemoval(Time, bypassesGovernance: false) && !bucket.ObjectLockEnabled)
@@ -162,6 +168,7 @@ internal sealed record ChangeImportedVersion : MetadataCommand<WriteOutcome>
         }
 
         var updated = version with { Tags = Changed.Tags, Acl = Changed.Acl, Lock = Changed.Lock, ImportMark = Changed.ImportMark };
+        updated = transaction.ReplicateChange(bucket, updated, Time);
         if (ReferenceEquals(version, current))
         {
             transaction.PutObject(BucketId, updated);
@@ -205,7 +212,7 @@ internal sealed record SetImportedSettings : MetadataCommand<WriteOutcome>
 
         transaction.PutBucket(bucket with
         {
-            Versioning = Changed.Versioning,
+            Versioning = ReplicationPlan.Of(bucket) is null ? Changed.Versioning : VersioningState.Enabled,
             ObjectLockEnabled = Changed.ObjectLockEnabled,
             DefaultRetention = Changed.DefaultRetention,
             Acl = Changed.Acl,

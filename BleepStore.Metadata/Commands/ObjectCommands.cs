@@ -247,6 +247,7 @@ internal static class ObjectChange
             return new WriteOutcome(WriteStatus.ObjectLocked);
         }
 
+        changed = transaction.ReplicateChange(bucket, changed, command.Time);
         var changeOrder = transaction.NextOrder(command.Time);
         if (ReferenceEquals(version, current))
         {

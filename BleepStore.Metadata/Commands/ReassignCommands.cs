@@ -31,26 +31,13 @@ internal sealed record ReassignBucket(string Bucket, long BucketId, OwnerChange 
 }
 
 /// <summary>Changes the owner of an object version or delete marker. Returns false if it no longer exists.</summary>
-internal sealed record ReassignVersion(long BucketId, string Key, long Order, OwnerChange Change) : MetadataCommand<bool>
+internal sealed record ReassignVersion(string Bucket, long BucketId, string Key, long Order, OwnerChange Change) : MetadataCommand<bool>
 {
     internal override void AddPrefetchHints(IPrefetchHints rows) => rows.Object(BucketId, Key);
 
     public override bool Apply(IMetadataTransaction transaction)
-    {
-        if (transaction.FindObject(BucketId, Key) is { } current && current.Order == Order)
-        {
-            transaction.PutObject(BucketId, current with { Acl = Change.Apply(current.Acl) });
-            return true;
-        }
-
-        if (transaction.FindVersion(BucketId, Key, Order) is not { } version)
-        {
-            return false;
-        }
-
-        transaction.PutVersion(BucketId, version with { Acl = Change.Apply(version.Acl) });
-        return true;
-    }
+        => transaction.FindBucket(Bucket, BucketId) is { } bucket && transaction.TryChange(
+            BucketId, Key, Order, version => transaction.ReplicateChange(bucket, version with { Acl = Change.Apply(version.Acl) }, Time));
 }
 
 /// <summary>Changes the owner of a multipart upload. Returns false if there is nothing to change.</summary>

@@ -81,7 +81,7 @@ internal sealed record RestoreVersion : MetadataCommand<WriteOutcome>
 
         return WriteOutcome.Of(bucket, Mode switch
         {
-            RestoreMode.Original => Insert(transaction, current),
+            RestoreMode.Original => Insert(transaction, bucket, current),
             RestoreMode.Repair => Repair(transaction, existing!, isCurrent: ReferenceEquals(existing, current)),
             _ => transaction.PutCurrent(bucket, Version, InlineBody, current, VersionSalt, Time),
         });
@@ -116,7 +116,7 @@ internal sealed record RestoreVersion : MetadataCommand<WriteOutcome>
         return true;
     }
 
-    private ObjectRecord Insert(IMetadataTransaction transaction, ObjectRecord? current)
+    private ObjectRecord Insert(IMetadataTransaction transaction, BucketRecord bucket, ObjectRecord? current)
     {
         // Later writes must sort after this version, even if the source store's clock was ahead.
         transaction.NextOrder(new DateTimeOffset(Version.Order, TimeSpan.Zero));
@@ -131,7 +131,7 @@ internal sealed record RestoreVersion : MetadataCommand<WriteOutcome>
         }
 
         transaction.AddToCounters(Bucket.BucketId, objects, Version.Size);
-        return Put(transaction, Version, isCurrent);
+        return Put(transaction, transaction.ReplicateNew(bucket, Version, Time), isCurrent);
     }
 
     private ObjectRecord Repair(IMetadataTransaction transaction, ObjectRecord existing, bool isCurrent)

@@ -29,12 +29,13 @@ internal static class VersionSteps
         var order = transaction.NextOrder(time);
         var isNull = bucket.Versioning != VersioningState.Enabled;
         var versionId = isNull ? ObjectRecord.NullVersion : VersionIds.Of(order, salt);
-        var stored = record with { Order = order, LastModified = time, VersionId = versionId, IsNull = isNull, ImportMark = null };
+        var stored = record with { Order = order, LastModified = time, VersionId = versionId, IsNull = isNull, ImportMark = null, Replication = null };
         if (bucket.DefaultRetention is { } retention)
         {
             stored = stored with { Lock = retention.ApplyTo(stored.Lock, time) };
         }
 
+        stored = transaction.ReplicateNew(bucket, stored, time);
         var freedBytes = transaction.SupersedeCurrent(bucket, record.Key, before);
         transaction.PutObject(bucket.BucketId, stored);
         transaction.AttachData(
@@ -44,6 +45,7 @@ internal static class VersionSteps
     }
 
     /// <summary>Adds a delete marker, leaving the key without a current object.</summary>
+    /// <param name="isExpiration">True for a lifecycle action, which S3 does not replicate.</param>
     public static ObjectRecord PutMarker(
         this IMetadataTransaction transaction,
         BucketRecord bucket,
@@ -51,7 +53,8 @@ internal static class VersionSteps
         string ownerId,
         ObjectRecord? before,
         long salt,
-        DateTimeOffset time)
+        DateTimeOffset time,
+        bool isExpiration = false)
     {
         var order = transaction.NextOrder(time);
         var isNull = bucket.Versioning != VersioningState.Enabled;
@@ -65,6 +68,7 @@ internal static class VersionSteps
             IsDeleteMarker = true,
             Acl = new AccessControlList(ownerId, []),
         };
+        marker = isExpiration ? marker : transaction.ReplicateNew(bucket, marker, time);
         var freedBytes = transaction.SupersedeCurrent(bucket, key, before);
         if (before is not null)
         {

@@ -34,7 +34,7 @@ public enum WriteStatus
     /// <summary>The version is a delete marker and cannot be modified.</summary>
     IsDeleteMarker = 9,
 
-    /// <summary>Versioning cannot be suspended because Object Lock is enabled.</summary>
+    /// <summary>Versioning cannot be suspended because the bucket has Object Lock or replication rules.</summary>
     VersioningLocked = 10,
 
     /// <summary>Object Lock prevents deleting the version or changing its retention.</summary>
@@ -43,7 +43,7 @@ public enum WriteStatus
     /// <summary>Object Lock is not enabled on the bucket.</summary>
     BucketNotLocked = 14,
 
-    /// <summary>Object Lock requires versioning to be enabled.</summary>
+    /// <summary>Object Lock and replication require versioning to be enabled.</summary>
     VersioningRequired = 15,
 
     /// <summary>The object was replaced after the request was authorized.</summary>

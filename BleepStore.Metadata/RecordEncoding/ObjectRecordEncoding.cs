@@ -38,6 +38,7 @@ internal static class ObjectRecordEncoding
         writer.OptionalText(28, record.WebsiteRedirect);
         writer.OptionalText(30, record.ImportMark);
         writer.Flag(31, record.HasForeignETag);
+        ReplicationEncoding.Write(writer, 32, record.Replication);
         return writer.Written;
     }
 
@@ -49,7 +50,7 @@ internal static class ObjectRecordEncoding
             default(DateTimeOffset));
         var (headers, acl, storageClass) = (ContentEncoding.NoHeaders, AclEncoding.Empty, "STANDARD");
         var (checksum, uploadId, parts, encryption, redirect) = (default(ChecksumRecord), default(string), 0, default(EncryptionRecord), default(string));
-        var (locked, importMark, hasForeignETag) = (ObjectLock.None, default(string), false);
+        var (locked, importMark, hasForeignETag, replication) = (ObjectLock.None, default(string), false, default(ReplicationState));
         ImmutableArray<KeyValuePair<string, string>>.Builder? metadata = null, tags = null;
         ImmutableArray<Segment>.Builder? segments = null;
         while (reader.Next(out var field))
@@ -78,6 +79,7 @@ internal static class ObjectRecordEncoding
                 case 28: redirect = reader.Text(); break;
                 case 30: importMark = reader.Text(); break;
                 case 31: hasForeignETag = reader.Flag(); break;
+                case 32: replication = ReplicationEncoding.Read(reader.Message()); break;
             }
         }
 
@@ -105,6 +107,7 @@ internal static class ObjectRecordEncoding
             WebsiteRedirect = redirect,
             ImportMark = importMark,
             HasForeignETag = hasForeignETag,
+            Replication = replication,
         };
     }
 }

@@ -30,6 +30,9 @@ namespace BleepStore.Metadata.RecordEncoding;
 [JsonSerializable(typeof(IdentityRecord))]
 [JsonSerializable(typeof(LifecyclePlace))]
 [JsonSerializable(typeof(ServerRecord))]
+[JsonSerializable(typeof(ReplicationPlan))]
+[JsonSerializable(typeof(ReplicationTask))]
+[JsonSerializable(typeof(ReplicationProgress))]
 [JsonSerializable(typeof(Commands.PutObject))]
 internal sealed partial class RecordJsonContext : JsonSerializerContext;
 

@@ -26,6 +26,8 @@ internal static class ServerRecordEncoding
         }
 
         writer.Number(9, record.ProcessId);
+        writer.Number(30, record.FeatureLevel);
+        writer.Number(31, record.ReplicationChanges);
         ServerEventStatusEncoding.Write(writer, 20, record.Events);
         return writer.Written;
     }
@@ -50,6 +52,8 @@ internal static class ServerRecordEncoding
                 case 8: ContentEncoding.Add(ref uploads, reader.Text()); break;
                 case 9: record = record with { ProcessId = reader.Int32() }; break;
                 case 20: record = record with { Events = ServerEventStatusEncoding.Read(reader.Message()) }; break;
+                case 30: record = record with { FeatureLevel = reader.Int32() }; break;
+                case 31: record = record with { ReplicationChanges = reader.Number() }; break;
             }
         }
 

@@ -97,6 +97,11 @@ public sealed record ObjectRecord
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool HasForeignETag { get; init; }
 
+    /// <summary>The version's replication state, or null if it is not a replica and no replication rule has selected it.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal ReplicationState? Replication { get; init; }
+
     /// <summary>If the object's data is stored inline (in the metadata store), its single segment; otherwise null.</summary>
     internal Segment? InlineSegment => Segments is [{ Kind: SegmentKind.Inline } only] ? only : null;
 

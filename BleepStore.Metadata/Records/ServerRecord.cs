@@ -39,4 +39,10 @@ public sealed record ServerRecord
 
     /// <summary>The server's event delivery state, or null if it has nothing to report.</summary>
     public ServerEventStatus? Events { get; init; }
+
+    /// <summary>Identifies the features of the server's release. See <see cref="ServerFeatures"/>.</summary>
+    internal int FeatureLevel { get; init; }
+
+    /// <summary>Counts the changes to replication rules and states that were made through this server. The leader reloads them when it grows.</summary>
+    internal long ReplicationChanges { get; init; }
 }

@@ -105,6 +105,7 @@ internal sealed class VersionPurger(
                 Bucket = request.Bucket.Name,
                 BucketId = request.Bucket.BucketId,
                 Keys = keys,
+                ReplicationDestinations = ReplicationPlan.Of(request.Bucket)?.Destinations.Length ?? 0,
                 OwnerId = request.CallerId,
             },
             cancellationToken);

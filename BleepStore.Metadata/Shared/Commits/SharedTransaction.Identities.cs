@@ -92,6 +92,9 @@ internal sealed partial class SharedTransaction
     }
 
     /// <inheritdoc/>
+    public void AddProperty(string name, string value) => rows.Put(RowKeys.Property(name), Encoding.UTF8.GetBytes(value));
+
+    /// <inheritdoc/>
     public void SetStoreId(string storeId) => ChangeControl(Control with { StoreId = storeId });
 
     /// <inheritdoc/>

@@ -74,6 +74,7 @@ internal sealed class DeleteObjects(IMetadataStore metadata, Authorizer authoriz
                 VersionSalt = ObjectVersions.NewSalt(request.Bucket),
                 AddsMarkers = request.Bucket.Versioning != VersioningState.Unversioned,
                 BypassesGovernance = bypasses,
+                ReplicationDestinations = ReplicationPlan.Of(request.Bucket)?.Destinations.Length ?? 0,
             },
             cancellationToken);
         foreach (var (entry, outcome) in accepted.Zip(outcomes))

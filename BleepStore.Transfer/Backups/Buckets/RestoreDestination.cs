@@ -89,10 +89,11 @@ internal sealed class RestoreDestination(IMetadataStore metadata, TimeProvider t
         }
 
         // Always omit the lifecycle rules, because they could expire the objects as they arrive. If the bucket gets a new name, also omit
-        // the policy, notification and logging settings, because they refer to the original bucket.
+        // the policy, notification, logging and replication settings, because they refer to the original bucket.
         string[] omitted = name == source.Name
             ? [LifecycleConfiguration.Document.Name]
-            : [LifecycleConfiguration.Document.Name, BucketAccess.PolicyName, NotificationConfiguration.Document.Name, LoggingConfiguration.Document.Name];
+            : [LifecycleConfiguration.Document.Name, BucketAccess.PolicyName, NotificationConfiguration.Document.Name, LoggingConfiguration.Document.Name,
+                ReplicationPlan.Configuration];
         if (!isDryRun)
         {
             var bucket = source with { Name = name, Configurations = source.Configurations.RemoveRange(omitted) };

@@ -1,0 +1,145 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Metadata.Commands;
+
+/// <summary>Replaces or deletes a bucket's replication rules. A destination that stays in the rules keeps its queue and its state.</summary>
+internal sealed record SetBucketReplication : MetadataCommand<WriteOutcome>
+{
+    public required string Bucket { get; init; }
+
+    public required long BucketId { get; init; }
+
+    /// <summary>The new rules, or null to delete them. This command assigns the destination IDs.</summary>
+    public required ReplicationPlan? Plan { get; init; }
+
+    /// <summary>The <see cref="ReplicationProgress.Home"/> of new destinations.</summary>
+    public required string Home { get; init; }
+
+    public override bool FreesSpace => Plan is null;
+
+    public override int SizeBytes => 1024 + (4 * (Plan?.Document.Length ?? 0));
+
+    public override WriteOutcome Apply(IMetadataTransaction transaction)
+    {
+        if (transaction.FindBucket(Bucket, BucketId) is not { } bucket)
+        {
+            return new WriteOutcome(WriteStatus.BucketMissing);
+        }
+
+        if (Plan is not null && bucket.Versioning != VersioningState.Enabled)
+        {
+            return new WriteOutcome(WriteStatus.VersioningRequired);
+        }
+
+        var before = ReplicationPlan.Of(bucket)?.Destinations ?? [];
+        ImmutableArray<ReplicationDestination> after = [.. (Plan?.Destinations ?? []).Select(destination => Identify(transaction, destination, before))];
+        foreach (var removed in before.Where(old => !after.Any(destination => destination.Id == old.Id)))
+        {
+            transaction.Retire(bucket, removed);
+        }
+
+        transaction.PutBucket(bucket with
+        {
+            Configurations = Plan is null
+                ? bucket.Configurations.Remove(ReplicationPlan.Configuration)
+                : bucket.Configurations.SetItem(ReplicationPlan.Configuration, (Plan with { Destinations = after }).Format()),
+        });
+        return new WriteOutcome(WriteStatus.Done, transaction.NextOrder(Time));
+    }
+
+    private ReplicationDestination Identify(IMetadataTransaction transaction, ReplicationDestination destination, ImmutableArray<ReplicationDestination> before)
+    {
+        var kept = before.FirstOrDefault(old => old.Arn == destination.Arn);
+        var queue = new ReplicationQueue(BucketId, kept?.Id ?? transaction.NextOrder(Time).ToString("x", CultureInfo.InvariantCulture));
+
+        // A restored bucket has no progress record. It gets none here, so that it stays paused.
+        if ((kept is null ? new ReplicationProgress(Bucket, Home) : transaction.FindProgress(queue)) is { } progress)
+        {
+            transaction.PutProperty(queue.Progress, (progress with { Generation = progress.Generation + 1 }).Format());
+        }
+
+        return destination with { Id = queue.DestinationId };
+    }
+}
+
+/// <summary>Selects the versions that <see cref="QueueVersions"/> queues.</summary>
+[Flags]
+internal enum QueueMode
+{
+    None = 0,
+
+    /// <summary>Versions that a rule selects and that were never queued.</summary>
+    Missing = 1,
+
+    /// <summary>Pending and failed versions, whose tasks may have been lost with the queue.</summary>
+    Unfinished = 2,
+
+    /// <summary>Every selected version. The destination's copy is updated.</summary>
+    Attributes = 4,
+
+    /// <summary>Every selected version. The destination's copy is assumed to be lost.</summary>
+    Data = 8,
+}
+
+/// <summary>Queues existing versions for one destination, and returns the number queued.</summary>
+internal sealed record QueueVersions : MetadataCommand<int>
+{
+    public required string Bucket { get; init; }
+
+    public required long BucketId { get; init; }
+
+    public required string DestinationId { get; init; }
+
+    public required QueueMode Mode { get; init; }
+
+    /// <summary>The versions, oldest first for each key.</summary>
+    public required ImmutableArray<(string Key, long Order)> Versions { get; init; }
+
+    public override int SizeBytes => 1024 * Versions.Length;
+
+    public override bool IsLarge => Versions.Length >= ManyRows;
+
+    /// <summary>Returns whether the command would queue a version.</summary>
+    public static bool Selects(QueueMode mode, ReplicationDestination destination, ObjectRecord version)
+        => version.Replication?.Find(destination.Id) is not { } copy
+            ? (mode & ~QueueMode.Unfinished) != QueueMode.None && destination.Select(version) is not null
+            : (mode & (QueueMode.Attributes | QueueMode.Data)) != QueueMode.None
+                || (mode.HasFlag(QueueMode.Unfinished) && copy.Status is ReplicationStatus.Pending or ReplicationStatus.Failed);
+
+    internal override void AddPrefetchHints(IPrefetchHints rows)
+    {
+        rows.Bucket(Bucket);
+        foreach (var (key, _) in Versions)
+        {
+            rows.Object(BucketId, key);
+        }
+    }
+
+    internal override CommandParts<int>? Split(int rows)
+        => CommandParts.Of<(string, long), int>(Versions, rows / 4, versions => this with { Versions = versions }, counts => counts.Sum());
+
+    public override int Apply(IMetadataTransaction transaction)
+    {
+        if (transaction.FindBucket(Bucket, BucketId) is not { } bucket || ReplicationPlan.Of(bucket)?.Find(DestinationId) is not { } destination)
+        {
+            return 0;
+        }
+
+        return Versions.Count(entry => transaction.TryChange(
+            BucketId, entry.Key, entry.Order, version => Selects(Mode, destination, version) ? Queue(transaction, version) : null));
+    }
+
+    // The task has the version's own time, so the recovery point falls back to it until the version has arrived.
+    private ObjectRecord Queue(IMetadataTransaction transaction, ObjectRecord version)
+    {
+        var before = version.Replication?.Find(DestinationId);
+        return transaction.Queue(
+            new ReplicationQueue(BucketId, DestinationId),
+            version,
+            version.LastModified < Time ? version.LastModified : Time,
+            before is not null && Mode.HasFlag(QueueMode.Data) ? before with { IsDelivered = false, RemoteVersionId = null } : before,
+            mayExist: true);
+    }
+}

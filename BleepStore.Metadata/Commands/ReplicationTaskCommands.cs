@@ -1,0 +1,116 @@
+using System.Collections.Immutable;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Metadata.Commands;
+
+/// <summary>Records the result of an attempt at a replication task: in the queue, in the version's status and in the destination's counters.</summary>
+internal sealed record SettleReplicationTask(ReplicationQueue Queue, ReplicationTask Task) : MetadataCommand<bool>
+{
+    /// <summary>The task as it must be retried, or null if it is finished.</summary>
+    public ReplicationTask? Retry { get; init; }
+
+    /// <summary>
+    /// The version's new state, or null to leave it as it is. Its <see cref="ReplicaCopy.Change"/> names the change that was sent. A version
+    /// that has changed since stays pending.
+    /// </summary>
+    public ReplicaCopy? Copy { get; init; }
+
+    /// <summary>Schedules a recheck of the key, which holds the recovery point at the task's time.</summary>
+    public DateTimeOffset? RecheckAt { get; init; }
+
+    /// <summary>The reason that the version was left out, if it was.</summary>
+    public string? LeftOut { get; init; }
+
+    public int Duplicates { get; init; }
+
+    // A full disk must not stop replication, because lifecycle rules cannot free the space of pending versions.
+    public override bool FreesSpace => true;
+
+    internal override void AddPrefetchHints(IPrefetchHints rows)
+    {
+        if (Copy is not null)
+        {
+            rows.Object(Queue.BucketId, Task.Key);
+        }
+    }
+
+    public override bool Apply(IMetadataTransaction transaction)
+    {
+        transaction.DiscardProperty(Queue.NameOf(Task));
+        if (Retry is not null)
+        {
+            transaction.AddTask(Queue, Retry);
+        }
+
+        if (Copy is { } copy)
+        {
+            transaction.TryChange(Queue.BucketId, Task.Key, Task.Order, version => Update(version, copy));
+        }
+
+        if (RecheckAt is { } dueAt)
+        {
+            var recheck = new ReplicationTask(ReplicationTaskKind.Recheck, Task.Sequence, Task.Time, Task.Key, Task.Order, Task.VersionId)
+            {
+                DueAt = dueAt,
+                Copy = Copy ?? Task.Copy,
+                IsDeleteMarker = Task.IsDeleteMarker,
+            };
+            transaction.AddTask(Queue, recheck);
+        }
+
+        if ((LeftOut is not null || Duplicates > 0) && transaction.FindProgress(Queue) is { } progress)
+        {
+            progress = LeftOut is null ? progress : progress.WithLeftOut(LeftOut, Task.Key);
+            transaction.PutProperty(Queue.Progress, (progress with { Duplicates = progress.Duplicates + Duplicates }).Format());
+        }
+
+        return true;
+    }
+
+    private static ObjectRecord? Update(ObjectRecord version, ReplicaCopy copy)
+        => version.Replication?.Find(copy.DestinationId) is not { } stored ? null
+            : ReplicationState.With(version, stored.Change == copy.Change ? copy : copy with { Status = stored.Status, Change = stored.Change });
+}
+
+/// <summary>Moves tasks out of the arrival order, to wait behind an earlier task of their key.</summary>
+internal sealed record ParkReplicationTasks(ReplicationQueue Queue, ImmutableArray<ReplicationTask> Tasks) : MetadataCommand<bool>
+{
+    public override bool FreesSpace => true;
+
+    public override int SizeBytes => 512 * Tasks.Length;
+
+    internal override CommandParts<bool>? Split(int rows)
+        => CommandParts.Of<ReplicationTask, bool>(Tasks, rows / 2, tasks => this with { Tasks = tasks }, _ => true);
+
+    public override bool Apply(IMetadataTransaction transaction)
+    {
+        foreach (var task in Tasks)
+        {
+            transaction.DiscardProperty(Queue.NameOf(task));
+            transaction.AddTask(Queue, task with { IsParked = true });
+        }
+
+        return true;
+    }
+}
+
+/// <summary>Deletes tasks of a destination that was removed from its bucket's rules.</summary>
+/// <param name="Names">The task names, without <see cref="ReplicationQueue.Tasks"/>.</param>
+internal sealed record DiscardReplicationTasks(ReplicationQueue Queue, ImmutableArray<string> Names) : MetadataCommand<bool>
+{
+    public override bool FreesSpace => true;
+
+    public override bool IsLarge => Names.Length >= ManyRows;
+
+    internal override CommandParts<bool>? Split(int rows) => CommandParts.Of<string, bool>(Names, rows, names => this with { Names = names }, _ => true);
+
+    public override bool Apply(IMetadataTransaction transaction)
+    {
+        foreach (var name in Names)
+        {
+            transaction.DiscardProperty(Queue.Tasks + name);
+        }
+
+        return true;
+    }
+}

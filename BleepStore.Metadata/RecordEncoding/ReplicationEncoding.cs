@@ -1,0 +1,65 @@
+using System.Collections.Immutable;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Metadata.RecordEncoding;
+
+/// <summary>Binary encoding for <see cref="ReplicationState"/>.</summary>
+internal static class ReplicationEncoding
+{
+    public static void Write(RecordWriter writer, int field, ReplicationState? state)
+    {
+        if (state is null)
+        {
+            return;
+        }
+
+        var start = writer.BeginMessage(field);
+        writer.Flag(1, state.IsReplica);
+        foreach (var copy in state.Copies)
+        {
+            var copyStart = writer.BeginMessage(2);
+            writer.Text(1, copy.DestinationId);
+            writer.Number(2, (int)copy.Status);
+            writer.Number(3, copy.Change);
+            writer.Flag(4, copy.IsDelivered);
+            writer.OptionalText(5, copy.RemoteVersionId);
+            writer.EndMessage(copyStart);
+        }
+
+        writer.EndMessage(start);
+    }
+
+    public static ReplicationState Read(RecordReader reader)
+    {
+        var isReplica = false;
+        ImmutableArray<ReplicaCopy>.Builder? copies = null;
+        while (reader.Next(out var field))
+        {
+            switch (field)
+            {
+                case 1: isReplica = reader.Flag(); break;
+                case 2: ContentEncoding.Add(ref copies, ReadCopy(reader.Message())); break;
+            }
+        }
+
+        return isReplica ? ReplicationState.Replica : new ReplicationState(IsReplica: false, ContentEncoding.Finish(copies));
+    }
+
+    private static ReplicaCopy ReadCopy(RecordReader reader)
+    {
+        var (destination, status, change, isDelivered, remote) = ("", ReplicationStatus.Pending, 0L, false, default(string));
+        while (reader.Next(out var field))
+        {
+            switch (field)
+            {
+                case 1: destination = InternedStrings.Of(reader.Bytes()); break;
+                case 2: status = (ReplicationStatus)reader.Int32(); break;
+                case 3: change = reader.Number(); break;
+                case 4: isDelivered = reader.Flag(); break;
+                case 5: remote = reader.Text(); break;
+            }
+        }
+
+        return new ReplicaCopy(destination, status, change) { IsDelivered = isDelivered, RemoteVersionId = remote };
+    }
+}

@@ -1,0 +1,88 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Text.Json;
+using BleepStore.Metadata.RecordEncoding;
+
+namespace BleepStore.Metadata.Records;
+
+/// <summary>An enabled replication rule.</summary>
+/// <param name="Tags">A version must have all of these tags to match.</param>
+internal sealed record ReplicationRule(string Id, string Prefix, ImmutableArray<KeyValuePair<string, string>> Tags)
+{
+    public bool ReplicatesMarkers { get; init; }
+
+    /// <summary>Whether permanently deleting a version also deletes it at the destination.</summary>
+    public bool ReplicatesDeletes { get; init; }
+
+    /// <summary>Whether the rule selects versions that are encrypted with SSE-KMS.</summary>
+    public bool ReplicatesKms { get; init; }
+
+    /// <summary>The storage class of the replicas, or null to keep the source's.</summary>
+    public string? StorageClass { get; init; }
+
+    /// <summary>The destination's KMS key for SSE-KMS versions.</summary>
+    public string? KmsKeyId { get; init; }
+
+    public bool MatchesKey(string key) => key.StartsWith(Prefix, StringComparison.Ordinal);
+}
+
+/// <summary>A destination bucket and the rules that name it.</summary>
+/// <param name="Id">Stays the same while the ARN remains in the bucket's configuration, and is never reused.</param>
+/// <param name="Rules">The enabled rules, highest priority first.</param>
+internal sealed record ReplicationDestination(string Id, string Arn, ImmutableArray<ReplicationRule> Rules)
+{
+    /// <summary>Finds the matching rule with the highest priority.</summary>
+    public ReplicationRule? Match(ObjectRecord version)
+        => Rules.FirstOrDefault(rule => rule.MatchesKey(version.Key) && rule.Tags.All(version.Tags.Contains));
+
+    /// <summary>Finds the rule with the highest priority whose prefix matches, regardless of tags.</summary>
+    public ReplicationRule? FindByKey(string key) => Rules.FirstOrDefault(rule => rule.MatchesKey(key));
+
+    /// <summary>Finds the rule under which a version replicates. Returns null if the version does not replicate to this destination.</summary>
+    public ReplicationRule? Select(ObjectRecord version)
+        => version.Replication is not { IsReplica: true } && Match(version) is { } rule
+            && (!version.IsDeleteMarker || rule.ReplicatesMarkers)
+            && (version.Encryption is not { Mode: EncryptionMode.SseKms } || rule.ReplicatesKms)
+            ? rule
+            : null;
+}
+
+/// <summary>A bucket's replication configuration, in the form that metadata commands evaluate.</summary>
+/// <param name="Document">The configuration as S3 returns it. Only the S3 layer interprets it.</param>
+/// <param name="Author">The principal that stored the rules, whose permissions every delivery needs. Only the S3 layer interprets it.</param>
+internal sealed record ReplicationPlan(string Document, string Author, ImmutableArray<ReplicationDestination> Destinations)
+{
+    /// <summary>The plan's name in <see cref="BucketRecord.Configurations"/>.</summary>
+    public const string Configuration = "replication";
+
+    private const long MaxCachedCharacters = 4 << 20;
+
+    // The key is compared by value, because the shared engines decode the bucket record again for every command.
+    private static readonly ConcurrentDictionary<string, ReplicationPlan> Cache = new(StringComparer.Ordinal);
+    private static long _cachedCharacters;
+
+    /// <summary>Returns the bucket's plan, or null if it has no replication configuration.</summary>
+    public static ReplicationPlan? Of(BucketRecord bucket)
+        => !bucket.Configurations.IsEmpty && bucket.Configurations.TryGetValue(Configuration, out var text) ? Parse(text) : null;
+
+    public ReplicationDestination? Find(string destinationId) => Destinations.FirstOrDefault(destination => destination.Id == destinationId);
+
+    public string Format() => JsonSerializer.Serialize(this, RecordJsonContext.Default.ReplicationPlan);
+
+    private static ReplicationPlan Parse(string text)
+    {
+        if (Cache.TryGetValue(text, out var plan))
+        {
+            return plan;
+        }
+
+        if (Interlocked.Add(ref _cachedCharacters, text.Length) > MaxCachedCharacters)
+        {
+            Interlocked.Exchange(ref _cachedCharacters, text.Length);
+            Cache.Clear();
+        }
+
+        return Cache[text] = JsonSerializer.Deserialize(text, RecordJsonContext.Default.ReplicationPlan)
+            ?? throw new MetadataFormatException("A replication configuration is empty.");
+    }
+}

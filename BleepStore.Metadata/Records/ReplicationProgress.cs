@@ -1,0 +1,66 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using BleepStore.Metadata.RecordEncoding;
+
+namespace BleepStore.Metadata.Records;
+
+/// <summary>A scan that adds a bucket's existing versions to a replication queue.</summary>
+/// <param name="Id">Distinguishes this scan from an earlier one that it replaced.</param>
+/// <param name="IsBackfill">True to queue the selected versions that were never queued.</param>
+/// <param name="IsRecovery">True to queue pending and failed versions, whose tasks a restore may have lost.</param>
+/// <param name="AfterKey">The last key whose versions have all been examined.</param>
+/// <param name="Scanned">The number of versions examined.</param>
+internal sealed record ReplicationScan(long Id, bool IsBackfill, bool IsRecovery, string? AfterKey = null, long Scanned = 0);
+
+/// <summary>The number of versions that were left out for one reason.</summary>
+internal sealed record LeftOutVersions(string Reason, long Count, string LastKey);
+
+/// <summary>
+/// The state of one replication destination of a bucket. It is a store property, so backups and exports omit it together with the queue. A
+/// destination without this record therefore belongs to a restored bucket, and is paused.
+/// </summary>
+/// <param name="Bucket">The name of the source bucket.</param>
+/// <param name="Home">Identifies the database in which replication was started. In a copy of that database, replication is paused.</param>
+internal sealed record ReplicationProgress(string Bucket, string Home)
+{
+    private const int MaxReasons = 8;
+    private const string OtherReasons = "Other reasons.";
+
+    public bool IsPaused { get; init; }
+
+    /// <summary>True if the destination has left the bucket's rules, and its queue is waiting to be deleted.</summary>
+    public bool IsRemoved { get; init; }
+
+    /// <summary>True unless the last worker stopped with no request in flight. A request of that worker may then still take effect.</summary>
+    public bool IsSending { get; init; }
+
+    /// <summary>The properties of versions that the destination cannot keep.</summary>
+    public string[]? Limitations { get; init; }
+
+    /// <summary>The scan in progress. There is no recovery point until it ends.</summary>
+    public ReplicationScan? Scan { get; init; }
+
+    /// <summary>The reason that nothing can be delivered, if any.</summary>
+    public string? Outage { get; init; }
+
+    /// <summary>The selected versions that were never sent, for example because they were deleted first.</summary>
+    public ImmutableArray<LeftOutVersions> LeftOut { get => field.IsDefault ? [] : field; init; }
+
+    /// <summary>The number of surplus versions that were found at the destination after unknown outcomes.</summary>
+    public long Duplicates { get; init; }
+
+    /// <summary>Increases when the operator resumes replication or the rules change. Failed tasks are then retried at once.</summary>
+    public long Generation { get; init; }
+
+    public static ReplicationProgress? Parse(string? text)
+        => text is null ? null : JsonSerializer.Deserialize(text, RecordJsonContext.Default.ReplicationProgress);
+
+    public ReplicationProgress WithLeftOut(string reason, string key)
+    {
+        reason = LeftOut.Length < MaxReasons || LeftOut.Any(entry => entry.Reason == reason) ? reason : OtherReasons;
+        var count = LeftOut.FirstOrDefault(entry => entry.Reason == reason)?.Count ?? 0;
+        return this with { LeftOut = LeftOut.RemoveAll(entry => entry.Reason == reason).Add(new LeftOutVersions(reason, count + 1, key)) };
+    }
+
+    public string Format() => JsonSerializer.Serialize(this, RecordJsonContext.Default.ReplicationProgress);
+}

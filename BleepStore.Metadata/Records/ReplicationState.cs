@@ -1,0 +1,74 @@
+using System.Collections.Immutable;
+
+namespace BleepStore.Metadata.Records;
+
+/// <summary>The status of a version at one replication destination. The numeric values are persisted.</summary>
+internal enum ReplicationStatus
+{
+    Pending = 0,
+    Completed = 1,
+    Failed = 2,
+
+    /// <summary>The destination can never hold the version, so it is not retried.</summary>
+    LeftOut = 3,
+}
+
+/// <summary>The state of a version at one replication destination.</summary>
+/// <param name="DestinationId">The <see cref="ReplicationDestination.Id"/>.</param>
+/// <param name="Change">The sequence number of the last command that queued the version. Only a delivery of that state completes it.</param>
+internal sealed record ReplicaCopy(string DestinationId, ReplicationStatus Status, long Change)
+{
+    /// <summary>True once the version has arrived. Later deliveries only change its attributes.</summary>
+    public bool IsDelivered { get; init; }
+
+    /// <summary>The version's identity at a destination that assigns its own version IDs.</summary>
+    public string? RemoteVersionId { get; init; }
+}
+
+/// <summary>The part that a version plays in bucket replication.</summary>
+/// <param name="IsReplica">True if replication wrote the version. A replica is never replicated again, so rules cannot loop.</param>
+/// <param name="Copies">The destinations for which a rule has selected the version.</param>
+internal sealed record ReplicationState(bool IsReplica, ImmutableArray<ReplicaCopy> Copies)
+{
+    public static readonly ReplicationState Replica = new(IsReplica: true, []);
+
+    public ReplicaCopy? Find(string destinationId) => Copies.FirstOrDefault(copy => copy.DestinationId == destinationId);
+
+    /// <summary>Returns the version with its state at one destination added or replaced.</summary>
+    public static ObjectRecord With(ObjectRecord version, ReplicaCopy copy)
+    {
+        var others = (version.Replication?.Copies ?? []).RemoveAll(other => other.DestinationId == copy.DestinationId);
+        return version with { Replication = new ReplicationState(IsReplica: false, others.Add(copy)) };
+    }
+
+    /// <summary>
+    /// Combines the version's status at all destinations: failed or left out at any, else pending at any, else completed. Returns null
+    /// if no rule selected the version. Unfinished work for a destination that was removed from the bucket's rules does not count.
+    /// </summary>
+    public static ReplicationStatus? StatusOf(BucketRecord bucket, ObjectRecord version)
+    {
+        ReplicationStatus? status = null;
+        foreach (var copy in version.Replication?.Copies ?? [])
+        {
+            if (copy.Status == ReplicationStatus.Completed)
+            {
+                status ??= copy.Status;
+            }
+            else if (status != ReplicationStatus.Failed && ReplicationPlan.Of(bucket)?.Find(copy.DestinationId) is not null)
+            {
+                status = copy.Status == ReplicationStatus.LeftOut ? ReplicationStatus.Failed : copy.Status;
+            }
+        }
+
+        return status;
+    }
+
+    /// <summary>Returns whether the version, or a change to it, has yet to reach a destination.</summary>
+    public static bool IsUnfinished(BucketRecord bucket, ObjectRecord version)
+        => version.Replication is { } state && state.Copies.Any(copy
+            => copy.Status is ReplicationStatus.Pending or ReplicationStatus.Failed && ReplicationPlan.Of(bucket)?.Find(copy.DestinationId) is not null);
+
+    public bool Equals(ReplicationState? other) => other is not null && IsReplica == other.IsReplica && Copies.SequenceEqual(other.Copies);
+
+    public override int GetHashCode() => HashCode.Combine(IsReplica, Copies.Length);
+}

@@ -1,0 +1,23 @@
+namespace BleepStore.Metadata.Records;
+
+/// <summary>Decides whether the servers of a shared store can all handle a feature, so that a rolling upgrade stays safe.</summary>
+internal static class ServerFeatures
+{
+    /// <summary>The <see cref="ServerRecord.FeatureLevel"/> of this release.</summary>
+    public const int Current = 1;
+
+    private const int Replication = 1;
+
+    /// <summary>
+    /// Explains why the store cannot use bucket replication yet, or returns null. An earlier release would not queue its writes, and would
+    /// drop the replication state of each version that it rewrites.
+    /// </summary>
+    public static string? FindReplicationProblem(IEnumerable<ServerRecord> servers)
+        => servers.FirstOrDefault(server => server.FeatureLevel < Replication) is { } old
+            ? $"The server {old.Name} (process {old.ProcessId}) runs a release without bucket replication. Upgrade every server of the store."
+            : null;
+
+    /// <inheritdoc cref="FindReplicationProblem"/>
+    public static async ValueTask<string?> FindReplicationProblemAsync(IMetadataStore metadata, CancellationToken cancellationToken)
+        => metadata.IsShared ? FindReplicationProblem((await metadata.ListServersAsync(cancellationToken)).Servers) : null;
+}
