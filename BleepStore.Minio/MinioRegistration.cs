@@ -25,7 +25,7 @@ internal static class MinioRegistration
     /// <summary>The S3 operations as MinIO defines them. An operation that a MinIO header selects never takes precedence over a copy.</summary>
     public static ImmutableArray<S3Route> Routes =>
     [
-        .. S3Operations.All.Select(Adapt), .. ImportProtocol.Routes, .. ListenNotification.Routes,
+        .. S3Operations.All.Select(Adapt), .. ImportProtocol.Routes, .. ReplicaProtocol.Routes, .. ListenNotification.Routes,
         S3Route.To<ExtractArchive>(), S3Route.To<ForceDeleteBucket>(), S3Route.To<ForceDeletePrefix>(),
     ];
 

@@ -77,7 +77,7 @@ internal static class S3Registration
         services.AddSingleton<ThrottleCounts>();
         services.AddSingleton<RequestAdmission>();
         services.AddSingleton<S3ResponseWriter>();
-        services.TryAddSingleton(provider => new S3Router([.. S3Operations.All, .. ImportProtocol.Routes], provider));
+        services.TryAddSingleton(provider => new S3Router([.. S3Operations.All, .. ImportProtocol.Routes, .. ReplicaProtocol.Routes], provider));
         services.TryAddSingleton(new ReadOnlyMode(IsEnabled: false));
         services.AddSingleton<AuditLog>();
         services.AddSingleton<S3Pipeline>();
@@ -96,6 +96,11 @@ internal static class S3Registration
         services.AddSingleton<ObjectReader>();
         services.AddSingleton<ObjectCopier>();
         services.AddSingleton<PartReader>();
+        services.AddSingleton<RemoteTargets>();
+        services.AddSingleton<ReplicaRules>();
+        services.AddSingleton<ReplicaReceiver>();
+        services.AddSingleton<ReplicaUploads>();
+        services.AddSingleton<ReplicaHandler>();
         services.AddSingleton(new S3EventRecord(settings.Region, RequestIds.HostId));
         services.AddSingleton(provider =>
         {

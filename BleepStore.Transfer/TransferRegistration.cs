@@ -42,6 +42,10 @@ internal static class TransferRegistration
         services.AddSingleton<RestoreKeys>();
         services.AddSingleton<BucketRestore>();
         services.AddSingleton<BucketRestoreJobs>();
+        services.AddSingleton<SourceVersions>();
+        services.AddSingleton<LocalReplicas>();
+        services.AddSingleton<ReplicaDestinations>();
+        services.AddSingleton<IDestinationValidator>(provider => provider.GetRequiredService<ReplicaDestinations>());
         if (settings.IsWritable)
         {
             services.AddHostedService<BackupSchedule>();

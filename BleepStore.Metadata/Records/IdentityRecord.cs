@@ -26,6 +26,11 @@ public enum IdentityKind
 /// <summary>An IAM user, group, role or managed policy, including the data needed for authorization.</summary>
 public sealed record IdentityRecord
 {
+    /// <summary>
+    /// The kind of the records that hold the remote targets of replication. They belong to the root account, and IAM does not show them.
+    /// </summary>
+    internal const IdentityKind RemoteTargetKind = (IdentityKind)7;
+
     /// <summary>Canonical id of the account.</summary>
     public required string AccountId { get; init; }
 

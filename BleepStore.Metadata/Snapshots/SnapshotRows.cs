@@ -63,7 +63,7 @@ public static class SnapshotRows
             foreach (var account in page)
             {
                 yield return new SnapshotRow(SnapshotRowKind.Account, account);
-                foreach (var kind in Enum.GetValues<IdentityKind>())
+                foreach (var kind in Enum.GetValues<IdentityKind>().Append(IdentityRecord.RemoteTargetKind))
                 {
                     await foreach (var identity in snapshot.EnumerateIdentitiesAsync(account.Id, kind, after: null, cancellationToken))
                     {

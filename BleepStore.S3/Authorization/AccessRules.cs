@@ -75,9 +75,9 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
     /// <summary>Decides access after explicit denies have been ruled out.</summary>
     private static bool Decide(in AuthorizationRequest request, BucketAccess access, PolicyDecision identityDecision, PolicyDecision bucketDecision)
     {
-        if (request.Bucket is not { } bucket)
+        if (request.Bucket is not { } bucket || request.Requirement.IsImplied)
         {
-            return identityDecision == PolicyDecision.Allow;
+            return identityDecision == PolicyDecision.Allow || request.Requirement.IsImplied;
         }
 
         if (request.IsObjectMissing)

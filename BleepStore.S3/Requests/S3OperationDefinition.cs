@@ -198,6 +198,9 @@ internal sealed record AccessRequirement(string Action, S3Resource Resource, Acl
     /// <summary>True if the permission is for setting an attribute, such as tags, on the object that is being created.</summary>
     public bool AppliesToNewObject { get; init; }
 
+    /// <summary>True if another permission of the request includes this one, so that only an explicit deny withholds it.</summary>
+    public bool IsImplied { get; init; }
+
     /// <summary>The multipart upload whose settings policy conditions test instead of the request's headers, or null.</summary>
     public string? UploadId { get; init; }
 

@@ -43,6 +43,8 @@ internal sealed class S3Endpoint(string name, Func<string, Uri> urlOf, string re
     /// <summary>Whether the server has identified itself as MinIO.</summary>
     public bool IsMinio { get; private set; }
 
+    public string UserAgent { get; init; } = "bleepstore-import";
+
     /// <summary>Sends a request once and returns a successful response without reading its body.</summary>
     /// <exception cref="S3CallException">The server returned an error.</exception>
     public async Task<HttpResponseMessage> SendAsync(S3Call call, CancellationToken cancellationToken)
@@ -94,7 +96,8 @@ internal sealed class S3Endpoint(string name, Func<string, Uri> urlOf, string re
 
     public void Dispose() => _client.Dispose();
 
-    private static async Task<string> ReadTextAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+    /// <summary>Reads a response body that is a document.</summary>
+    public static async Task<string> ReadTextAsync(HttpResponseMessage response, CancellationToken cancellationToken)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(StallTimeout);
@@ -132,7 +135,7 @@ internal sealed class S3Endpoint(string name, Func<string, Uri> urlOf, string re
         };
         var headers = keys.UseToken ? [.. call.Headers, ("x-amz-security-token", keys.Token)] : call.Headers;
         _signer.Sign(request, payload, signedRegion, (keys.AccessKey, keys.SecretKey), headers);
-        request.Headers.TryAddWithoutValidation("User-Agent", "bleepstore-import");
+        request.Headers.TryAddWithoutValidation("User-Agent", UserAgent);
         // Send "Expect: 100-continue" with a large body. Without this header, the server could reject the request while the body is still
         // being sent, and the client would see only a broken connection.
         if (call.Content?.Headers.ContentLength > ExpectContinueBytes)

@@ -4,7 +4,7 @@ using System.Text;
 namespace BleepStore.S3.Authentication.Signatures;
 
 /// <summary>
-/// Signs the requests that the CLI and the import send, with Signature Version 4. Thread-safe.
+/// Signs the requests that the CLI, the import and replication send, with Signature Version 4. Thread-safe.
 /// See https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html.
 /// </summary>
 internal sealed class ClientSigner(TimeProvider time)
@@ -24,7 +24,7 @@ internal sealed class ClientSigner(TimeProvider time)
             [("host", url.IsDefaultPort ? host : $"{host}:{url.Port}"), (PayloadDeclaration.HeaderName, payload), ("x-amz-date", timestamp), .. headers];
         signed.Sort((one, other) => string.CompareOrdinal(one.Name, other.Name));
         var names = string.Join(';', signed.Select(header => header.Name));
-        var headerLines = string.Concat(signed.Select(header => $"{header.Name}:{header.Value}\n"));
+        var headerLines = string.Concat(signed.Select(header => $"{header.Name}:{CollapseSpaces(header.Value)}\n"));
         var canonical = $"{request.Method.Method}\n{url.AbsolutePath}\n{SortQuery(url.Query)}\n{headerLines}\n{names}\n{payload}";
         var scope = $"{timestamp[..8]}/{region}/{CredentialScope.Service}/aws4_request";
         var toSign = $"{SignatureV4.Algorithm}\n{timestamp}\n{scope}\n{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(canonical)))}";
@@ -32,9 +32,11 @@ internal sealed class ClientSigner(TimeProvider time)
         signed.Add(("Authorization", $"{SignatureV4.Algorithm} Credential={keys.AccessKey}/{scope}, SignedHeaders={names}, Signature={signature}"));
         foreach (var (name, value) in signed)
         {
-            request.Headers.TryAddWithoutValidation(name, value);
+            _ = request.Headers.TryAddWithoutValidation(name, value) || request.Content?.Headers.TryAddWithoutValidation(name, value) == true;
         }
     }
+
+    private static string CollapseSpaces(string value) => string.Join(' ', value.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries));
 
     private static string SortQuery(string query) => string.Join('&', query.TrimStart('?')
         .Split('&', StringSplitOptions.RemoveEmptyEntries)

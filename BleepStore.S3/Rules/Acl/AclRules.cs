@@ -45,6 +45,9 @@ internal static class AclRules
     public static bool GrantsToOthers(AccessControlList acl)
         => acl.Grants.Any(grant => grant.Kind != GranteeKind.CanonicalUser || grant.Grantee != acl.OwnerId);
 
+    /// <summary>Returns the ACL without its grants to everyone and to all authenticated users.</summary>
+    public static AccessControlList WithoutPublic(AccessControlList acl) => acl with { Grants = acl.Grants.RemoveAll(IsPublic) };
+
     private static bool IsPublic(AclGrant grant) => grant is { Kind: GranteeKind.Group, Grantee: AllUsers or AuthenticatedUsers };
 
     private static bool IsGrantee(AclGrant grant, Caller caller) => (grant.Kind, grant.Grantee) switch

@@ -60,7 +60,7 @@ public sealed partial class RouteLimitTests
         string[] known =
         [
             "AdminCall", "AdminRequest", "Authorizer", "ConsoleArchive", "DiskEndpoints", "ExpectContinue", "OidcSignIn", "PostForm", "QueryPipeline",
-            "RequestAdmission", "RequestBody", "S3Request", "S3RequestParser",
+            "ReplicaProtocol", "RequestAdmission", "RequestBody", "S3Request", "S3RequestParser",
         ];
         string[] projects = ["Api", "Cluster", "Minio", "S3", "ServiceDefaults", "WebConsole"];
 

@@ -100,6 +100,13 @@ internal sealed record DestinationCheck(DeliveryResult Result)
     /// <summary>False if the destination holds only the current objects.</summary>
     public bool KeepsHistory { get; init; } = true;
 
+    public bool KeepsTags { get; init; } = true;
+
+    public bool KeepsLocks { get; init; }
+
+    /// <summary>False if the copy of an encrypted version may be unencrypted.</summary>
+    public bool KeepsEncryption { get; init; } = true;
+
     /// <summary>How long a request can still take effect after its sender has stopped.</summary>
     public TimeSpan RecheckAfter { get; init; }
 

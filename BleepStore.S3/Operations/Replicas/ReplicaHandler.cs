@@ -1,0 +1,98 @@
+using System.Security.Cryptography;
+
+namespace BleepStore.S3.Operations.Replicas;
+
+/// <summary>Handles the requests of <see cref="ReplicaProtocol"/>.</summary>
+internal sealed class ReplicaHandler(
+    IMetadataStore metadata, ReplicaReceiver receiver, ReplicaUploads uploads, ObjectReader reader, ReaderRegistry readers, ListingLimiter listings)
+    : IS3Handler
+{
+    /// <summary>The longest range that one request may hash.</summary>
+    public const long MaxHashBytes = 64L << 20;
+
+    // A version can have tens of kilobytes of tags, metadata and grants.
+    private const int PageSize = 200;
+
+    public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
+    {
+        if (request.Definition.Method == "GET")
+        {
+            return ImportProtocol.Respond(new ReplicaReply { Versions = [ReplicaProtocol.Version] }, ReplicaJson.Default.ReplicaReply);
+        }
+
+        var (message, data) = await ReplicaProtocol.ReadAsync(request, cancellationToken);
+        return ImportProtocol.Respond(await ReceiveAsync(data, message, cancellationToken), ReplicaJson.Default.ReplicaReply);
+    }
+
+    /// <summary>Runs an authorized request whose body holds only object data.</summary>
+    /// <exception cref="S3Exception">The request was rejected.</exception>
+    public async Task<ReplicaReply> ReceiveAsync(S3Request request, ReplicaMessage message, CancellationToken cancellationToken)
+    {
+        var (action, key) = (request.Query[ReplicaProtocol.Parameter], request.Query[ReplicaProtocol.KeyParameter] ?? "");
+        switch (action)
+        {
+            case ReplicaProtocol.Check:
+                await receiver.RequireReadyAsync(request.Bucket, cancellationToken);
+                return new ReplicaReply { HasObjectLock = request.Bucket.ObjectLockEnabled };
+            case ReplicaProtocol.Remove:
+                return new ReplicaReply { IsLocked = !await receiver.TryRemoveAsync(request, key, message.VersionId ?? "", cancellationToken) };
+            case ReplicaProtocol.AddPart:
+                var expected = RequireDigest(message.Md5, message.PartChecksum);
+                await uploads.AddPartAsync(request, key, message.UploadId ?? "", message.PartNumber, expected, cancellationToken);
+                return new ReplicaReply();
+            case ReplicaProtocol.AbortUpload:
+                await uploads.AbortAsync(request.Bucket, key, message.UploadId ?? "", cancellationToken);
+                return new ReplicaReply();
+            case ReplicaProtocol.List:
+                return await ListAsync(request, key, message, cancellationToken);
+            case ReplicaProtocol.Hash:
+                return await HashAsync(request.Bucket, key, message, cancellationToken);
+            default:
+                break;
+        }
+
+        // The key and the action in the query are what was authorized.
+        var version = message.Version is { VersionId: not null } sent && sent.Key == key && sent.IsDeleteMarker == (action == ReplicaProtocol.Marker)
+            ? sent.ToRecord()
+            : throw ImportProtocol.Invalid("The replication request is malformed.");
+        return action switch
+        {
+            ReplicaProtocol.Marker => await receiver.AddMarkerAsync(request, version, cancellationToken),
+            ReplicaProtocol.Update => await receiver.UpdateAsync(request, version, cancellationToken),
+            ReplicaProtocol.StartUpload => new ReplicaReply { UploadId = await uploads.StartAsync(request, version, cancellationToken) },
+            _ when message.UploadId is { } uploadId => await uploads.CompleteAsync(request, version, uploadId, message.PartCount, cancellationToken),
+            _ => await receiver.AddAsync(request, version, RequireDigest(message.Md5, message.Version.Checksum), cancellationToken),
+        };
+    }
+
+    private static ExpectedData RequireDigest(string? md5, ReplicaChecksum? checksum)
+        => md5 is null && checksum is null ? throw ImportProtocol.Invalid("The data has no digest.") : new ExpectedData(md5, checksum?.ToRecord());
+
+    private async Task<ReplicaReply> ListAsync(S3Request request, string prefix, ReplicaMessage message, CancellationToken cancellationToken)
+    {
+        using var slot = await listings.AcquireAsync(request.Tenant, cancellationToken);
+        var query = new VersionListQuery(prefix, Delimiter: "", message.KeyMarker, message.VersionId, PageSize);
+        var page = await metadata.ListVersionsAsync(request.Bucket.BucketId, query, cancellationToken);
+        return new ReplicaReply { Listing = [.. page.Versions.Select(row => ReplicaVersion.Of(request.Bucket, row.Version))], IsTruncated = page.IsTruncated };
+    }
+
+    private async Task<ReplicaReply> HashAsync(BucketRecord bucket, string key, ReplicaMessage message, CancellationToken cancellationToken)
+    {
+        using var pin = readers.Enter(metadata.PublishedSequence);
+        if (await metadata.FindVersionAsync(bucket.BucketId, key, message.VersionId ?? "", cancellationToken) is not { } version)
+        {
+            return new ReplicaReply { IsMissing = true };
+        }
+
+        pin.KeepOnly(HeldContent.Of(version));
+        var dataKey = await reader.FindServerManagedKeyAsync(version.Encryption, cancellationToken);
+        if (message is not { Offset: >= 0, Length: >= 0 and <= MaxHashBytes } || message.Offset > version.Size - message.Length
+            || (version.Encryption is not null && dataKey is null))
+        {
+            throw ImportProtocol.Invalid("The range is invalid, or the version's encryption key is unavailable.");
+        }
+
+        await using var data = await reader.OpenAsync(version, message.Offset, message.Length, dataKey, cancellationToken);
+        return new ReplicaReply { Sha256 = Convert.ToHexStringLower(await SHA256.HashDataAsync(data, cancellationToken)) };
+    }
+}

@@ -1,0 +1,188 @@
+using System.Collections.Immutable;
+using Commands = BleepStore.Metadata.Commands;
+
+namespace BleepStore.S3.Operations.Replicas;
+
+/// <summary>The digests that the source has for a replica or a part. A null digest is not compared.</summary>
+internal readonly record struct ExpectedData(string? Md5, ChecksumRecord? Checksum)
+{
+    /// <summary>Returns whether a body that has been read to its end has these digests.</summary>
+    public bool Matches(RequestBody body)
+        => (Md5 is null || Md5.Equals(Convert.ToHexStringLower(body.Md5), StringComparison.OrdinalIgnoreCase))
+            && (Checksum is null || (Checksum.Algorithm == (int)body.Checksum.Algorithm && Checksum.Value.Span.SequenceEqual(body.Checksum.Value)));
+}
+
+/// <summary>
+/// Stores the replicas that BleepStore or MinIO sends, subject to the bucket's locks, quota and defaults. The caller has authorized
+/// <c>s3:ReplicateObject</c>. A rejection is thrown as an <see cref="S3Exception"/>. Repeating a request changes nothing.
+/// </summary>
+internal sealed class ReplicaReceiver(
+    IMetadataStore metadata, ReplicaRules rules, ContentWriter blobs, QuotaGuard quotas, UploadLimits limits, TimeProvider time)
+{
+    public static S3Exception Mismatch() => new(S3Errors.BadDigest.WithMessage("The received data does not match the size or digest that the source reported."));
+
+    /// <summary>Throws unless the bucket can hold replicas.</summary>
+    public async ValueTask RequireReadyAsync(BucketRecord bucket, CancellationToken cancellationToken)
+    {
+        if (bucket.Versioning != VersioningState.Enabled)
+        {
+            throw ImportProtocol.Invalid("Destination bucket must have versioning enabled.");
+        }
+
+        await rules.RequireUpgradedAsync(cancellationToken);
+    }
+
+    /// <summary>Adds a version whose data is the request's body.</summary>
+    public async Task<ReplicaReply> AddAsync(S3Request request, ObjectRecord sent, ExpectedData expected, CancellationToken cancellationToken)
+    {
+        var bucket = request.Bucket;
+        var (version, note) = await PrepareAsync(request, sent, cancellationToken);
+        using var body = request.OpenBody(new BodyRequirements(limits.MaxObjectBytes) { Algorithm = (ChecksumAlgorithm?)version.Checksum?.Algorithm });
+        version = version with { Size = body.LengthBytes };
+        if (await FindCopyAsync(bucket, version, cancellationToken) is not null)
+        {
+            // A client that is still sending may not see an early response.
+            await body.Content.CopyToAsync(Stream.Null, cancellationToken);
+            return new ReplicaReply { WasPresent = true };
+        }
+
+        Require((await quotas.GetRemainingAsync(bucket, cancellationToken)).Decide(1, version.Size), bucket);
+        var encryption = await rules.CreateKeyAsync(bucket, version.Encryption, cancellationToken);
+
+        // A cloud storage backend may store data under the object's own key, where only the current version belongs. It never stores a part there.
+        var isOlder = (await metadata.FindLatestVersionAsync(bucket.BucketId, version.Key, cancellationToken))?.Order >= version.Order;
+        var content = await blobs.WriteAsync(bucket.Name, version.Key, body.Content, body.DeclaredLength, isPart: isOlder, encryption?.Key, cancellationToken);
+        if (!expected.Matches(body))
+        {
+            await blobs.DiscardAsync(content);
+            throw Mismatch();
+        }
+
+        var stored = version with
+        {
+            Segments = content.Segments,
+            Encryption = encryption?.Record,
+            Checksum = new ChecksumRecord((int)body.Checksum.Algorithm, (int)ChecksumType.FullObject, body.Checksum.Value),
+            HasForeignETag = version.ETag != (encryption?.Key.ComputeETag(body.Md5) ?? Convert.ToHexStringLower(body.Md5)),
+        };
+        return await CommitAsync(request, stored, content, parts: [], cancellationToken) with { Note = note };
+    }
+
+    public async Task<ReplicaReply> AddMarkerAsync(S3Request request, ObjectRecord sent, CancellationToken cancellationToken)
+    {
+        var bare = new ObjectRecord
+        {
+            Key = sent.Key,
+            VersionId = sent.VersionId,
+            Order = sent.Order,
+            LastModified = sent.LastModified,
+            IsDeleteMarker = true,
+            Acl = new AccessControlList("", []),
+        };
+        var (marker, _) = await PrepareAsync(request, bare, cancellationToken);
+        return await CommitAsync(request, marker, WrittenContent.Empty, parts: [], cancellationToken);
+    }
+
+    /// <summary>Gives a stored version the tags, ACL and lock that it has at the source.</summary>
+    /// <param name="keepsAcl">True if the source has no ACLs.</param>
+    public async Task<ReplicaReply> UpdateAsync(S3Request request, ObjectRecord sent, CancellationToken cancellationToken, bool keepsAcl = false)
+    {
+        var bucket = request.Bucket;
+        var (version, note) = await PrepareAsync(request, sent, cancellationToken);
+        if (await FindCopyAsync(bucket, version, cancellationToken) is not { } stored)
+        {
+            return new ReplicaReply { IsMissing = true };
+        }
+
+        if (version.Tags.IsEmpty && !stored.Tags.IsEmpty)
+        {
+            await rules.RequireTagsAsync(request, version.Key, cancellationToken);
+        }
+
+        var now = await GetEarliestTimeAsync(cancellationToken);
+        var (locked, lockNote) = await rules.MergeLockAsync(request, stored, version.Lock, now, cancellationToken);
+        var changed = stored with { Tags = version.Tags, Acl = keepsAcl ? stored.Acl : version.Acl, Lock = locked };
+        if (changed.Lock != stored.Lock || !changed.Tags.SequenceEqual(stored.Tags) || !Commands.ImportedVersionSteps.AreEqual(changed.Acl, stored.Acl))
+        {
+            Require(await ChangeAsync(bucket, stored, changed, now, cancellationToken), bucket);
+        }
+
+        return new ReplicaReply { Note = lockNote ?? note };
+    }
+
+    /// <summary>Permanently deletes a version, if it exists. Returns false if Object Lock protects it.</summary>
+    public async Task<bool> TryRemoveAsync(S3Request request, string key, string versionId, CancellationToken cancellationToken)
+    {
+        var bucket = request.Bucket;
+        await RequireReadyAsync(bucket, cancellationToken);
+        if (await metadata.FindVersionAsync(bucket.BucketId, key, versionId, cancellationToken) is not { } stored)
+        {
+            return true;
+        }
+
+        var status = await ChangeAsync(bucket, stored, changed: null, await GetEarliestTimeAsync(cancellationToken), cancellationToken);
+        if (status == Commands.WriteStatus.ObjectLocked)
+        {
+            return false;
+        }
+
+        Require(status, bucket);
+        return true;
+    }
+
+    /// <summary>Validates a version and adapts it to the bucket. The note says what was dropped.</summary>
+    public async ValueTask<(ObjectRecord Version, string? Note)> PrepareAsync(S3Request request, ObjectRecord sent, CancellationToken cancellationToken)
+    {
+        await RequireReadyAsync(request.Bucket, cancellationToken);
+        return await rules.AdaptAsync(request, sent, cancellationToken);
+    }
+
+    /// <summary>Finds the stored copy of a version. Throws if a different version has its ID, because that version must not be replaced.</summary>
+    public async ValueTask<ObjectRecord?> FindCopyAsync(BucketRecord bucket, ObjectRecord version, CancellationToken cancellationToken)
+        => await metadata.FindVersionAsync(bucket.BucketId, version.Key, version.VersionId, cancellationToken) is not { } stored ? null
+            : (stored.IsDeleteMarker, stored.ETag, stored.Size) == (version.IsDeleteMarker, version.ETag, version.Size) ? stored
+            : throw ImportProtocol.Invalid($"The destination has a different version with the ID {version.VersionId}. Delete that version to replace it.");
+
+    /// <summary>Commits a prepared version whose data is durable.</summary>
+    public async Task<ReplicaReply> CommitAsync(
+        S3Request request, ObjectRecord version, WrittenContent content, ImmutableArray<PartRecord> parts, CancellationToken cancellationToken)
+    {
+        var bucket = request.Bucket;
+        var command = new Commands.AddReplica
+        {
+            Time = time.GetUtcNow(),
+            Bucket = bucket.Name,
+            BucketId = bucket.BucketId,
+            Version = version,
+            InlineBody = content.InlineBody,
+            Parts = parts,
+            Event = request.Event,
+        };
+        var outcome = await blobs.CommitAsync(metadata, command, content, cancellationToken);
+        if (!outcome.IsDone && await FindCopyAsync(bucket, version, cancellationToken) is not null)
+        {
+            return new ReplicaReply { WasPresent = true };
+        }
+
+        Require(outcome.Status, bucket);
+        return new ReplicaReply();
+    }
+
+    public static void Require(Commands.WriteStatus status, BucketRecord bucket)
+    {
+        if (OutcomeErrors.Map(status, bucket.Name) is { } error)
+        {
+            throw new S3Exception(error);
+        }
+    }
+
+    // A clock that runs fast must not end a retention period early.
+    private async ValueTask<DateTimeOffset> GetEarliestTimeAsync(CancellationToken cancellationToken)
+        => (await metadata.CheckTimeAsync(time.GetUtcNow(), cancellationToken)).Earliest;
+
+    private async ValueTask<Commands.WriteStatus> ChangeAsync(
+        BucketRecord bucket, ObjectRecord stored, ObjectRecord? changed, DateTimeOffset now, CancellationToken cancellationToken)
+        => (await metadata.ExecuteAsync(
+            new Commands.ChangeImportedVersion { Time = now, Bucket = bucket.Name, BucketId = bucket.BucketId, Expected = stored, Changed = changed },
+            cancellationToken)).Status;
+}

@@ -1,0 +1,179 @@
+using System.Text;
+using Commands = BleepStore.Metadata.Commands;
+
+namespace BleepStore.S3.Operations.Replicas;
+
+/// <summary>Decides how a replica's owner, ACL, lock and encryption follow from those of its source and from the destination bucket.</summary>
+internal sealed class ReplicaRules(IMetadataStore metadata, Authorizer authorizer, ObjectKeys keys, EncryptionRules encryptions, TimeProvider time)
+{
+    // MinIO allows more user metadata than S3, and an import keeps it.
+    private const int MaxMetadataBytes = 16 << 10;
+    private const int MaxGrants = 100;
+
+    private volatile bool _isUpgraded;
+
+    /// <summary>Throws while the store has a server that would drop the replica mark.</summary>
+    public async ValueTask RequireUpgradedAsync(CancellationToken cancellationToken)
+    {
+        if (!_isUpgraded && await ServerFeatures.FindReplicationProblemAsync(metadata, cancellationToken) is { } problem)
+        {
+            throw new S3Exception(S3Errors.ServiceUnavailable.WithMessage(problem));
+        }
+
+        _isUpgraded = true;
+    }
+
+    /// <summary>Validates a version and adapts it to the bucket. The note says what was dropped.</summary>
+    public async ValueTask<(ObjectRecord Version, string? Note)> AdaptAsync(S3Request request, ObjectRecord sent, CancellationToken cancellationToken)
+    {
+        var (bucket, now) = (request.Bucket, time.GetUtcNow());
+        Validate(sent, now);
+        if (!bucket.ObjectLockEnabled && sent.Lock.ForbidsRemoval(now, bypassesGovernance: false))
+        {
+            throw ImportProtocol.Invalid("The version is locked, but the destination bucket does not have Object Lock.");
+        }
+
+        if (!sent.Tags.IsEmpty)
+        {
+            await RequireTagsAsync(request, sent.Key, cancellationToken);
+        }
+
+        if (!ObjectVersions.IsWellFormed(bucket, sent.VersionId))
+        {
+            await AllowForeignIdsAsync(bucket, cancellationToken);
+        }
+
+        var losses = new List<string>();
+        var acl = await ImportedAcl.ResolveAsync(metadata, sent.Acl, bucket.OwnerId, losses, cancellationToken);
+        if (AclRules.IsPublic(acl) && (BucketAccess.ForBucket(bucket).Block.BlockPublicAcls || request.Incoming.Dialect.IgnoresPublicAcls))
+        {
+            losses.Add("Public ACL grants were dropped, because the destination does not allow them.");
+            acl = AclRules.WithoutPublic(acl);
+        }
+
+        // The bucket owner owns every replica. Otherwise, a sender could create objects in the name of any account.
+        var version = sent with
+        {
+            IsNull = sent.VersionId == ObjectRecord.NullVersion,
+            Acl = sent.IsDeleteMarker ? acl : AclRestrictions.GetEffectiveAcl(bucket, acl with { OwnerId = bucket.OwnerId }),
+            Lock = bucket.ObjectLockEnabled ? sent.Lock : ObjectLock.None,
+        };
+        return (version, losses.LastOrDefault());
+    }
+
+    /// <summary>As on AWS, <c>s3:ReplicateObject</c> covers tags unless a policy denies <c>s3:ReplicateTags</c>.</summary>
+    public async ValueTask RequireTagsAsync(S3Request request, string key, CancellationToken cancellationToken)
+    {
+        if (!await IsAllowedAsync(request, "s3:ReplicateTags", key, isImplied: true, cancellationToken))
+        {
+            throw new S3Exception(S3Errors.AccessDenied.WithMessage("A policy denies s3:ReplicateTags."));
+        }
+    }
+
+    /// <summary>Returns the lock that a stored replica gets when its source has the lock <paramref name="sent"/>.</summary>
+    public async ValueTask<(ObjectLock Lock, string? Note)> MergeLockAsync(
+        S3Request request, ObjectRecord stored, ObjectLock sent, DateTimeOffset now, CancellationToken cancellationToken)
+    {
+        // A hold that was placed here stays, unless the source says that it has none.
+        var kept = sent.LegalHold == LegalHold.Unset ? stored.Lock : stored.Lock with { LegalHold = sent.LegalHold };
+        var followed = kept with { Mode = sent.Mode, RetainUntil = sent.RetainUntil };
+        if (sent.Mode == RetentionMode.None && request.Bucket.DefaultRetention is not null)
+        {
+            return (kept, null);
+        }
+
+        // MinIO sends a retention date in whole seconds in some requests, and in milliseconds in others.
+        if (sent.Mode == kept.Mode && sent.RetainUntil <= kept.RetainUntil && kept.RetainUntil - sent.RetainUntil < TimeSpan.FromSeconds(1))
+        {
+            return (kept, null);
+        }
+
+        if (kept.AllowsRetention(sent.Mode, sent.RetainUntil, now, bypassesGovernance: false)
+            || (sent.Mode == RetentionMode.Compliance && sent.RetainUntil >= kept.RetainUntil)
+            || (kept.Mode == RetentionMode.Governance && await IsAllowedAsync(request, GovernanceBypass.Action, stored.Key, isImplied: false, cancellationToken)))
+        {
+            return (followed, null);
+        }
+
+        // The replica ends up at least as protected as its source.
+        var strongest = kept with
+        {
+            Mode = sent.Mode > kept.Mode ? sent.Mode : kept.Mode,
+            RetainUntil = sent.Mode != RetentionMode.None && sent.RetainUntil > kept.RetainUntil ? sent.RetainUntil : kept.RetainUntil,
+        };
+        return (strongest, kept.Mode == RetentionMode.Governance
+            ? $"The destination keeps a longer retention, because shortening it requires {GovernanceBypass.Action}."
+            : "The destination keeps its compliance-mode retention.");
+    }
+
+    /// <summary>Creates a replica's data key. A replica is encrypted like its source, or else by the bucket's default.</summary>
+    public async ValueTask<ObjectEncryption?> CreateKeyAsync(BucketRecord bucket, EncryptionRecord? source, CancellationToken cancellationToken)
+        => source is null
+            ? await encryptions.ForBucketAsync(bucket, cancellationToken)
+            : await keys.CreateAsync(
+                new EncryptionRequest(source.Mode)
+                {
+                    KeyId = source.KeyId.Length == 0 ? null : source.KeyId,
+                    Context = source.Context,
+                    BucketKeyEnabled = source.BucketKeyEnabled,
+                },
+                cancellationToken);
+
+    private static void Validate(ObjectRecord version, DateTimeOffset now)
+    {
+        if (version.Key.Length == 0 || Encoding.UTF8.GetByteCount(version.Key) > S3Limits.MaxKeyBytes || !ObjectVersions.IsImportable(version.VersionId)
+            || version.Size < 0 || (version.ETag.Length is 0 or > 128 && !version.IsDeleteMarker) || version.Acl.Grants.Length > MaxGrants
+            || version.Checksum is not (null or { Algorithm: >= 1, Type: 1 or 2 }) || version.Checksum?.Algorithm > ChecksumAlgorithms.All.Length
+            || version.Encryption?.Mode is not (null or EncryptionMode.SseS3 or EncryptionMode.SseKms)
+            || !Enum.IsDefined(version.Lock.Mode) || !Enum.IsDefined(version.Lock.LegalHold)
+            || version.UserMetadata.Sum(pair => pair.Key.Length + pair.Value.Length) > MaxMetadataBytes
+            || version.Tags.Length > S3Limits.MaxTags
+            || version.Tags.Any(tag => tag.Key.Length is 0 or > S3Limits.MaxTagKeyLength || tag.Value.Length > S3Limits.MaxTagValueLength))
+        {
+            throw ImportProtocol.Invalid("The replica's key, version ID or attributes are invalid.");
+        }
+
+        // Later writes get a higher order than any stored version, so one order from the far future would affect all of them.
+        if (version.Order < DateTime.UnixEpoch.Ticks || Math.Max(version.Order, Commands.AddReplica.OriginalOrderOf(version)) > now.AddDays(1).UtcTicks)
+        {
+            throw ImportProtocol.Invalid("The version's time is before 1970, or more than a day ahead of the destination's clock.");
+        }
+
+        var headers = version.Headers;
+        string?[] texts =
+        [
+            headers.ContentType, headers.ContentEncoding, headers.ContentLanguage, headers.ContentDisposition, headers.CacheControl, headers.Expires,
+            version.WebsiteRedirect, version.ETag, version.StorageClass, version.Encryption?.KeyId, version.Encryption?.Context,
+        ];
+        foreach (var text in texts)
+        {
+            HeaderText.Check("header", text ?? "");
+        }
+
+        foreach (var (name, value) in version.UserMetadata)
+        {
+            HeaderText.CheckName(name, value);
+        }
+    }
+
+    private ValueTask<bool> IsAllowedAsync(S3Request request, string action, string key, bool isImplied, CancellationToken cancellationToken)
+        => authorizer.IsAllowedAsync(
+            request.Verified,
+            request.Definition,
+            new AccessRequirement(action, S3Resource.Bucket, Permission: null, request.Bucket.Name, key) { IsImplied = isImplied },
+            request.Bucket,
+            cancellationToken);
+
+    private async ValueTask AllowForeignIdsAsync(BucketRecord bucket, CancellationToken cancellationToken)
+    {
+        var command = new Commands.SetBucketConfiguration
+        {
+            Time = time.GetUtcNow(),
+            Bucket = bucket.Name,
+            BucketId = bucket.BucketId,
+            Name = ObjectVersions.ImportConfiguration,
+            Document = BucketImportState.FormatEmpty(),
+        };
+        await metadata.ExecuteAsync(command, cancellationToken);
+    }
+}

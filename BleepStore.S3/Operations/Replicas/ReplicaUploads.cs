@@ -1,0 +1,172 @@
+using System.Collections.Immutable;
+using Commands = BleepStore.Metadata.Commands;
+
+namespace BleepStore.S3.Operations.Replicas;
+
+/// <summary>Stages the parts of a multipart replica in an ordinary upload. A rejection is thrown as an <see cref="S3Exception"/>.</summary>
+internal sealed class ReplicaUploads(
+    IMetadataStore metadata,
+    ReplicaReceiver receiver,
+    ReplicaRules rules,
+    ContentWriter blobs,
+    ObjectKeys keys,
+    QuotaGuard quotas,
+    UploadLimits limits,
+    TimeProvider time)
+{
+    // The upload's last tag holds the version ID. Clients cannot set this tag, because '#' is not allowed in theirs.
+    private const string VersionTag = "#replica";
+
+    /// <summary>Returns the version that an upload was started for, without its size, ETag and time.</summary>
+    public static ObjectRecord VersionOf(UploadRecord upload) => new()
+    {
+        Key = upload.Key,
+        VersionId = upload.Tags[^1].Value,
+        Headers = upload.Headers,
+        UserMetadata = upload.UserMetadata,
+        Tags = upload.Tags.RemoveAt(upload.Tags.Length - 1),
+        Acl = ImportedAcl.Private,
+        StorageClass = upload.StorageClass,
+        WebsiteRedirect = upload.WebsiteRedirect,
+        Lock = upload.Lock,
+    };
+
+    /// <summary>Starts an upload and returns its ID. Aborts the uploads that earlier attempts left behind.</summary>
+    public async Task<string> StartAsync(S3Request request, ObjectRecord sent, CancellationToken cancellationToken)
+    {
+        var bucket = request.Bucket;
+        var (version, _) = await receiver.PrepareAsync(request, sent, cancellationToken);
+        var tag = KeyValuePair.Create(VersionTag, version.VersionId);
+        var open = await metadata.ListUploadsAsync(bucket.BucketId, new UploadListQuery(version.Key, "", null, null, S3Limits.MaxListKeys), cancellationToken);
+        foreach (var abandoned in open.Uploads.Where(upload => upload.Key == version.Key && upload.Tags.Contains(tag)))
+        {
+            await AbortAsync(bucket, version.Key, abandoned.UploadId, cancellationToken);
+        }
+
+        ReplicaReceiver.Require((await quotas.GetRemainingAsync(bucket, cancellationToken)).Decide(1, version.Size), bucket);
+        var now = time.GetUtcNow();
+        var started = new UploadRecord
+        {
+            UploadId = CreateMultipartUpload.NewUploadId(now),
+            BucketId = bucket.BucketId,
+            Key = version.Key,
+            InitiatorId = request.CallerId,
+            Headers = version.Headers,
+            UserMetadata = version.UserMetadata,
+            Tags = version.Tags.Add(tag),
+            Acl = version.Acl,
+            StorageClass = version.StorageClass,
+            WebsiteRedirect = version.WebsiteRedirect,
+            Lock = version.Lock,
+            ChecksumAlgorithm = version.Checksum?.Algorithm ?? 0,
+            ChecksumType = version.Checksum?.Type ?? 0,
+            Encryption = (await rules.CreateKeyAsync(bucket, version.Encryption, cancellationToken))?.Record,
+        };
+        var outcome = await metadata.ExecuteAsync(new Commands.CreateUpload { Time = now, Bucket = bucket.Name, Upload = started }, cancellationToken);
+        ReplicaReceiver.Require(outcome.Status, bucket);
+        return started.UploadId;
+    }
+
+    /// <summary>Adds the request's body as a part, and returns the part's ETag.</summary>
+    public async Task<string> AddPartAsync(
+        S3Request request, string key, string uploadId, int number, ExpectedData expected, CancellationToken cancellationToken)
+    {
+        var bucket = request.Bucket;
+        var upload = number is >= 1 and <= S3Limits.MaxPartNumber
+            ? await GetAsync(bucket, key, uploadId, cancellationToken)
+            : throw ImportProtocol.Invalid("The part number is invalid.");
+        var dataKey = upload.Encryption is null ? null : await keys.TryUnwrapAsync(upload.Encryption, customerKey: null, cancellationToken);
+        var algorithm = upload.ChecksumAlgorithm == 0 ? null : (ChecksumAlgorithm?)upload.ChecksumAlgorithm;
+        using var body = request.OpenBody(new BodyRequirements(limits.MaxObjectBytes) { IsPart = true, Algorithm = algorithm });
+        var content = await blobs.WriteAsync(bucket.Name, key, body.Content, body.DeclaredLength, isPart: true, dataKey, cancellationToken);
+        if (!expected.Matches(body))
+        {
+            await blobs.DiscardAsync(content);
+            throw ReplicaReceiver.Mismatch();
+        }
+
+        var checksum = new ChecksumRecord((int)body.Checksum.Algorithm, (int)ChecksumType.FullObject, body.Checksum.Value);
+        var part = new PartRecord
+        {
+            UploadId = uploadId,
+            PartNumber = number,
+            Size = body.LengthBytes,
+            ETag = dataKey?.ComputeETag(body.Md5) ?? Convert.ToHexStringLower(body.Md5),
+            Checksum = algorithm is null ? null : checksum,
+            WholeChecksum = algorithm is null && body.Checksum.Algorithm == ChecksumAlgorithm.Crc64Nvme ? checksum : null,
+            Segments = content.Segments,
+            Encryption = upload.Encryption,
+        };
+        var command = new Commands.PutPart
+        {
+            Time = time.GetUtcNow(),
+            Bucket = bucket.Name,
+            BucketId = bucket.BucketId,
+            Key = key,
+            Part = part,
+            InlineBody = content.InlineBody,
+        };
+        ReplicaReceiver.Require((await blobs.CommitAsync(metadata, command, content, cancellationToken)).Status, bucket);
+        return part.ETag;
+    }
+
+    /// <summary>Adds a version that consists of all parts of an upload.</summary>
+    public async Task<ReplicaReply> CompleteAsync(S3Request request, ObjectRecord sent, string uploadId, int partCount, CancellationToken cancellationToken)
+    {
+        var bucket = request.Bucket;
+        var (version, note) = await receiver.PrepareAsync(request, sent, cancellationToken);
+        if (await receiver.FindCopyAsync(bucket, version, cancellationToken) is not null)
+        {
+            await AbortAsync(bucket, version.Key, uploadId, cancellationToken);
+            return new ReplicaReply { WasPresent = true };
+        }
+
+        var upload = await GetAsync(bucket, version.Key, uploadId, cancellationToken);
+        var parts = await ListPartsAsync(uploadId, cancellationToken);
+        var checksum = PartList.ComputeChecksum(upload, parts);
+        if (parts.IsEmpty || parts.Length != partCount || parts.Sum(part => part.Size) != version.Size || version.Checksum?.Equals(checksum) == false)
+        {
+            throw ReplicaReceiver.Mismatch();
+        }
+
+        var stored = version with
+        {
+            UploadId = uploadId,
+            PartCount = parts.Length,
+            Checksum = checksum,
+            Encryption = upload.Encryption,
+            HasForeignETag = version.ETag != PartList.ComputeETag(parts),
+        };
+        return await receiver.CommitAsync(request, stored, WrittenContent.Empty, parts, cancellationToken) with { Note = note };
+    }
+
+    /// <summary>Aborts an upload that replication started. Does nothing for any other upload ID.</summary>
+    public async Task AbortAsync(BucketRecord bucket, string key, string uploadId, CancellationToken cancellationToken)
+    {
+        if (await FindAsync(bucket, key, uploadId, cancellationToken) is not null)
+        {
+            await metadata.ExecuteAsync(
+                new Commands.AbortUpload { Time = time.GetUtcNow(), Bucket = bucket.Name, BucketId = bucket.BucketId, Key = key, UploadId = uploadId },
+                cancellationToken);
+        }
+    }
+
+    /// <summary>Returns an upload that replication started.</summary>
+    public async ValueTask<UploadRecord> GetAsync(BucketRecord bucket, string key, string uploadId, CancellationToken cancellationToken)
+        => await FindAsync(bucket, key, uploadId, cancellationToken) ?? throw new S3Exception(S3Errors.NoSuchUpload.With("UploadId", uploadId));
+
+    public async ValueTask<ImmutableArray<PartRecord>> ListPartsAsync(string uploadId, CancellationToken cancellationToken)
+    {
+        ImmutableArray<PartRecord> parts = [];
+        while (await metadata.ListPartsAsync(uploadId, parts.IsEmpty ? 0 : parts[^1].PartNumber, S3Limits.MaxListKeys, cancellationToken)
+            is { IsEmpty: false } page)
+        {
+            parts = parts.AddRange(page);
+        }
+
+        return parts;
+    }
+
+    private async ValueTask<UploadRecord?> FindAsync(BucketRecord bucket, string key, string uploadId, CancellationToken cancellationToken)
+        => await metadata.FindUploadAsync(bucket.BucketId, key, uploadId, cancellationToken) is { Tags: [.., { Key: VersionTag }] } upload ? upload : null;
+}

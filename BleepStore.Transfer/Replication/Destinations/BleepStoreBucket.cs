@@ -1,0 +1,158 @@
+using System.Security.Cryptography;
+
+namespace BleepStore.Transfer.Replication.Destinations;
+
+/// <summary>A bucket on this or another BleepStore server. Replicas keep their IDs and times, so they may arrive in any order.</summary>
+/// <param name="allowsUnlocked">Whether to drop the locks if the bucket does not have Object Lock.</param>
+internal sealed class BleepStoreBucket(IReplicaChannel channel, SourceVersions sources, bool allowsUnlocked) : IReplicaBucket
+{
+    /// <summary>The reason for rejecting a destination whose source has Object Lock.</summary>
+    public const string NeedsObjectLock = "The source bucket has Object Lock, but the destination bucket does not. Enable Object Lock at the destination.";
+    public const string DropsLocks = "Retention and legal holds are not kept, because the destination bucket does not have Object Lock.";
+    public const string KeepsLocked = "The version was not deleted at the destination, because Object Lock protects it there.";
+
+    public async Task<DeliveryResult> SendAsync(ReplicaJob job, Delivery delivery)
+    {
+        SourceVersions.RequireReplicable(job.Version);
+        var message = await DescribeAsync(job, delivery);
+        if (job.MayExist && !job.Version.IsDeleteMarker && await UpdateAsync(job, message, delivery) is { IsMissing: false } updated)
+        {
+            return DeliveryResult.Done with { Reason = updated.Note };
+        }
+
+        // A late request changes nothing, unless the version has been deleted in the meantime.
+        delivery.IsOrderAtRisk = job.ReplicatesDeletes;
+        var reply = job.Version.IsDeleteMarker ? await CallAsync(job, ReplicaProtocol.Marker, message, delivery) : await PutAsync(job, message, delivery);
+        if (reply.WasPresent && !job.Version.IsDeleteMarker)
+        {
+            reply = await UpdateAsync(job, message, delivery);
+        }
+
+        return reply.IsMissing
+            ? new DeliveryResult(DeliveryOutcome.Outage, "The replica was deleted during its delivery.")
+            : DeliveryResult.Done with { Reason = reply.Note };
+    }
+
+    public async Task<DeliveryResult> DeleteAsync(ReplicaJob job, Delivery delivery)
+        => (await CallAsync(job, ReplicaProtocol.Remove, new ReplicaMessage { VersionId = job.Version.VersionId }, delivery)).IsLocked
+            ? new DeliveryResult(DeliveryOutcome.NotReplicable, KeepsLocked)
+            : DeliveryResult.Done;
+
+    public async Task<DeliveryResult> RecheckAsync(ReplicaJob job, Delivery delivery)
+    {
+        if (await sources.FindAsync(job, delivery.Token) is { IsDeleteMarker: false } version)
+        {
+            await UpdateAsync(job, await DescribeAsync(job with { Version = version }, delivery), delivery);
+        }
+        else if (await sources.WasDeletedByClientAsync(job, delivery.Token))
+        {
+            await DeleteAsync(job, delivery);
+        }
+
+        return DeliveryResult.Done;
+    }
+
+    public async Task<DestinationCheck> CheckAsync(BucketRecord source, string prefix, Caller.Account author, Delivery delivery)
+    {
+        var reply = await channel.SendAsync(author, ReplicaProtocol.Check, prefix, new ReplicaMessage(), ReplicaBody.Empty, delivery.Token);
+        var losesLocks = source.ObjectLockEnabled && !reply.HasObjectLock;
+        return new DestinationCheck(losesLocks && !allowsUnlocked ? new DeliveryResult(DeliveryOutcome.Rejected, NeedsObjectLock) : DeliveryResult.Done)
+        {
+            KeepsIdentity = true,
+            KeepsLocks = reply.HasObjectLock,
+            Limitations = losesLocks ? [DropsLocks] : [],
+        };
+    }
+
+    public async IAsyncEnumerable<ObjectRecord> ListAsync(string prefix, Caller.Account author, Delivery delivery)
+    {
+        for (var message = new ReplicaMessage(); ;)
+        {
+            delivery.ExpectProgress();
+            var page = await channel.SendAsync(author, ReplicaProtocol.List, prefix, message, ReplicaBody.Empty, delivery.Token);
+            foreach (var version in page.Listing ?? [])
+            {
+                yield return version.ToRecord();
+            }
+
+            if (page is not { IsTruncated: true, Listing: [.., var last] })
+            {
+                yield break;
+            }
+
+            message = new ReplicaMessage { KeyMarker = last.Key, VersionId = last.VersionId };
+        }
+    }
+
+    public Task<ObjectRecord> InspectAsync(ObjectRecord listed, Delivery delivery) => Task.FromResult(listed);
+
+    public async Task<string?> HashAsync(ObjectRecord listed, SourceRange range, Caller.Account author, Delivery delivery)
+    {
+        var message = new ReplicaMessage { VersionId = listed.VersionId, Offset = range.Offset, Length = range.Length };
+        return (await channel.SendAsync(author, ReplicaProtocol.Hash, listed.Key, message, ReplicaBody.Empty, delivery.Token)).Sha256;
+    }
+
+    private async Task<ReplicaMessage> DescribeAsync(ReplicaJob job, Delivery delivery)
+    {
+        var dropsLock = allowsUnlocked && job.Version.Lock != ObjectLock.None
+            && !(await CallAsync(job, ReplicaProtocol.Check, new ReplicaMessage(), delivery)).HasObjectLock;
+        var version = ReplicaVersion.Of(job.Source, dropsLock ? job.Version with { Lock = ObjectLock.None } : job.Version);
+        return new ReplicaMessage
+        {
+            Version = version with
+            {
+                StorageClass = job.StorageClass ?? version.StorageClass,
+                KmsKeyId = version.KmsKeyId is null ? null : job.KmsKeyId ?? version.KmsKeyId,
+            },
+        };
+    }
+
+    private async Task<ReplicaReply> UpdateAsync(ReplicaJob job, ReplicaMessage message, Delivery delivery)
+    {
+        delivery.IsOrderAtRisk = true;
+        var reply = await CallAsync(job, ReplicaProtocol.Update, message, delivery);
+        delivery.IsOrderAtRisk = false;
+        return reply;
+    }
+
+    private async Task<ReplicaReply> PutAsync(ReplicaJob job, ReplicaMessage message, Delivery delivery)
+    {
+        using var data = await sources.OpenAsync(job.Source, job.Version, delivery.Token);
+        var ranges = await data.ListRangesAsync(delivery.Token);
+        if (ranges is [{ Number: 0 } whole])
+        {
+            return await SendRangeAsync(ReplicaProtocol.Put, message, whole);
+        }
+
+        var uploadId = (await CallAsync(job, ReplicaProtocol.StartUpload, message, delivery)).UploadId;
+        try
+        {
+            foreach (var range in ranges)
+            {
+                var part = new ReplicaMessage { UploadId = uploadId, PartNumber = range.Number, PartChecksum = ReplicaChecksum.Of(range.Checksum) };
+                await SendRangeAsync(ReplicaProtocol.AddPart, part, range);
+            }
+
+            return await CallAsync(job, ReplicaProtocol.Put, message with { UploadId = uploadId, PartCount = ranges.Count }, delivery);
+        }
+        catch (Exception e) when (Delivery.Classify(e) is { Outcome: DeliveryOutcome.Rejected })
+        {
+            // The parts count toward the destination's quota. After an outage, the next attempt removes them.
+            await ((Task)CallAsync(job, ReplicaProtocol.AbortUpload, new ReplicaMessage { UploadId = uploadId }, delivery))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+
+        async Task<ReplicaReply> SendRangeAsync(string action, ReplicaMessage described, SourceRange range)
+        {
+            var md5 = range is { Md5: null, Checksum: null } ? await data.HashAsync(range, HashAlgorithmName.MD5, delivery) : range.Md5;
+            return await CallAsync(job, action, described with { Md5 = md5 }, delivery, ReplicaBody.Of(data, range, job, delivery));
+        }
+    }
+
+    private Task<ReplicaReply> CallAsync(ReplicaJob job, string action, ReplicaMessage message, Delivery delivery, ReplicaBody? body = null)
+    {
+        delivery.ExpectProgress();
+        return channel.SendAsync(job.Author, action, job.Version.Key, message, body ?? ReplicaBody.Empty, delivery.Token);
+    }
+}

@@ -1,0 +1,23 @@
+namespace BleepStore.Transfer.Replication.Destinations;
+
+/// <summary>The operations of one kind of destination. A failure is thrown, and <see cref="Delivery"/> classifies it.</summary>
+/// <seealso cref="IReplicaDestination"/>
+internal interface IReplicaBucket
+{
+    Task<DeliveryResult> SendAsync(ReplicaJob job, Delivery delivery);
+
+    Task<DeliveryResult> DeleteAsync(ReplicaJob job, Delivery delivery);
+
+    Task<DeliveryResult> RecheckAsync(ReplicaJob job, Delivery delivery);
+
+    Task<DestinationCheck> CheckAsync(BucketRecord source, string prefix, Caller.Account author, Delivery delivery);
+
+    /// <summary>Lists what the destination holds. The versions of a key are adjacent, newest first.</summary>
+    IAsyncEnumerable<ObjectRecord> ListAsync(string prefix, Caller.Account author, Delivery delivery);
+
+    /// <summary>Reads the attributes of a listed version. In the result, the version ID is that of the version's source, if it has one.</summary>
+    Task<ObjectRecord> InspectAsync(ObjectRecord listed, Delivery delivery);
+
+    /// <summary>Returns the SHA-256 of a range of a listed version, in hex.</summary>
+    Task<string?> HashAsync(ObjectRecord listed, SourceRange range, Caller.Account author, Delivery delivery);
+}

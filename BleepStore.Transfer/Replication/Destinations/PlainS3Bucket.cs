@@ -1,0 +1,238 @@
+using System.Net;
+
+namespace BleepStore.Transfer.Replication.Destinations;
+
+/// <summary>
+/// A bucket on any S3 server. The server assigns its own version IDs and makes the last write current, so each copy names its source in its
+/// user metadata, and no version is written after a newer one.
+/// </summary>
+internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources, TimeProvider time) : IReplicaBucket
+{
+    private const int KeyPageSize = 100;
+
+    // Each version that is searched can cost a request.
+    private const int MaxSearchedVersions = 1000;
+
+    private readonly PlainS3Writer _writer = new(client, sources, time);
+
+    public async Task<DeliveryResult> SendAsync(ReplicaJob job, Delivery delivery)
+    {
+        var version = job.Version;
+        SourceVersions.RequireReplicable(version);
+        var features = await client.GetFeaturesAsync(delivery);
+        var current = await client.FindAsync(version.Key, versionId: null, delivery);
+        var isSuperseded = current?.SourceOrder > version.Order
+            || (current?.SourceOrder is null && await sources.ListKeyAsync(job.Source, version.Key, delivery.Token)
+                .TakeWhile(other => other.Order > version.Order).AnyAsync(job.IsDelivered, delivery.Token));
+        if (version.IsDeleteMarker)
+        {
+            return isSuperseded ? Superseded(job, features) : await PutMarkerAsync(job, current, features, delivery);
+        }
+
+        // A recheck can have written a second copy, so the receipt and the current object may be two copies of this version.
+        var isCurrent = current?.SourceId == version.VersionId;
+        var earlier = !features.IsVersioned || (isCurrent && (job.Receipt ?? current!.VersionId) == current!.VersionId)
+            ? null
+            : await FindCopyAsync(job, delivery);
+        var result = earlier is null ? null : await _writer.UpdateAsync(version, earlier, delivery);
+        if (isCurrent)
+        {
+            var updated = await _writer.UpdateAsync(version, current!, delivery);
+            return result ?? updated;
+        }
+
+        if (isSuperseded || (result is not null && (await sources.ListKeyAsync(job.Source, version.Key, delivery.Token)
+            .FirstOrDefaultAsync(delivery.Token))?.Order != version.Order))
+        {
+            return result ?? Superseded(job with { Receipt = null }, features);
+        }
+
+        return await _writer.PutAsync(job, current, delivery) with { Duplicates = result is null ? 0 : 1 };
+    }
+
+    public async Task<DeliveryResult> DeleteAsync(ReplicaJob job, Delivery delivery)
+    {
+        if (!await TryRemoveAsync(job, delivery))
+        {
+            return new DeliveryResult(DeliveryOutcome.NotReplicable, BleepStoreBucket.KeepsLocked);
+        }
+
+        return DeliveryResult.Done with { Duplicates = await RestoreCurrentAsync(job, isRemoved: true, delivery) };
+    }
+
+    public async Task<DeliveryResult> RecheckAsync(ReplicaJob job, Delivery delivery)
+    {
+        var isRemoved = await sources.WasDeletedByClientAsync(job, delivery.Token) && await TryRemoveAsync(job, delivery);
+        var version = await sources.FindAsync(job, delivery.Token);
+        var copies = 0;
+        await foreach (var copy in ListCopiesAsync(job.Version.Key, job.Version.VersionId, version?.Size, delivery))
+        {
+            // A late request may also have brought back earlier tags or an earlier lock.
+            copies++;
+            if (version is not null)
+            {
+                await _writer.UpdateAsync(version, copy, delivery);
+            }
+        }
+
+        return DeliveryResult.Done with { Duplicates = Math.Max(copies - 1, 0) + await RestoreCurrentAsync(job, isRemoved, delivery) };
+    }
+
+    public async Task<DestinationCheck> CheckAsync(BucketRecord source, string prefix, Caller.Account author, Delivery delivery)
+    {
+        client.ForgetFeatures();
+        var features = await client.GetFeaturesAsync(delivery);
+        var losesLocks = source.ObjectLockEnabled && !features.HasObjectLock;
+        string?[] limitations =
+        [
+            "Copies have their own version IDs and modification times, and may have other ETags.",
+            "ACLs, checksums and storage classes are not kept.",
+            features.IsVersioned ? null : "Only the current objects are kept, because the destination bucket does not have versioning.",
+            features.HasTags ? null : "Tags are not kept, because the destination does not support them.",
+            losesLocks ? BleepStoreBucket.DropsLocks : null,
+            client.Target.AllowUnencrypted ? "Encrypted versions are stored unencrypted if the destination cannot encrypt them." : null,
+        ];
+        var isRejected = losesLocks && !client.Target.AllowUnlocked;
+        return new DestinationCheck(isRejected ? new DeliveryResult(DeliveryOutcome.Rejected, BleepStoreBucket.NeedsObjectLock) : DeliveryResult.Done)
+        {
+            KeepsHistory = features.IsVersioned,
+            KeepsLocks = features.HasObjectLock,
+            KeepsTags = features.HasTags,
+            KeepsEncryption = !client.Target.AllowUnencrypted,
+            Limitations = [.. limitations.OfType<string>()],
+        };
+    }
+
+    public IAsyncEnumerable<ObjectRecord> ListAsync(string prefix, Caller.Account author, Delivery delivery)
+        => client.ListAsync(prefix, RemoteListing.PageSize, delivery).Select(listed => new ObjectRecord
+        {
+            Key = listed.Key,
+            VersionId = listed.VersionId,
+            IsDeleteMarker = listed.IsDeleteMarker,
+            Size = listed.Size,
+            ETag = listed.ETag,
+            Acl = ImportedAcl.Private,
+        });
+
+    public async Task<ObjectRecord> InspectAsync(ObjectRecord listed, Delivery delivery)
+    {
+        var id = await IdOfAsync(listed, delivery);
+        if (listed.IsDeleteMarker || await client.FindAsync(listed.Key, id, delivery) is not { SourceId: { } sourceId } copy)
+        {
+            return listed with { VersionId = "" };
+        }
+
+        var tagging = (await client.GetFeaturesAsync(delivery)).HasTags
+            ? S3Documents.Parse((await client.SendAsync(client.Call(HttpMethod.Get, listed.Key, ("tagging", ""), ("versionId", id)), delivery)).Text)
+            : null;
+        var described = copy.Headers.Describe(listed, decodesMetadata: true);
+        return described with
+        {
+            VersionId = sourceId,
+            UserMetadata = described.UserMetadata.RemoveAll(pair => pair.Key == PlainS3Copy.SourceName),
+            Tags = [.. (tagging?.Descendants("Tag") ?? []).Select(tag => KeyValuePair.Create(tag.Text("Key") ?? "", tag.Text("Value") ?? ""))],
+        };
+    }
+
+    public async Task<string?> HashAsync(ObjectRecord listed, SourceRange range, Caller.Account author, Delivery delivery)
+        => await client.HashAsync(listed.Key, await IdOfAsync(listed, delivery), range, delivery);
+
+    private static DeliveryResult Superseded(ReplicaJob job, PlainS3Features features)
+        => !features.IsVersioned || job.Receipt is not null
+            ? DeliveryResult.Done with { Receipt = job.Receipt }
+            : new DeliveryResult(DeliveryOutcome.NotReplicable, "The destination already has a newer version of the key, and cannot insert an older one.");
+
+    private async ValueTask<string?> IdOfAsync(ObjectRecord listed, Delivery delivery)
+        => (await client.GetFeaturesAsync(delivery)).IsVersioned ? listed.VersionId : null;
+
+    private async Task<DeliveryResult> PutMarkerAsync(ReplicaJob job, PlainS3Copy? current, PlainS3Features features, Delivery delivery)
+    {
+        if (current is null && features.IsVersioned && job.MayExist
+            && await ListKeyAsync(job.Version.Key, delivery).FirstOrDefaultAsync(delivery.Token) is { IsDeleteMarker: true } marker)
+        {
+            return PlainS3Writer.ResultOf(job.Receipt ?? marker.VersionId, note: null);
+        }
+
+        // Without versioning, a delete destroys the object, so it must be one that replication wrote.
+        return !features.IsVersioned && current is { SourceId: null }
+            ? new DeliveryResult(DeliveryOutcome.NotReplicable, "The object at the destination was not deleted, because replication did not write it.")
+            : PlainS3Writer.ResultOf((await client.ChangeAsync(client.Call(HttpMethod.Delete, job.Version.Key), delivery))["x-amz-version-id"], note: null);
+    }
+
+    private async Task<PlainS3Copy?> FindCopyAsync(ReplicaJob job, Delivery delivery)
+    {
+        var version = job.Version;
+        return job.Receipt is not null && await client.FindAsync(version.Key, job.Receipt, delivery) is { } copy && copy.SourceId == version.VersionId ? copy
+            : job.MayExist ? await ListCopiesAsync(version.Key, version.VersionId, version.Size, delivery).FirstOrDefaultAsync(delivery.Token)
+            : null;
+    }
+
+    private IAsyncEnumerable<RemoteVersion> ListKeyAsync(string key, Delivery delivery)
+        => client.ListAsync(key, KeyPageSize, delivery).TakeWhile(listed => listed.Key == key).Take(MaxSearchedVersions);
+
+    private async IAsyncEnumerable<PlainS3Copy> ListCopiesAsync(string key, string sourceId, long? size, Delivery delivery)
+    {
+        var isVersioned = (await client.GetFeaturesAsync(delivery)).IsVersioned;
+        await foreach (var listed in ListKeyAsync(key, delivery))
+        {
+            if (!listed.IsDeleteMarker && listed.Size == (size ?? listed.Size)
+                && await client.FindAsync(key, isVersioned ? listed.VersionId : null, delivery) is { } copy && copy.SourceId == sourceId)
+            {
+                yield return copy;
+            }
+        }
+    }
+
+    // Deletes every copy of a version. Returns false if Object Lock protects one.
+    private async Task<bool> TryRemoveAsync(ReplicaJob job, Delivery delivery)
+    {
+        if (!(await client.GetFeaturesAsync(delivery)).IsVersioned)
+        {
+            return true;
+        }
+
+        var version = job.Version;
+        var copies = await ListCopiesAsync(version.Key, version.VersionId, size: null, delivery).ToListAsync(delivery.Token);
+        if (copies.Exists(copy => copy.Headers.Describe(version, decodesMetadata: false).Lock.ForbidsRemoval(time.GetUtcNow(), bypassesGovernance: false)))
+        {
+            return false;
+        }
+
+        foreach (var id in copies.Select(copy => copy.VersionId).Append(job.Receipt).OfType<string>().Distinct(StringComparer.Ordinal))
+        {
+            try
+            {
+                await client.SendAsync(client.Call(HttpMethod.Delete, version.Key, ("versionId", id)), delivery);
+            }
+            catch (S3CallException e) when (e.Status == HttpStatusCode.NotFound && e.Code != "NoSuchBucket")
+            {
+                // An earlier attempt deleted it.
+            }
+        }
+
+        return true;
+    }
+
+    // Makes the key's newest delivered version current again. Returns the number of versions and markers that this adds.
+    private async Task<int> RestoreCurrentAsync(ReplicaJob job, bool isRemoved, Delivery delivery)
+    {
+        var key = job.Version.Key;
+        var expected = await sources.ListKeyAsync(job.Source, key, delivery.Token).FirstOrDefaultAsync(job.IsDelivered, delivery.Token);
+        var current = await client.FindAsync(key, versionId: null, delivery);
+        var isStale = current?.SourceOrder < expected?.Order || (isRemoved && current?.SourceId == job.Version.VersionId);
+        if (expected is { IsDeleteMarker: false } && (current is null || isStale))
+        {
+            await _writer.PutAsync(job with { Version = expected }, current, delivery);
+        }
+        else if (isStale)
+        {
+            await client.ChangeAsync(client.Call(HttpMethod.Delete, key), delivery);
+        }
+        else
+        {
+            return 0;
+        }
+
+        return (await client.GetFeaturesAsync(delivery)).IsVersioned ? 1 : 0;
+    }
+}

@@ -1,0 +1,107 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using System.Text.Json;
+using Amazon.Runtime;
+
+namespace BleepStore.Transfer.Replication.Destinations;
+
+/// <summary>The connections to a remote target, and the protocol that each of its buckets uses.</summary>
+internal sealed class RemoteServer : IDisposable
+{
+    private const int MaxCachedBuckets = 1000;
+
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
+
+    // A new connection resolves the host name again, so a failover by DNS takes effect.
+    private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(5);
+
+    private readonly ConcurrentDictionary<string, IReplicaBucket> _buckets = new(StringComparer.Ordinal);
+    private readonly SocketsHttpHandler _handler;
+    private readonly S3Endpoint _endpoint;
+    private readonly SourceVersions _sources;
+    private readonly TimeProvider _time;
+
+    public RemoteServer(string document, RemoteTarget target, string secretKey, SourceVersions sources, TimeProvider time)
+    {
+        (Document, Target, _sources, _time) = (document, target, sources, time);
+        _handler = new SocketsHttpHandler
+        {
+            AllowAutoRedirect = false,
+            UseCookies = false,
+            ConnectTimeout = ConnectTimeout,
+            PooledConnectionLifetime = ConnectionLifetime,
+            RequestHeaderEncodingSelector = (_, _) => Encoding.UTF8,
+        };
+        if (target.CaCertificate is not null)
+        {
+            var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+            policy.CustomTrustStore.AddRange(target.ReadCaCertificates());
+            _handler.SslOptions.CertificateChainPolicy = policy;
+        }
+
+        var url = new Uri(target.Url);
+        _endpoint = new S3Endpoint($"The target {target.Name}", _ => url, target.Region, new BasicAWSCredentials(target.AccessKey, secretKey), _handler, time)
+        {
+            UserAgent = "bleepstore-replication",
+        };
+    }
+
+    /// <summary>The stored form of the target.</summary>
+    public string Document { get; }
+
+    public RemoteTarget Target { get; }
+
+    public ReplicaDestination Open(string bucket) => new(token => ConnectAsync(bucket, token), TimeSpan.FromSeconds(Target.RecheckSeconds));
+
+    /// <summary>Closes the idle connections. Requests in progress continue.</summary>
+    public void Dispose()
+    {
+        _endpoint.Dispose();
+        _handler.Dispose();
+    }
+
+    private async ValueTask<IReplicaBucket> ConnectAsync(string bucket, CancellationToken cancellationToken)
+    {
+        if (_buckets.TryGetValue(bucket, out var known))
+        {
+            return known;
+        }
+
+        if (_buckets.Count >= MaxCachedBuckets)
+        {
+            _buckets.Clear();
+        }
+
+        return _buckets.GetOrAdd(bucket, Target.Protocol != RemoteTarget.S3Protocol && await IsBleepStoreAsync(bucket, cancellationToken)
+            ? new BleepStoreBucket(new RemoteChannel(_endpoint, bucket), _sources, Target.AllowUnlocked)
+            : new PlainS3Bucket(new PlainS3Client(_endpoint, bucket, Target, _time), _sources, _time));
+    }
+
+    // Only a listing proves that the server is of another kind. Guessing after an error would send copies without their IDs to BleepStore.
+    private async Task<bool> IsBleepStoreAsync(string bucket, CancellationToken cancellationToken)
+    {
+        var call = new S3Call(HttpMethod.Get, bucket, null, (ReplicaProtocol.Parameter, ReplicaProtocol.Describe), ("max-keys", "1"));
+        using var response = await _endpoint.SendAsync(call, cancellationToken);
+        var headers = new RemoteHeaders(response);
+        var text = await S3Endpoint.ReadTextAsync(response, cancellationToken);
+        if (text.StartsWith('{'))
+        {
+            return JsonSerializer.Deserialize(text, ReplicaJson.Default.ReplicaReply)?.Versions?.Contains(ReplicaProtocol.Version) == true
+                ? true
+                : throw Rejected($"The target does not accept version {ReplicaProtocol.Version} of the replication protocol. Upgrade this server.");
+        }
+
+        if (Target.Protocol == RemoteTarget.BleepStoreProtocol || headers["Server"]?.StartsWith("BleepStore", StringComparison.Ordinal) == true)
+        {
+            throw Rejected("The target does not support BleepStore's replication protocol. Upgrade the target, or define it with the protocol s3.");
+        }
+
+        return S3Documents.Parse(text).Name.LocalName.StartsWith("ListBucket", StringComparison.Ordinal)
+            ? false
+            : throw new DeliveryException(DeliveryOutcome.Outage, "The target's response is not an S3 listing. Check the target's URL.");
+    }
+
+    private static DeliveryException Rejected(string reason) => new(DeliveryOutcome.Rejected, reason);
+}

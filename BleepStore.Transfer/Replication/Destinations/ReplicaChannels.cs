@@ -1,0 +1,60 @@
+using System.Text.Json;
+
+namespace BleepStore.Transfer.Replication.Destinations;
+
+/// <summary>Carries the requests of <see cref="ReplicaProtocol"/> to one bucket.</summary>
+internal interface IReplicaChannel
+{
+    /// <summary>Sends a request once. Throws unless it succeeds.</summary>
+    Task<ReplicaReply> SendAsync(Caller.Account author, string action, string key, ReplicaMessage message, ReplicaBody body, CancellationToken cancellationToken);
+}
+
+/// <summary>Sends requests to another BleepStore server, with the credentials of its target.</summary>
+internal sealed class RemoteChannel(S3Endpoint endpoint, string bucket) : IReplicaChannel
+{
+    public async Task<ReplicaReply> SendAsync(
+        Caller.Account author, string action, string key, ReplicaMessage message, ReplicaBody body, CancellationToken cancellationToken)
+    {
+        var json = JsonSerializer.SerializeToUtf8Bytes(message, ReplicaJson.Default.ReplicaMessage);
+        var call = new S3Call(HttpMethod.Post, bucket, null, (ReplicaProtocol.Parameter, action), (ReplicaProtocol.KeyParameter, key.Length == 0 ? null : key))
+        {
+            Headers = [(ReplicaProtocol.Header, ReplicaProtocol.FormatHeader(json))],
+            Content = body.ToContent(json),
+        };
+        return JsonSerializer.Deserialize(await endpoint.ReadAsync(call, cancellationToken), ReplicaJson.Default.ReplicaReply) ?? throw new JsonException();
+    }
+}
+
+/// <summary>Runs requests on this server, with the permissions of the rule's author.</summary>
+internal sealed class LocalReplicas(RuleAuthors authors, Authorizer authorizer, Reauthorizer reauthorizer, EventIntents events, ReplicaHandler handler)
+{
+    public IReplicaChannel ChannelTo(string bucket) => new Channel(this, bucket);
+
+    private async Task<ReplicaReply> RunAsync(
+        Caller.Account author, string bucket, string action, string key, ReplicaMessage message, ReplicaBody body, CancellationToken cancellationToken)
+    {
+        var definition = ReplicaProtocol.Definitions[action];
+        var query = new S3Query([new(ReplicaProtocol.Parameter, action, HasValue: true), new(ReplicaProtocol.KeyParameter, key, HasValue: true)]);
+        await using var data = await body.Open();
+        var verified = authors.CreateRequest(author, bucket, query, data, body.Length);
+        var (records, denial) = await authorizer.AuthorizeAsync(verified, definition, cancellationToken);
+        if (denial is not null)
+        {
+            var needed = string.Join(", ", definition.Requirements(verified.Incoming).Select(requirement => requirement.Action));
+            throw new S3Exception(records.Bucket is null ? denial : denial.WithMessage($"The rule's author needs {needed} on the bucket {bucket}."));
+        }
+
+        var request = new S3Request(verified, definition, records) { Event = events.ForRequest(verified, definition, records.Bucket) };
+        using var guard = reauthorizer.Guard(request);
+        var reply = await handler.ReceiveAsync(request, message, cancellationToken);
+        events.OnCommitted(request.Event);
+        return reply;
+    }
+
+    private sealed class Channel(LocalReplicas server, string bucket) : IReplicaChannel
+    {
+        public Task<ReplicaReply> SendAsync(
+            Caller.Account author, string action, string key, ReplicaMessage message, ReplicaBody body, CancellationToken cancellationToken)
+            => server.RunAsync(author, bucket, action, key, message, body, cancellationToken);
+    }
+}

@@ -1,0 +1,148 @@
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
+
+namespace BleepStore.Transfer.Replication.Destinations;
+
+/// <summary>A range of a version's data that one request carries.</summary>
+/// <param name="Number">The part number, or 0 for the whole version.</param>
+/// <param name="Md5">The MD5 in hex, if the metadata has it.</param>
+internal sealed record SourceRange(int Number, long Offset, long Length, string? Md5, ChecksumRecord? Checksum);
+
+/// <summary>Reads the versions that are to be replicated.</summary>
+internal sealed class SourceVersions(IMetadataStore metadata, ReaderRegistry readers, ObjectReader reader, PartReader parts, ObjectKeys keys)
+{
+    /// <summary>Pins a version's data, so that it stays readable even if the version is deleted.</summary>
+    /// <exception cref="DeliveryException">The version no longer exists, or it uses SSE-C.</exception>
+    public async Task<SourceData> OpenAsync(BucketRecord bucket, ObjectRecord version, CancellationToken cancellationToken)
+    {
+        RequireReplicable(version);
+        var pin = readers.Enter(metadata.PublishedSequence);
+        try
+        {
+            if (await metadata.FindVersionWithBodyAsync(bucket.BucketId, version.Key, version.VersionId, cancellationToken) is not { } found
+                || found.Object.Order != version.Order)
+            {
+                throw new DeliveryException(DeliveryOutcome.Vanished, "The version was deleted before it was sent.");
+            }
+
+            pin.KeepOnly(HeldContent.Of(found.Object));
+            var key = found.Object.Encryption is { } encryption ? await keys.TryUnwrapAsync(encryption, customerKey: null, cancellationToken) : null;
+            return new SourceData(reader, parts, found, key, pin);
+        }
+        catch
+        {
+            pin.Dispose();
+            throw;
+        }
+    }
+
+    /// <exception cref="DeliveryException">The version uses SSE-C.</exception>
+    public static void RequireReplicable(ObjectRecord version)
+    {
+        if (version.Encryption?.Mode == EncryptionMode.SseC)
+        {
+            throw new DeliveryException(DeliveryOutcome.NotReplicable, "The version is encrypted with a customer key (SSE-C), which the server does not have.");
+        }
+    }
+
+    /// <summary>Reads the present state of a job's version. Returns null if it was deleted.</summary>
+    public ValueTask<ObjectRecord?> FindAsync(ReplicaJob job, CancellationToken cancellationToken)
+        => metadata.FindVersionAsync(job.Source.BucketId, job.Version.Key, job.Version.VersionId, cancellationToken);
+
+    /// <summary>
+    /// Returns whether a copy that arrived late must be removed, because the permanent delete of its source may have overtaken it. Lifecycle
+    /// rules, whose deletes do not replicate, remove only versions that have a newer one.
+    /// </summary>
+    public async ValueTask<bool> WasDeletedByClientAsync(ReplicaJob job, CancellationToken cancellationToken)
+        => job.ReplicatesDeletes && await FindAsync(job, cancellationToken) is null
+            && !((await metadata.FindLatestVersionAsync(job.Source.BucketId, job.Version.Key, cancellationToken))?.Order > job.Version.Order);
+
+    /// <summary>Lists versions by key, and newest first within a key.</summary>
+    public async IAsyncEnumerable<ObjectRecord> ListAsync(
+        BucketRecord bucket, string prefix, int pageSize, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        for (var query = new VersionListQuery(prefix, Delimiter: "", KeyMarker: null, VersionIdMarker: null, pageSize); ;)
+        {
+            var page = await metadata.ListVersionsAsync(bucket.BucketId, query, cancellationToken);
+            foreach (var row in page.Versions)
+            {
+                yield return row.Version;
+                query = query with { KeyMarker = row.Version.Key, VersionIdMarker = row.Version.VersionId, Limit = Math.Max(pageSize, 100) };
+            }
+
+            if (!page.IsTruncated)
+            {
+                yield break;
+            }
+        }
+    }
+
+    /// <summary>Lists the versions of one key, newest first.</summary>
+    public IAsyncEnumerable<ObjectRecord> ListKeyAsync(BucketRecord bucket, string key, CancellationToken cancellationToken)
+        => ListAsync(bucket, key, pageSize: 4, cancellationToken).TakeWhile(version => version.Key == key);
+}
+
+/// <summary>The pinned, decrypted data of a version.</summary>
+internal sealed class SourceData(ObjectReader reader, PartReader parts, ObjectWithBody found, DataKey? key, ReaderRegistry.Registration pin) : IDisposable
+{
+    private readonly ObjectRecord _version = found.Object;
+
+    // With SSE-KMS, an ETag is a keyed hash.
+    private bool HasMd5 => _version.Encryption?.Mode != EncryptionMode.SseKms;
+
+    /// <summary>Returns the parts of a multipart version, or else one range.</summary>
+    public async ValueTask<List<SourceRange>> ListRangesAsync(CancellationToken cancellationToken)
+    {
+        if (_version.UploadId is not { } uploadId)
+        {
+            var isMd5 = HasMd5 && !_version.HasForeignETag && _version.ETag.Length == 32;
+            return [new SourceRange(Number: 0, Offset: 0, _version.Size, isMd5 ? _version.ETag : null, _version.Checksum)];
+        }
+
+        var (ranges, offset) = (new List<SourceRange>(), 0L);
+        var algorithm = _version.Checksum?.Algorithm ?? (int)ChecksumAlgorithm.Crc64Nvme;
+        foreach (var part in await parts.ListAsync(uploadId, after: 0, S3Limits.MaxPartNumber, cancellationToken))
+        {
+            var checksum = part.Checksum?.Algorithm == algorithm ? part.Checksum : part.WholeChecksum?.Algorithm == algorithm ? part.WholeChecksum : null;
+            ranges.Add(new SourceRange(part.PartNumber, offset, part.Size, HasMd5 ? part.ETag : null, checksum));
+            offset += part.Size;
+        }
+
+        return offset == _version.Size && ranges.Count > 0 ? ranges : throw new InvalidDataException("The metadata of the version's parts is incomplete.");
+    }
+
+    /// <summary>Opens a range for sending. Reading it counts as progress, and toward the job's bandwidth limit.</summary>
+    public async ValueTask<Stream> OpenAsync(SourceRange range, ReplicaJob? job, Delivery delivery)
+        => new MeteredStream(await reader.OpenAsync(found, range.Offset, range.Length, key, delivery.Token), job?.Throttle, delivery);
+
+    /// <summary>Reads a range and returns its hash in hex.</summary>
+    public async Task<string> HashAsync(SourceRange range, HashAlgorithmName algorithm, Delivery delivery)
+    {
+        await using var data = await OpenAsync(range, job: null, delivery);
+        return Convert.ToHexStringLower(await CryptographicOperations.HashDataAsync(algorithm, data, delivery.Token));
+    }
+
+    public void Dispose() => pin.Dispose();
+
+    private sealed class MeteredStream(Stream source, Func<int, CancellationToken, ValueTask>? throttle, Delivery delivery) : ReadOnlyStream
+    {
+        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            var count = await source.ReadAsync(buffer, cancellationToken);
+            if (throttle is not null && count > 0)
+            {
+                delivery.Pause();
+                await throttle(count, cancellationToken);
+            }
+
+            delivery.ExpectProgress();
+            return count;
+        }
+
+        public override async ValueTask DisposeAsync()
+        {
+            await source.DisposeAsync();
+            await base.DisposeAsync();
+        }
+    }
+}
