@@ -25,7 +25,7 @@ internal static class MinioRegistration
     /// <summary>The S3 operations as MinIO defines them. An operation that a MinIO header selects never takes precedence over a copy.</summary>
     public static ImmutableArray<S3Route> Routes =>
     [
-        .. S3Operations.All.Select(Adapt), .. ImportProtocol.Routes, .. ReplicaProtocol.Routes, .. ListenNotification.Routes,
+        .. S3Operations.All.Select(Adapt), .. ImportProtocol.Routes, .. ReplicaProtocol.Routes, .. ListenNotification.Routes, .. InboundRoutes.Routes,
         S3Route.To<ExtractArchive>(), S3Route.To<ForceDeleteBucket>(), S3Route.To<ForceDeletePrefix>(),
     ];
 
@@ -48,6 +48,7 @@ internal static class MinioRegistration
         });
         services.AddSingleton<IRequestAdapter, MinioRequestAdapter>();
         services.AddSingleton<VersionPurger>();
+        services.AddSingleton<ShownMarkers>();
         if (options.PublicAcls == PublicAcls.HonoredByDefault)
         {
             services.AddHostedService<PublicAclWarning>();

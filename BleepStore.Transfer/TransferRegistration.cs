@@ -44,6 +44,7 @@ internal static class TransferRegistration
         services.AddSingleton<BucketRestoreJobs>();
         services.AddSingleton<SourceVersions>();
         services.AddSingleton<LocalReplicas>();
+        services.AddSingleton<ReplicationVerifier>();
         services.AddSingleton<ReplicaDestinations>();
         services.AddSingleton<IDestinationValidator>(provider => provider.GetRequiredService<ReplicaDestinations>());
         if (settings.IsWritable)

@@ -50,6 +50,8 @@ namespace BleepStore.Api.Admin;
 [JsonSerializable(typeof(PolicyRoutes.PoliciesView))]
 [JsonSerializable(typeof(QuotaRoutes.QuotaLimits))]
 [JsonSerializable(typeof(QuotaRoutes.QuotaPage))]
+[JsonSerializable(typeof(ReplicationTargetRoutes.NewTarget))]
+[JsonSerializable(typeof(ReplicationTargetRoutes.TargetList))]
 [JsonSerializable(typeof(RestoreRequest))]
 [JsonSerializable(typeof(RestoreRoutes.RestoreView))]
 [JsonSerializable(typeof(RootKeyRoutes.RootKeyView))]

@@ -32,6 +32,8 @@ internal static class AdminRegistration
         services.AddSingleton<BucketReassignment>();
         services.AddSingleton<IAdminRoutes, BucketOwnerRoutes>();
         services.AddSingleton<IAdminRoutes, QuotaRoutes>();
+        services.AddSingleton<IAdminRoutes, ReplicationTargetRoutes>();
+        services.AddSingleton<IAdminRoutes, ReplicationVerifyRoutes>();
         services.AddSingleton<IAdminRoutes, TaskRoutes>();
         services.AddSingleton<IAdminRoutes, ClusterRoutes>();
         if (hasMetrics)

@@ -13,7 +13,21 @@ internal static class MinioHeaders
     public const string IgnoreDirectories = "x-amz-meta-minio-snowball-ignore-dirs";
     public const string IgnoreErrors = "x-amz-meta-minio-snowball-ignore-errors";
 
+    public const string SourceTime = "x-minio-source-mtime";
+    public const string SourceETag = "x-minio-source-etag";
+    public const string SourceMarker = "x-minio-source-deletemarker";
+    public const string ActualSize = "x-minio-replication-actual-object-size";
+    public const string ProxyRequest = "x-minio-source-proxy-request";
+    public const string CheckReady = "x-minio-check-replication-ready";
+
     private const string ReplicationStatus = "x-amz-replication-status";
+
+    // The timestamps order the changes of two active sites. MinIO always sends the present attributes, so one source does not need them.
+    private static readonly string[] OfReplication =
+    [
+        SourceTime, SourceETag, SourceMarker, ActualSize, ReplicationStatus, "x-minio-source-replication-tagging-timestamp",
+        "x-minio-source-replication-retention-timestamp", "x-minio-source-replication-legalhold-timestamp",
+    ];
 
     /// <summary>Returns true if the request turns the option on.</summary>
     /// <exception cref="S3Exception">InvalidArgument: the value is not a Boolean.</exception>
@@ -32,7 +46,13 @@ internal static class MinioHeaders
             }
 
             var header = name.ToLowerInvariant();
-            if (header != definition.Header)
+            if (definition.Header == S3Dialect.MinioReplicationHeader ? OfReplication.Contains(header) : definition.Header == ProxyRequest && header == CheckReady)
+            {
+                continue;
+            }
+
+            // MinIO forwards a read that it cannot serve itself. The answer could be a version that was deleted there.
+            if (header != definition.Header || header == ProxyRequest)
             {
                 throw new S3Exception(S3Errors.NotImplemented.WithMessage(Explain(header)).With("Header", header));
             }
@@ -73,7 +93,7 @@ internal static class MinioHeaders
         ForceDelete => $"The {header} header is supported only for DeleteBucket and DeleteObject.",
         "x-minio-extract" => "Reading or listing the files inside a ZIP object is not supported. Download the object instead.",
         _ when header.StartsWith("x-minio-source-", StringComparison.Ordinal) || header.Contains("replication", StringComparison.Ordinal)
-            => $"The {header} header belongs to MinIO replication, which is not supported. To copy data from MinIO, use bleepstore import.",
+            => $"The {header} header belongs to MinIO replication, and is not supported in this request.",
         _ => $"The {header} header is not supported.",
     };
 }

@@ -32,7 +32,7 @@ internal sealed class RemoteTargets(IMetadataStore metadata, StoreKeys storeKeys
         if (status == IdentityStatus.Exists && replaces)
         {
             status = await metadata.ExecuteAsync(
-                new ChangeIdentity { Time = now, AccountId = root.Id, Kind = Kind, Name = name, Change = new IdentityChange.SetDocument(document) },
+                new ChangeIdentity { Time = now, AccountId = root.Id, Kind = Kind, Name = name, Change = new SetDocument(document) },
                 cancellationToken);
         }
 

@@ -162,7 +162,8 @@ internal sealed record Subresource(string Name, string Type, params ImmutableArr
 
     private static S3Error? ValidateForObject(IncomingRequest request, Subresource? subresource)
     {
-        if (request.Query["versionId"] is { } versionId && (subresource is null ? request.Method == "PUT" : !VersionedSubresources.Contains(subresource.Name)))
+        if (request.Query["versionId"] is { } versionId && (subresource is null ? request.Method == "PUT" : !VersionedSubresources.Contains(subresource.Name))
+            && !(request.Dialect.IsMinio && request.Headers.ContainsKey(S3Dialect.MinioReplicationHeader)))
         {
             return S3Errors.Argument("versionId", versionId, NoVersions);
         }

@@ -85,7 +85,7 @@ internal sealed class ReplicaReceiver(
 
     /// <summary>Gives a stored version the tags, ACL and lock that it has at the source.</summary>
     /// <param name="keepsAcl">True if the source has no ACLs.</param>
-    public async Task<ReplicaReply> UpdateAsync(S3Request request, ObjectRecord sent, CancellationToken cancellationToken, bool keepsAcl = false)
+    public async Task<ReplicaReply> UpdateAsync(S3Request request, ObjectRecord sent, bool keepsAcl, CancellationToken cancellationToken)
     {
         var bucket = request.Bucket;
         var (version, note) = await PrepareAsync(request, sent, cancellationToken);

@@ -1,0 +1,152 @@
+namespace BleepStore.Transfer.Replication;
+
+/// <summary>What to compare, and whether to repair it.</summary>
+/// <param name="Arn">The only destination to compare, or null for all.</param>
+internal sealed record VerifyOptions(string Prefix, string? Arn, bool ReadsData, bool Repairs);
+
+/// <summary>A line of a verification's report: a difference, the progress, or the result for one destination.</summary>
+/// <param name="Type"><c>progress</c>, <c>summary</c>, or the kind of a difference.</param>
+internal sealed record VerifyLine(string Type, string Destination)
+{
+    public const string Progress = "progress";
+    public const string Summary = "summary";
+
+    public string? Key { get; init; }
+
+    public string? VersionId { get; init; }
+
+    public string? Detail { get; init; }
+
+    public long? Compared { get; init; }
+
+    public long? Differences { get; init; }
+
+    /// <summary>The number of versions that only the destination has.</summary>
+    public long? Extra { get; init; }
+
+    /// <summary>The number of differences for which a version was queued again.</summary>
+    public long? Queued { get; init; }
+
+    /// <summary>Why the comparison is incomplete.</summary>
+    public string? Error { get; init; }
+}
+
+/// <summary>Compares a bucket with its destinations, and queues the versions that differ if asked to.</summary>
+internal sealed class ReplicationVerifier(
+    IMetadataStore metadata, ReplicaDestinations destinations, SourceVersions sources, RuleAuthors authors, TimeProvider time)
+{
+    private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(10);
+
+    /// <summary>Reports the differences and then a summary for each destination.</summary>
+    public async Task RunAsync(BucketRecord bucket, ReplicationPlan plan, VerifyOptions options, Func<VerifyLine, ValueTask> report, CancellationToken cancellationToken)
+    {
+        foreach (var destination in plan.Destinations.Where(destination => destination.Arn == (options.Arn ?? destination.Arn)))
+        {
+            var run = new Run(this, bucket, destination, options, report);
+            var result = await Delivery.RunAsync(TimeSpan.Zero, delivery => run.CompareAsync(plan.Author, delivery), cancellationToken);
+            await report(run.Totals with { Type = VerifyLine.Summary, Error = result.Outcome == DeliveryOutcome.Done ? null : result.Reason });
+        }
+    }
+
+    private async Task<(ReplicaComparison Comparison, DestinationCheck Features)> OpenAsync(
+        BucketRecord bucket, string described, ReplicationDestination destination, VerifyOptions options, Delivery delivery)
+    {
+        var author = await authors.FindAsync(described, delivery.Token)
+            ?? throw new DeliveryException(DeliveryOutcome.Rejected, "The author of the rules was deleted or disabled.");
+        var remote = await (await destinations.ResolveAsync(destination.Arn, bucket, delivery.Token)).ConnectAsync(delivery.Token);
+        var features = await remote.CheckAsync(bucket, options.Prefix, author, delivery);
+        return (new ReplicaComparison(sources, bucket, author, remote, features, Selects, options.ReadsData, time), features);
+
+        // A version stays covered if a later change of its tags or of the rules no longer matches it.
+        bool Selects(ObjectRecord version) => destination.Select(version) is not null || version.Replication?.Find(destination.Id) is not null;
+    }
+
+    private ValueTask<int> QueueAsync(BucketRecord bucket, string destinationId, ReplicaDifference difference, CancellationToken cancellationToken)
+        => metadata.ExecuteAsync(
+            new QueueVersions
+            {
+                Time = time.GetUtcNow(),
+                Bucket = bucket.Name,
+                BucketId = bucket.BucketId,
+                DestinationId = destinationId,
+                Mode = difference.Kind == ReplicaDifference.Attributes ? QueueMode.Attributes : QueueMode.Data,
+                Versions = [(difference.Key, difference.Source!.Order)],
+            },
+            cancellationToken);
+
+    private TimeProvider Time => time;
+
+    private sealed class Run(
+        ReplicationVerifier owner, BucketRecord bucket, ReplicationDestination destination, VerifyOptions options, Func<VerifyLine, ValueTask> report)
+    {
+        public VerifyLine Totals { get; private set; } = new(VerifyLine.Progress, destination.Arn)
+        {
+            Compared = 0,
+            Differences = 0,
+            Extra = 0,
+            Queued = 0,
+        };
+
+        public async Task<DeliveryResult> CompareAsync(string author, Delivery delivery)
+        {
+            var reportedAt = owner.Time.GetTimestamp();
+            foreach (var prefix in ListPrefixes())
+            {
+                var (comparison, features) = await owner.OpenAsync(bucket, author, destination, options with { Prefix = prefix }, delivery);
+                var before = Totals.Compared;
+                await comparison.RunAsync(
+                    prefix,
+                    async differences =>
+                    {
+                        Totals = Totals with { Compared = before + comparison.Compared };
+                        await AddAsync(differences, features, delivery.Token);
+                        if (owner.Time.GetElapsedTime(reportedAt) >= ProgressInterval)
+                        {
+                            reportedAt = owner.Time.GetTimestamp();
+                            await report(Totals);
+                        }
+                    },
+                    delivery);
+            }
+
+            return DeliveryResult.Done;
+        }
+
+        // The credentials may be limited to the prefixes of the rules.
+        private List<string> ListPrefixes()
+        {
+            var prefixes = destination.Rules
+                .Select(rule => rule.MatchesKey(options.Prefix) ? options.Prefix : rule.Prefix)
+                .Where(prefix => prefix.StartsWith(options.Prefix, StringComparison.Ordinal))
+                .Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal).ToList();
+            return prefixes.Count == 0
+                ? throw new DeliveryException(DeliveryOutcome.Rejected, "No enabled rule covers the prefix.")
+                : prefixes.FindAll(prefix => !prefixes.Exists(other => other != prefix && prefix.StartsWith(other, StringComparison.Ordinal)));
+        }
+
+        private async Task AddAsync(List<ReplicaDifference> differences, DestinationCheck features, CancellationToken cancellationToken)
+        {
+            foreach (var difference in differences)
+            {
+                if (difference.Kind == ReplicaDifference.Extra)
+                {
+                    Totals = Totals with { Extra = Totals.Extra + 1 };
+                    continue;
+                }
+
+                // A copy with other content is never overwritten, because the source could be the side that is wrong.
+                var isRepairable = difference.Kind is ReplicaDifference.Missing or ReplicaDifference.Attributes
+                    || (difference.Kind == ReplicaDifference.Current && !features.KeepsIdentity);
+                var queued = options.Repairs && isRepairable ? await owner.QueueAsync(bucket, destination.Id, difference, cancellationToken) : 0;
+                Totals = Totals with { Differences = Totals.Differences + 1, Queued = Totals.Queued + queued };
+                await report(new VerifyLine(difference.Kind, destination.Arn)
+                {
+                    Key = difference.Key,
+                    VersionId = difference.VersionId,
+                    Detail = difference.Detail,
+                    Queued = queued,
+                });
+            }
+        }
+    }
+}
