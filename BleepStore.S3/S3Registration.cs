@@ -1,6 +1,7 @@
 using BleepStore.Events.Delivery;
 using BleepStore.Events.Messages;
 using BleepStore.Metadata;
+using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
@@ -10,6 +11,7 @@ using BleepStore.S3.Operations;
 using BleepStore.S3.Operations.Buckets;
 using BleepStore.S3.Operations.Import;
 using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Operations.Replicas;
 using BleepStore.S3.Operations.Website;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Pipeline.Admission;

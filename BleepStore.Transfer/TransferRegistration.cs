@@ -2,11 +2,14 @@ using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Rules.Replication;
 using BleepStore.ServiceDefaults;
 using BleepStore.Storage;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Buckets;
 using BleepStore.Transfer.Backups.Targets;
+using BleepStore.Transfer.Replication;
+using BleepStore.Transfer.Replication.Destinations;
 
 namespace BleepStore.Transfer;
 

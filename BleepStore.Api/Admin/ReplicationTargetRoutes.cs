@@ -1,3 +1,10 @@
+using BleepStore.Metadata;
+using BleepStore.Metadata.Listing;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Rules.Replication;
+
 namespace BleepStore.Api.Admin;
 
 /// <summary>Manages the remote targets of bucket replication. No response contains a secret key.</summary>
@@ -56,7 +63,8 @@ internal sealed class ReplicationTargetRoutes(IMetadataStore metadata, RemoteTar
 
         return await targets.RemoveAsync(name, cancellationToken) ? AdminResponse.NoContent : AdminResponse.NotFound($"The target {name} does not exist.");
 
-        bool Uses(BucketRecord bucket) => ReplicationPlan.Of(bucket)?.Destinations.Any(destination => ReplicaArn.Parse(destination.Arn)?.Target == name) == true;
+        bool Uses(BucketRecord bucket)
+            => ReplicationPlan.Of(bucket)?.Destinations.Any(destination => ReplicaArn.Parse(destination.Arn)?.Target == name) == true;
     }
 
     /// <summary>The body of a request that defines a target. See <see cref="RemoteTarget"/>.</summary>

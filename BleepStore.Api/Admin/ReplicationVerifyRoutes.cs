@@ -2,6 +2,9 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Threading.Channels;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
+using BleepStore.Transfer.Replication;
 
 namespace BleepStore.Api.Admin;
 

@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.Text.Json;
-using Microsoft.AspNetCore.Http;
+using BleepStore.Api.Admin;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
 
 namespace BleepStore.Api.CommandLine;
 
@@ -15,7 +17,7 @@ internal sealed class ReplicationTargetCommands(CommandBuilder cli)
     private readonly Option<string?> _secretFile = Text("--remote-secret-file", "FILE", "File that holds its secret key (default: AWS_SECRET_ACCESS_KEY)");
     private readonly Option<string?> _region = Text("--remote-region", "REGION", "Region of the other server (default: us-east-1)");
     private readonly Option<string?> _bucket = Text("--remote-bucket", "BUCKET", "Allow only this bucket on the other server");
-    private readonly Option<string?> _accounts = Text("--accounts", "LIST", "Comma-separated accounts that may use the target, or * (default: the root account)");
+    private readonly Option<string?> _accounts = Text("--accounts", "LIST", "Comma-separated accounts that may use it, or * (default: the root account)");
     private readonly Option<string?> _protocol = Text("--protocol", "NAME", "auto, bleepstore or s3 (default: auto)");
     private readonly Option<string?> _recheck = Text("--recheck-after", "DURATION", "Wait before a key is rechecked after an unknown outcome (default: 1m)");
     private readonly Option<string?> _caFile = Text("--ca-file", "FILE", "PEM file with the CA certificates of the other server");
@@ -30,7 +32,10 @@ internal sealed class ReplicationTargetCommands(CommandBuilder cli)
         cli.CreateAdmin(
             "add",
             "Define a remote target.",
-            [_name, _endpoint, _accessKey, _secretFile, _region, _bucket, _accounts, _protocol, _recheck, _caFile, _unversioned, _unencrypted, _unlocked, _replace],
+            [
+                _name, _endpoint, _accessKey, _secretFile, _region, _bucket, _accounts, _protocol, _recheck, _caFile, _unversioned, _unencrypted,
+                _unlocked, _replace,
+            ],
             async (parsed, client, token) => await cli.PrintAsync(await client.SendAsync(
                 HttpMethods.Put,
                 PathOf(parsed) + (parsed.GetValue(_replace) ? "?replace=true" : ""),
@@ -49,13 +54,14 @@ internal sealed class ReplicationTargetCommands(CommandBuilder cli)
     private static string? ReadFile(ParseResult parsed, Option<string?> option)
         => parsed.GetValue(option) is not { } path ? null
             : SecretFile.Read(option.Name, path) is var (text, error) && error is null ? text
-            : throw Usage(error);
+            : throw Usage($"{option.Name}: {error}");
 
     private string PathOf(ParseResult parsed) => $"{Path}/{Uri.EscapeDataString(parsed.GetRequiredValue(_name))}";
 
     private ReplicationTargetRoutes.NewTarget Read(ParseResult parsed) => new(
         parsed.GetRequiredValue(_endpoint),
-        parsed.GetValue(_accessKey) ?? cli.Environment.GetValueOrDefault("AWS_ACCESS_KEY_ID") ?? throw Usage($"Pass {_accessKey.Name}, or set AWS_ACCESS_KEY_ID."),
+        parsed.GetValue(_accessKey) ?? cli.Environment.GetValueOrDefault("AWS_ACCESS_KEY_ID")
+            ?? throw Usage($"Pass {_accessKey.Name}, or set AWS_ACCESS_KEY_ID."),
         ReadFile(parsed, _secretFile) ?? cli.Environment.GetValueOrDefault("AWS_SECRET_ACCESS_KEY")
             ?? throw Usage($"Pass {_secretFile.Name}, or set AWS_SECRET_ACCESS_KEY."),
         parsed.GetValue(_accounts)?.Split(',', StringSplitOptions.TrimEntries),

@@ -1,6 +1,10 @@
 using System.CommandLine;
+using System.Globalization;
 using System.Text.Json;
-using Microsoft.AspNetCore.Http;
+using BleepStore.Api.Admin;
+using BleepStore.Api.Startup;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.Transfer.Replication;
 
 namespace BleepStore.Api.CommandLine;
 
@@ -12,11 +16,9 @@ internal sealed class ReplicationVerifyCommands(CommandBuilder cli)
     private readonly Option<bool> _readData = new("--read-data") { Description = "Also read and hash the data on both sides" };
     private readonly Option<bool> _json = new("--json") { Description = "Print JSON Lines" };
 
-    public Command[] All =>
-    [
-        Create("verify", HttpMethods.Get, "Compare a bucket with what its destinations hold. Exits 1 if they differ."),
-        Create("resync", HttpMethods.Post, "Compare like verify, and queue the versions that differ. Exits 1 if some cannot be queued."),
-    ];
+    public Command CreateVerify() => Create("verify", HttpMethods.Get, "Compare a bucket with what its destinations hold. Exits 1 if they differ.");
+
+    public Command CreateResync() => Create("resync", HttpMethods.Post, "Compare like verify, and queue the versions that differ. Exits 1 if some cannot be.");
 
     private static string Format(VerifyLine line) => line.Type switch
     {

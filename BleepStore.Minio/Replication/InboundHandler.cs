@@ -1,3 +1,21 @@
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.Minio.Requests;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Operations.Import;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Operations.Replicas;
+using BleepStore.S3.Operations.Uploads;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Locks;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
+
 namespace BleepStore.Minio.Replication;
 
 /// <summary>Translates MinIO's replication requests for the <see cref="ReplicaReceiver"/>.</summary>
@@ -91,7 +109,8 @@ internal sealed class InboundHandler(
     private async Task<S3Response> UpdateAsync(S3Request request, CancellationToken cancellationToken)
         => CopySource.Parse(request.Incoming).VersionId is { } sourceId && sourceId != VersionIdOf(request)
             ? S3Errors.InvalidRequest.WithMessage("Replication can copy a version only onto itself.")
-            : Describe(request, "CopyObjectResult", await UpdateAsync(request, VersionIdOf(request), ReadVersion(request, time.GetUtcNow()), cancellationToken));
+            : Describe(
+                request, "CopyObjectResult", await UpdateAsync(request, VersionIdOf(request), ReadVersion(request, time.GetUtcNow()), cancellationToken));
 
     private async Task<ObjectRecord> UpdateAsync(S3Request request, string versionId, ObjectRecord sent, CancellationToken cancellationToken)
     {
@@ -108,7 +127,8 @@ internal sealed class InboundHandler(
     {
         var (bucket, versionId) = (request.Bucket, VersionIdOf(request));
         var isMarker = MinioHeaders.IsSet(request.Incoming, MinioHeaders.SourceMarker);
-        var response = S3Response.NoContent().With(VersionHeader, HeaderText.Check(VersionHeader, versionId)).With("x-amz-delete-marker", isMarker ? "true" : null);
+        var response = S3Response.NoContent().With(VersionHeader, HeaderText.Check(VersionHeader, versionId))
+            .With("x-amz-delete-marker", isMarker ? "true" : null);
         if (isMarker)
         {
             // A repeated request to add a marker has the marker's own time, which an import truncates to milliseconds. A removal has a later
@@ -116,8 +136,7 @@ internal sealed class InboundHandler(
             var (stored, sent) = (await metadata.FindVersionAsync(bucket.BucketId, request.Key, versionId, cancellationToken), TimeOf(request));
             if (stored is not { IsDeleteMarker: true } || (sent - stored.LastModified < TimeSpan.FromMilliseconds(1) && !markers.Contains(bucket, stored)))
             {
-                var marker = new ObjectRecord { Key = request.Key, VersionId = versionId, Order = sent.UtcTicks, LastModified = sent, Acl = ImportedAcl.Private };
-                await receiver.AddMarkerAsync(request, marker, cancellationToken);
+                await receiver.AddMarkerAsync(request, ReadVersion(request, sent), cancellationToken);
                 return response;
             }
         }

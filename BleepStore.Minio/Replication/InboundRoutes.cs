@@ -1,5 +1,11 @@
 using System.Collections.Immutable;
-using Microsoft.Extensions.DependencyInjection;
+using BleepStore.Minio.Requests;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Operations.Replicas;
+using BleepStore.S3.Operations.Uploads;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Minio.Replication;
 

@@ -1,4 +1,10 @@
 using System.Collections.Concurrent;
+using BleepStore.Metadata.Records;
+using BleepStore.Minio.Requests;
+using BleepStore.S3.Operations;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Minio.Replication;
 

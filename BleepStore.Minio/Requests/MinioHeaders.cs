@@ -46,7 +46,9 @@ internal static class MinioHeaders
             }
 
             var header = name.ToLowerInvariant();
-            if (definition.Header == S3Dialect.MinioReplicationHeader ? OfReplication.Contains(header) : definition.Header == ProxyRequest && header == CheckReady)
+            if (definition.Header == S3Dialect.MinioReplicationHeader
+                ? OfReplication.Contains(header)
+                : definition.Header == ProxyRequest && header == CheckReady)
             {
                 continue;
             }

@@ -1,6 +1,9 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Serialization;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Rules.Replication;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Accounts;
 

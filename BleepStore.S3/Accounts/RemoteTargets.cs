@@ -1,6 +1,13 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Listing;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Replication;
 
 namespace BleepStore.S3.Accounts;
 

@@ -1,3 +1,9 @@
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Authorization;
+using BleepStore.Transfer.Replication.Destinations;
+
 namespace BleepStore.Transfer.Replication;
 
 /// <summary>What to compare, and whether to repair it.</summary>
@@ -38,7 +44,8 @@ internal sealed class ReplicationVerifier(
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(10);
 
     /// <summary>Reports the differences and then a summary for each destination.</summary>
-    public async Task RunAsync(BucketRecord bucket, ReplicationPlan plan, VerifyOptions options, Func<VerifyLine, ValueTask> report, CancellationToken cancellationToken)
+    public async Task RunAsync(
+        BucketRecord bucket, ReplicationPlan plan, VerifyOptions options, Func<VerifyLine, ValueTask> report, CancellationToken cancellationToken)
     {
         foreach (var destination in plan.Destinations.Where(destination => destination.Arn == (options.Arn ?? destination.Arn)))
         {

@@ -1,4 +1,12 @@
 using System.Security.Cryptography;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Listing;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Operations.Buckets;
+using BleepStore.S3.Operations.Import;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Operations.Replicas;
 

@@ -1,4 +1,8 @@
 using System.Text.Json.Serialization;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Operations.Import;
+using BleepStore.S3.Rules.Acl;
+using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.S3.Operations.Replicas;
 

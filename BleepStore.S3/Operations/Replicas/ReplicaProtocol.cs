@@ -1,7 +1,11 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.Json;
-using Microsoft.Extensions.DependencyInjection;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Operations.Import;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Operations.Replicas;
 
@@ -40,7 +44,7 @@ internal static class ReplicaProtocol
     private const int MaxMessageBytes = 64 << 10;
 
     /// <summary>The definitions of the POST requests, by action.</summary>
-    public static ImmutableDictionary<string, S3OperationDefinition> Definitions { get; } = new Dictionary<string, S3OperationDefinition>(StringComparer.Ordinal)
+    public static readonly ImmutableDictionary<string, S3OperationDefinition> Definitions = new Dictionary<string, S3OperationDefinition>(StringComparer.Ordinal)
     {
         [Check] = Define(Check),
         [Put] = Define(Put) with { Event = EventTypes.ObjectCreated, Notification = "s3:ObjectCreated:Put" },

@@ -1,4 +1,13 @@
 using System.Collections.Immutable;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Operations.Import;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Quotas;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
 using Commands = BleepStore.Metadata.Commands;
 
 namespace BleepStore.S3.Operations.Replicas;
@@ -19,7 +28,8 @@ internal readonly record struct ExpectedData(string? Md5, ChecksumRecord? Checks
 internal sealed class ReplicaReceiver(
     IMetadataStore metadata, ReplicaRules rules, ContentWriter blobs, QuotaGuard quotas, UploadLimits limits, TimeProvider time)
 {
-    public static S3Exception Mismatch() => new(S3Errors.BadDigest.WithMessage("The received data does not match the size or digest that the source reported."));
+    public static S3Exception Mismatch()
+        => new(S3Errors.BadDigest.WithMessage("The received data does not match the size or digest that the source reported."));
 
     /// <summary>Throws unless the bucket can hold replicas.</summary>
     public async ValueTask RequireReadyAsync(BucketRecord bucket, CancellationToken cancellationToken)

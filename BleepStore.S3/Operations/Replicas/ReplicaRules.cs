@@ -1,4 +1,16 @@
 using System.Text;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.Import;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Acl;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Locks;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
 using Commands = BleepStore.Metadata.Commands;
 
 namespace BleepStore.S3.Operations.Replicas;
@@ -90,7 +102,8 @@ internal sealed class ReplicaRules(IMetadataStore metadata, Authorizer authorize
 
         if (kept.AllowsRetention(sent.Mode, sent.RetainUntil, now, bypassesGovernance: false)
             || (sent.Mode == RetentionMode.Compliance && sent.RetainUntil >= kept.RetainUntil)
-            || (kept.Mode == RetentionMode.Governance && await IsAllowedAsync(request, GovernanceBypass.Action, stored.Key, isImplied: false, cancellationToken)))
+            || (kept.Mode == RetentionMode.Governance
+                && await IsAllowedAsync(request, GovernanceBypass.Action, stored.Key, isImplied: false, cancellationToken)))
         {
             return (followed, null);
         }

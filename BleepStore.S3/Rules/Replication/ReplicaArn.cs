@@ -8,13 +8,14 @@ internal sealed record ReplicaArn(string? Target, string Bucket)
 {
     /// <summary>
     /// Parses <c>arn:aws:s3:::BUCKET</c> or <c>arn:bleepstore:replication::TARGET:BUCKET</c>. A remote destination can also be written as
-    /// <c>arn:aws:s3::TARGET:BUCKET</c>, for tools that validate the partition, or in MinIO's form. Returns null for any other text.
+    /// <c>arn:aws:s3:::TARGET/BUCKET</c>, for tools that validate the partition, or in MinIO's form. Returns null for any other text.
     /// </summary>
     public static ReplicaArn? Parse(string arn)
     {
         var parsed = arn.Split(':') switch
         {
-            ["arn", "aws", "s3", "", var target, var bucket] => new ReplicaArn(target.Length == 0 ? null : target, bucket),
+            ["arn", "aws", "s3", "", "", var path]
+                => path.Split('/') is [var target, var bucket] ? new ReplicaArn(target, bucket) : new ReplicaArn(Target: null, path),
             ["arn", "bleepstore" or "minio", "replication", _, { Length: > 0 } target, var bucket] => new ReplicaArn(target, bucket),
             _ => null,
         };

@@ -56,7 +56,13 @@ internal sealed record LimitedRoute(string Name, string Group, string Method, st
         var target = definition.Query.IsEmpty ? path : $"{path}?{string.Join('&', definition.Query)}";
         var body = definition.RequestBody;
         var isStreamed = body.Kind is S3BodyKind.Bytes or S3BodyKind.Form;
-        var group = definition.Name != "Import" ? "Other S3 operations" : isStreamed ? "object data from" : "Settings and listing requests";
+        var group = definition.Name switch
+        {
+            "Import" or "Replicate" or "ReplicateObject" or "ReplicatePart" when isStreamed => "object data from",
+            "Import" => "Settings and listing requests",
+            "ReplicateCompletion" => "CompleteMultipartUpload",
+            _ => "Other S3 operations",
+        };
         return new(definition.Name, group, definition.Method, target, definition.TakesBody ? body.MaxDocumentBytes : 0)
         {
             Header = definition.Header,

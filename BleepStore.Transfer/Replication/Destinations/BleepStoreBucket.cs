@@ -1,4 +1,7 @@
 using System.Security.Cryptography;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Operations.Replicas;
 
 namespace BleepStore.Transfer.Replication.Destinations;
 

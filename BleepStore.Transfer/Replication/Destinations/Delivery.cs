@@ -1,6 +1,11 @@
 using System.Net;
 using System.Text.Json;
 using System.Xml;
+using BleepStore.Metadata;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.Storage;
+using BleepStore.Transfer.Import;
 
 namespace BleepStore.Transfer.Replication.Destinations;
 
@@ -86,8 +91,8 @@ internal sealed class Delivery
     public void Pause() => _stall.CancelAfter(Timeout.InfiniteTimeSpan);
 
     private static DeliveryResult FromStatus(int status, string code, string reason) => new(
-        status is 408 or 412 or 429 or (>= 500 and not 501) || code is "RequestTimeout" or "IncompleteBody" or "OperationAborted" or "ConditionalRequestConflict"
-            or "NoSuchUpload" or "InternalError" or "SlowDown"
+        status is 408 or 412 or 429 or (>= 500 and not 501) || code is "RequestTimeout" or "IncompleteBody" or "OperationAborted"
+            or "ConditionalRequestConflict" or "NoSuchUpload" or "InternalError" or "SlowDown"
             ? DeliveryOutcome.Outage
             : DeliveryOutcome.Rejected,
         reason);
@@ -95,7 +100,8 @@ internal sealed class Delivery
     // A proxy can return a server error while the request is still on its way.
     private static bool IsOutcomeUnknown(Exception e) => e switch
     {
-        S3CallException error => error.Code != "SlowDown" && error.Status is >= HttpStatusCode.InternalServerError or HttpStatusCode.RequestTimeout or HttpStatusCode.OK,
+        S3CallException error => error.Code != "SlowDown"
+            && error.Status is >= HttpStatusCode.InternalServerError or HttpStatusCode.RequestTimeout or HttpStatusCode.OK,
         HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError } => false,
         HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } => false,
         MetadataUnavailableException unavailable => unavailable.OutcomeUnknown,

@@ -1,3 +1,6 @@
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+
 namespace BleepStore.Transfer.Replication.Destinations;
 
 /// <summary>The operations of one kind of destination. A failure is thrown, and <see cref="Delivery"/> classifies it.</summary>

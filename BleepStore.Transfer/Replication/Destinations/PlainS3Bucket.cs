@@ -1,4 +1,8 @@
 using System.Net;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Operations.Import;
+using BleepStore.Transfer.Import;
 
 namespace BleepStore.Transfer.Replication.Destinations;
 

@@ -1,8 +1,13 @@
 using System.Collections.Concurrent;
+using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Xml.Linq;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.Transfer.Import;
 
 namespace BleepStore.Transfer.Replication.Destinations;
 
@@ -158,7 +163,8 @@ internal sealed class PlainS3Client(S3Endpoint endpoint, string bucket, RemoteTa
     {
         try
         {
-            return (await SendAsync(Call(HttpMethod.Get, key: null, (subresource, "")), delivery)).Text is { Length: > 0 } text ? S3Documents.Parse(text) : null;
+            var (_, text) = await SendAsync(Call(HttpMethod.Get, key: null, (subresource, "")), delivery);
+            return text.Length > 0 ? S3Documents.Parse(text) : null;
         }
         catch (S3CallException e) when (e.IsUnsupported || (e.Status == HttpStatusCode.NotFound && e.Code != "NoSuchBucket"))
         {

@@ -1,6 +1,14 @@
+using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
 using System.Xml.Linq;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Locks;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.Transfer.Import;
+
 using Header = (string Name, string Value);
 
 namespace BleepStore.Transfer.Replication.Destinations;

@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
-using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using Amazon.Runtime;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Operations.Replicas;
+using BleepStore.Transfer.Import;
 
 namespace BleepStore.Transfer.Replication.Destinations;
 

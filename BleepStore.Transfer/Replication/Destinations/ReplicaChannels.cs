@@ -1,4 +1,11 @@
 using System.Text.Json;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.Replicas;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Notifications;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.Transfer.Import;
 
 namespace BleepStore.Transfer.Replication.Destinations;
 
@@ -6,7 +13,8 @@ namespace BleepStore.Transfer.Replication.Destinations;
 internal interface IReplicaChannel
 {
     /// <summary>Sends a request once. Throws unless it succeeds.</summary>
-    Task<ReplicaReply> SendAsync(Caller.Account author, string action, string key, ReplicaMessage message, ReplicaBody body, CancellationToken cancellationToken);
+    Task<ReplicaReply> SendAsync(
+        Caller.Account author, string action, string key, ReplicaMessage message, ReplicaBody body, CancellationToken cancellationToken);
 }
 
 /// <summary>Sends requests to another BleepStore server, with the credentials of its target.</summary>

@@ -1,4 +1,8 @@
 using System.Security.Cryptography;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Operations.Replicas;
+using BleepStore.Transfer.Import;
 
 namespace BleepStore.Transfer.Replication.Destinations;
 
@@ -118,7 +122,8 @@ internal sealed class ReplicaComparison(
             }
         }
 
-        if (Selected(local).FirstOrDefault() is { } latest && latest.Order == local[0].Order && !differences.Exists(other => other.VersionId == latest.VersionId)
+        if (Selected(local).FirstOrDefault() is { } latest && latest.Order == local[0].Order
+            && !differences.Exists(other => other.VersionId == latest.VersionId)
             && (latest.IsDeleteMarker ? remote is [{ IsDeleteMarker: false }, ..] : copies[0].Copy.VersionId != latest.VersionId))
         {
             differences.Add(Differ(ReplicaDifference.Current, latest, "The version is current at the source, but not at the destination."));
@@ -127,7 +132,7 @@ internal sealed class ReplicaComparison(
         var known = local.Select(version => version.VersionId).ToHashSet(StringComparer.Ordinal);
         differences.AddRange(copies
             .Where(pair => !known.Contains(pair.Copy.VersionId) && (features.KeepsIdentity || !pair.Listed.IsDeleteMarker))
-            .Select(pair => new ReplicaDifference(ReplicaDifference.Extra, pair.Listed.Key, pair.Listed.VersionId, "Only the destination has it.", Source: null)));
+            .Select(pair => new ReplicaDifference(ReplicaDifference.Extra, pair.Listed.Key, pair.Listed.VersionId, Detail: "", Source: null)));
         return differences;
     }
 

@@ -1,3 +1,6 @@
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+
 namespace BleepStore.Transfer.Replication.Destinations;
 
 /// <summary>Runs each call to a destination bucket as one <see cref="Delivery"/>.</summary>

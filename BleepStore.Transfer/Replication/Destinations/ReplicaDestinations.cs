@@ -1,4 +1,9 @@
 using System.Collections.Concurrent;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Rules.Replication;
 
 namespace BleepStore.Transfer.Replication.Destinations;
 

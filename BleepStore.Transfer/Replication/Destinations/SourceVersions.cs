@@ -1,5 +1,13 @@
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Listing;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Wire.Checksums;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.Storage;
 
 namespace BleepStore.Transfer.Replication.Destinations;
 
