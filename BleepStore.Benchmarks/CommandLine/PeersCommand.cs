@@ -13,6 +13,7 @@ internal sealed class PeersCommand : Command
     private readonly Option<FileInfo> _server = new("--server") { HelpName = "FILE", Description = "Server executable (default: the one from this build)" };
     private readonly Option<FileInfo> _minio = new("--minio") { HelpName = "FILE", Description = "MinIO executable (default: minio on PATH)" };
     private readonly Option<FileInfo> _garage = new("--garage") { HelpName = "FILE", Description = "Garage executable (default: garage on PATH)" };
+    private readonly Option<bool> _minioOnly = new("--minio-only") { Description = "Compare only with MinIO's default setup, for a shorter run" };
     private readonly Option<string> _code = new("--code") { HelpName = "K+M", Description = "The storage.code of the BleepStore cluster. MinIO uses 2+1" };
     private readonly Option<string[]> _only = new("--only")
     {
@@ -21,7 +22,8 @@ internal sealed class PeersCommand : Command
         CustomParser = result => result.Tokens.SelectMany(token => token.Value.Split(',')).ToArray(),
     };
 
-    private readonly PositiveOption<double> _seconds = new("--seconds", "Seconds per round (tripled for 16 MiB uploads, doubled for 64 MiB uploads)", 3);
+    private readonly PositiveOption<double> _seconds = new(
+        "--seconds", $"Seconds per round. A round continues until {PeerComparison.MinRequests} requests have completed", 3);
     private readonly PositiveOption<double> _jitSeconds = new(
         "--jit-seconds", "Maximum seconds of warmup load while waiting for JIT compilation to finish", 120);
     private readonly PositiveOption<int> _rounds = new("--rounds", "Number of interleaved rounds", 3);
@@ -31,7 +33,9 @@ internal sealed class PeersCommand : Command
     {
         Arguments.Add(_mode.AcceptOnlyFromAmong("single", "pool", "cluster"));
         Option[] options =
-            [_server.AcceptExistingOnly(), _minio.AcceptExistingOnly(), _garage.AcceptExistingOnly(), _code, _only, _seconds, _jitSeconds, _rounds];
+        [
+            _server.AcceptExistingOnly(), _minio.AcceptExistingOnly(), _garage.AcceptExistingOnly(), _minioOnly, _code, _only, _seconds, _jitSeconds, _rounds,
+        ];
         foreach (var option in options)
         {
             Options.Add(option);
@@ -68,13 +72,23 @@ internal sealed class PeersCommand : Command
         var program = parsed.GetValue(_server)?.FullName ?? Path.Combine(AppContext.BaseDirectory, "bleepstore");
         await using var peers = new PeerDeployment(nodes);
         await using var deployment = new Deployment(program);
-        var minio = await peers.StartMinioAsync(parsed.GetValue(_minio)?.FullName ?? "minio", hasPool, cancellationToken);
+        var minio = parsed.GetValue(_minio)?.FullName ?? "minio";
+        List<ComparedStore> others = [await peers.StartMinioAsync(minio, hasPool, hasTls: false, cancellationToken)];
+        if (nodes > 1 && !parsed.GetValue(_minioOnly))
+        {
+            others.Add(await peers.StartMinioAsync(minio, hasPool, hasTls: true, cancellationToken));
+        }
 
         // Garage has no parity within a node.
-        ComparedStore[] others = hasPool ? [minio] : [minio, await peers.StartGarageAsync(parsed.GetValue(_garage)?.FullName ?? "garage", cancellationToken)];
+        if (!hasPool && !parsed.GetValue(_minioOnly))
+        {
+            others.Add(await peers.StartGarageAsync(parsed.GetValue(_garage)?.FullName ?? "garage", cancellationToken));
+        }
+
+        var version = (await ExternalCommand.RunAsync(program, ["--version"], cancellationToken)).Split(' ')[^1];
         var own = new ComparedStore(
             "BleepStore",
-            (await ExternalCommand.RunAsync(program, ["--version"], cancellationToken)).Split(' ')[^1] + (code is null ? "" : $" ({code})"),
+            $"{version} ({ServerBuild.Describe(program)}{(code is null ? "" : ", " + code)})",
             hasPool ? [await deployment.StartPoolAsync(storesAllInPool: false, cancellationToken)]
                 : nodes == 1 ? [await deployment.StartSingleAsync(cancellationToken)]
                 : await deployment.StartClusterAsync(nodes, cancellationToken, code));

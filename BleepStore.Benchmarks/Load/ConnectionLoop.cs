@@ -26,7 +26,7 @@ internal sealed class ConnectionLoop(S3Endpoint endpoint, IRequestSource source,
 
     public void Run()
     {
-        using var connection = new HttpConnection(endpoint.Url);
+        using var connection = new HttpConnection(endpoint);
         while (!phase.IsStopped && Errors < MaxErrors)
         {
             var started = schedule is null ? Stopwatch.GetTimestamp() : schedule.Take();

@@ -12,6 +12,7 @@ internal static class LoadRun
     private const int LateFactor = 2;
 
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan ExtensionStep = TimeSpan.FromMilliseconds(10);
 
     /// <summary>Runs until the duration elapses or the prepared requests are exhausted.</summary>
     /// <param name="targets">The servers and their prepared workloads. Each gets the number of connections in the settings.</param>
@@ -52,7 +53,7 @@ internal static class LoadRun
             }
 
             var limit = schedule is null ? settings.Duration : LateFactor * settings.Duration;
-            await WaitAsync(threads, loops, meter.Started, limit, progress, cancellationToken);
+            await WaitAsync(threads, loops, meter.Started, limit, settings.MinRequests, progress, cancellationToken);
             var late = threads.IsCompleted ? null : schedule;
             phase.End();
             var cost = meter.Read();
@@ -78,13 +79,13 @@ internal static class LoadRun
     }
 
     private static async Task WaitAsync(
-        Task threads, ConnectionLoop[] loops, long started, TimeSpan duration, Action<double> progress, CancellationToken cancellationToken)
+        Task threads, ConnectionLoop[] loops, long started, TimeSpan duration, int minRequests, Action<double> progress, CancellationToken cancellationToken)
     {
         while (!threads.IsCompleted)
         {
             var elapsed = Stopwatch.GetElapsedTime(started);
-            var left = duration - elapsed;
-            if (left <= TimeSpan.Zero)
+            var left = elapsed < duration ? duration - elapsed : ExtensionStep;
+            if (elapsed >= duration && loops.Sum(loop => loop.Operations) >= minRequests)
             {
                 return;
             }

@@ -11,6 +11,9 @@ internal sealed record LoadSettings
     /// <summary>The measurement time. The run ends earlier if its requests are exhausted.</summary>
     public required TimeSpan Duration { get; init; }
 
+    /// <summary>Extends the measurement until this many requests have completed.</summary>
+    public int MinRequests { get; init; }
+
     /// <summary>The maximum number of requests, or null for no limit. Setting a limit disables the warmup.</summary>
     public int? Requests { get; init; }
 

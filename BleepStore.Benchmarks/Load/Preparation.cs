@@ -14,7 +14,7 @@ internal sealed class Preparation(S3Endpoint endpoint, int connections)
         => Parallel.ForEach(
             requests,
             Parallelism,
-            () => new HttpConnection(endpoint.Url),
+            () => new HttpConnection(endpoint),
             (request, _, connection) =>
             {
                 Require(connection, request);
@@ -25,7 +25,7 @@ internal sealed class Preparation(S3Endpoint endpoint, int connections)
     /// <summary>Creates the bucket if it does not exist.</summary>
     public void EnsureBucket(RequestFactory requests)
     {
-        using var connection = new HttpConnection(endpoint.Url);
+        using var connection = new HttpConnection(endpoint);
         if (!connection.Send(requests.HeadBucket()).IsSuccess)
         {
             Require(connection, requests.CreateBucket());
@@ -35,7 +35,7 @@ internal sealed class Preparation(S3Endpoint endpoint, int connections)
     /// <summary>Sends a request and parses the response with <paramref name="read"/>.</summary>
     public T Send<T>(PreparedRequest request, Func<HttpConnection, T> read)
     {
-        using var connection = new HttpConnection(endpoint.Url) { CaptureResponses = true };
+        using var connection = new HttpConnection(endpoint) { CaptureResponses = true };
         Require(connection, request);
         return read(connection);
     }

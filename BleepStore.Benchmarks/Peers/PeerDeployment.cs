@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
 using BleepStore.Benchmarks.Load;
 using BleepStore.Benchmarks.Scale;
@@ -9,7 +10,11 @@ using BleepStore.Benchmarks.Wire;
 namespace BleepStore.Benchmarks.Peers;
 
 /// <summary>A running object store in the comparison.</summary>
-internal sealed record ComparedStore(string Name, string Version, IReadOnlyList<ScaleServer> Nodes);
+internal sealed record ComparedStore(string Name, string Version, IReadOnlyList<ScaleServer> Nodes)
+{
+    /// <summary>True if the store is only shown, and does not count toward the ratio.</summary>
+    public bool IsReference { get; init; }
+}
 
 /// <summary>
 /// Starts MinIO and Garage, both configured to sync every write before they acknowledge it. Disposing this object stops them and
@@ -25,16 +30,18 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
 
     private readonly string _directory = Directory.CreateTempSubdirectory("bleepstore-peers-").FullName;
     private readonly List<ChildServer> _processes = [];
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(2) };
 
     /// <summary>Starts MinIO with one drive per node. Three nodes use 2+1 erasure coding, and must run in a <see cref="PrivateNetwork"/>.</summary>
     /// <param name="hasPool">True to give a single node the drives and the parity of <see cref="Deployment.StartPoolAsync"/>.</param>
-    public async Task<ComparedStore> StartMinioAsync(string program, bool hasPool, CancellationToken cancellationToken)
+    /// <param name="hasTls">True to encrypt the traffic between the nodes. MinIO has one port, so its clients must then use TLS too.</param>
+    public async Task<ComparedStore> StartMinioAsync(string program, bool hasPool, bool hasTls, CancellationToken cancellationToken)
     {
         var version = MinioVersion().Match(await ExternalCommand.RunAsync(program, ["--version"], cancellationToken)).Value;
         var ports = Enumerable.Range(FreePorts.Find(nodes), nodes).ToArray();
         var host = nodes == 1 ? "127.0.0.1" : PrivateNetwork.Address;
-        var drives = ports.Select(port => Text($"{(nodes == 1 ? "" : Text($"http://{host}:{port}"))}{_directory}/minio{port}")).ToArray();
+        var certificates = Text($"{_directory}/certificates{ports[0]}");
+        var trust = hasTls ? await MinioCertificate.CreateAsync(certificates, IPAddress.Parse(host), cancellationToken) : null;
+        var drives = ports.Select(port => Text($"{(nodes == 1 ? "" : UrlOf(host, port, trust))}{_directory}/minio{port}")).ToArray();
         var variables = new Dictionary<string, string>(StringComparer.Ordinal)
         {
             ["MINIO_ROOT_USER"] = AccessKey,
@@ -52,11 +59,12 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
             variables["MINIO_STORAGE_CLASS_STANDARD"] = Text($"EC:{Deployment.PoolParity}");
         }
 
+        string[] options = ["server", "--quiet", "--certs-dir", certificates];
         var servers = ports
-            .Select(port => Launch(program, ["server", "--quiet", "--address", Text($"{host}:{port}"), .. drives], variables, host, port))
+            .Select(port => Launch(program, [.. options, "--address", Text($"{host}:{port}"), .. drives], variables, host, port, trust))
             .ToArray();
         await WaitAsync(servers, "/minio/health/cluster", cancellationToken);
-        return await CreateBucketAsync(new ComparedStore("MinIO", version, servers), cancellationToken);
+        return await CreateBucketAsync(new ComparedStore(hasTls ? "MinIO with TLS" : "MinIO", version, servers) { IsReference = hasTls }, cancellationToken);
     }
 
     /// <summary>Starts Garage with one replica per node and without compression.</summary>
@@ -105,7 +113,6 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
             await process.DisposeAsync();
         }
 
-        _http.Dispose();
         Directory.Delete(_directory, recursive: true);
     }
 
@@ -120,6 +127,8 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
     }
 
     private static string Text(FormattableString text) => FormattableString.Invariant(text);
+
+    private static string UrlOf(string host, int port, X509ChainPolicy? trust) => Text($"{(trust is null ? "http" : "https")}://{host}:{port}");
 
     private string GarageConfiguration(string directory, int port, int rpcPort) => string.Create(CultureInfo.InvariantCulture, $"""
         metadata_dir = '{directory}/meta'
@@ -136,23 +145,25 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
         api_bind_addr = "127.0.0.1:{port}"
         """);
 
-    private ScaleServer Launch(string program, string[] arguments, Dictionary<string, string> variables, string host, int port)
+    private ScaleServer Launch(string program, string[] arguments, Dictionary<string, string> variables, string host, int port, X509ChainPolicy? trust = null)
     {
         _processes.Add(ChildServer.Launch(program, arguments, variables));
-        return new ScaleServer(_processes[^1], new S3Endpoint(new Uri(Text($"http://{host}:{port}")), AccessKey, SecretKey, Region, "benchmark"));
+        return new ScaleServer(_processes[^1], new S3Endpoint(new Uri(UrlOf(host, port, trust)), AccessKey, SecretKey, Region, "benchmark") { Trust = trust });
     }
 
-    private async Task WaitAsync(ScaleServer[] servers, string path, CancellationToken cancellationToken)
+    private static async Task WaitAsync(ScaleServer[] servers, string path, CancellationToken cancellationToken)
     {
+        using var handler = new SocketsHttpHandler { UseProxy = false, SslOptions = { CertificateChainPolicy = servers[0].Endpoint.Trust } };
+        using var http = new HttpClient(handler) { Timeout = TimeSpan.FromSeconds(2) };
         foreach (var server in servers)
         {
-            await server.Process.RetryAsync(() => ProbeAsync(new Uri(server.Endpoint.Url, path), cancellationToken), cancellationToken);
+            await server.Process.RetryAsync(() => ProbeAsync(http, new Uri(server.Endpoint.Url, path), cancellationToken), cancellationToken);
         }
     }
 
-    private async Task ProbeAsync(Uri url, CancellationToken cancellationToken)
+    private static async Task ProbeAsync(HttpClient http, Uri url, CancellationToken cancellationToken)
     {
-        using var response = await _http.GetAsync(url, cancellationToken);
+        using var response = await http.GetAsync(url, cancellationToken);
         if (response.StatusCode >= HttpStatusCode.InternalServerError)
         {
             throw new LoadException($"{url} returned {response.StatusCode}.");

@@ -16,26 +16,21 @@ internal sealed record PeerRow(string Name, string Title, double? SingleTarget, 
 
     public static IReadOnlyList<PeerRow> All { get; } =
     [
-        Put("put-1k", "PUT 1 KiB", 6, 4, KiB, keys: 20_000) with { PoolTarget = 3 },
-        Put("put-64k", "PUT 64 KiB", 3, 2, 64 * KiB, keys: 1000),
-        Put("put-1m", "PUT 1 MiB", 1.3, 1.2, MiB, keys: 64),
-        Put("put-16m", "PUT 16 MiB", 1.2, 1.2, 16 * MiB, keys: 16) with { DurationFactor = 3 },
-        Put("put-64m", "PUT 64 MiB, one connection", 1.1, 1.1, 64 * MiB, keys: 2) with { DurationFactor = 2, HasOneConnection = true },
+        Put("put-1k", "PUT 1 KiB", 8, 5, KiB, keys: 20_000) with { PoolTarget = 3 },
+        Put("put-64k", "PUT 64 KiB", 5, 3, 64 * KiB, keys: 1000),
+        Put("put-1m", "PUT 1 MiB", 1.5, 1.3, MiB, keys: 64),
+        Put("put-16m", "PUT 16 MiB", 1.5, 1.1, 16 * MiB, keys: 16),
+        Put("put-64m", "PUT 64 MiB, one connection", 1.2, 1.1, 64 * MiB, keys: 2) with { HasOneConnection = true },
         Put("put-latency", "PUT 1 KiB, one connection", null, null, KiB, keys: 20_000) with { HasOneConnection = true },
-        new("get-1k", "GET 1 KiB", 1.3, 1.0, static requests => new ReadWorkload(requests, isHead: false, KiB, keys: 300)),
-        new("get-1m", "GET 1 MiB", 1.5, 1.5, static requests => new ReadWorkload(requests, isHead: false, MiB, keys: 32)),
+        new("get-1k", "GET 1 KiB", 1.1, 1.0, static requests => new ReadWorkload(requests, isHead: false, KiB, keys: 300)),
+        new("get-1m", "GET 1 MiB", 1.7, 1.1, static requests => new ReadWorkload(requests, isHead: false, MiB, keys: 32)),
         new(
             "list",
             "LIST 1,000 keys",
             2,
-            1.5,
+            2,
             static requests => new ListWorkload(requests, keys: 2000, ListPosition.Start, hasDelimiter: false, isFilled: false)),
     ];
-
-    /// <summary>
-    /// Multiplies the duration of a round. Slow requests need longer rounds, because only completed requests are counted.
-    /// </summary>
-    public int DurationFactor { get; private init; } = 1;
 
     /// <summary>The target for one node with six disks.</summary>
     public double PoolTarget { get; private init; } = 1;

@@ -30,7 +30,7 @@ internal static class HotKeyScenario
 
         run.Check("Overwrites on the slowest server", overwrites.Min(result => result.Operations), "PUTs", limit: 1, isAtMost: false);
 
-        using var connection = new HttpConnection(servers[0].Endpoint.Url) { CaptureResponses = true };
+        using var connection = new HttpConnection(servers[0].Endpoint) { CaptureResponses = true };
         Require(connection, connection.Send(servers[0].Requests.Put(Key, Encode(0, run.SizeBytes), UploadSigning.Presigned)));
         var increments = await Task.WhenAll(servers.Select(async server => (await Task.WhenAll(Enumerable.Range(0, run.Settings.Load.Connections).Select(
             _ => Task.Factory.StartNew(
@@ -47,7 +47,7 @@ internal static class HotKeyScenario
 
     private static long Increment(ScaleRun run, ScaleServer server, TimeSpan duration)
     {
-        using var connection = new HttpConnection(server.Endpoint.Url) { CaptureResponses = true };
+        using var connection = new HttpConnection(server.Endpoint) { CaptureResponses = true };
         var acknowledged = 0L;
         try
         {

@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 
 namespace BleepStore.Benchmarks.Wire;
@@ -17,6 +18,7 @@ internal sealed class HttpConnection : IDisposable
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromMinutes(2);
 
     private readonly Uri _url;
+    private readonly X509ChainPolicy? _trust;
     private readonly byte[] _buffer = new byte[BufferBytes];
     private readonly MemoryStream _kept = new();
     private Socket? _socket;
@@ -24,9 +26,9 @@ internal sealed class HttpConnection : IDisposable
     private int _start;
     private int _end;
 
-    public HttpConnection(Uri url)
+    public HttpConnection(S3Endpoint endpoint)
     {
-        _url = url;
+        (_url, _trust) = (endpoint.Url, endpoint.Trust);
     }
 
     /// <summary>The last response's status line and headers. Captured only when <see cref="CaptureResponses"/> is set, for workload setup.</summary>
@@ -77,7 +79,7 @@ internal sealed class HttpConnection : IDisposable
         if (_url.Scheme == Uri.UriSchemeHttps)
         {
             _tls = new SslStream(new NetworkStream(_socket));
-            _tls.AuthenticateAsClient(_url.Host);
+            _tls.AuthenticateAsClient(new SslClientAuthenticationOptions { TargetHost = _url.Host, CertificateChainPolicy = _trust?.Clone() });
         }
 
         _start = _end = 0;
