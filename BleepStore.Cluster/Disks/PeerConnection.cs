@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using BleepStore.Cluster.Members;
+using BleepStore.Cluster.Peers;
 
 namespace BleepStore.Cluster.Disks;
 
@@ -15,7 +16,7 @@ internal sealed class PeerConnection : IDisposable
     public PeerConnection(ClusterCertificates certificates)
         => Http = new HttpMessageInvoker(new SocketsHttpHandler
         {
-            SslOptions = certificates.ClientOptions,
+            ConnectCallback = (context, token) => BatchingTlsStream.ConnectAsync(context.DnsEndPoint, certificates.ClientOptions, token),
             ConnectTimeout = TimeSpan.FromSeconds(10),
             AllowAutoRedirect = false,
             UseCookies = false,

@@ -43,6 +43,7 @@ internal sealed class PeerServer : IAsyncDisposable
                 var handshakes = new HandshakeLimit();
                 listener.Use(EnableKeepAlive);
                 listener.Use(handshakes.Begin);
+                listener.Use(BatchedResponses.BelowTls);
                 listener.UseHttps(new HttpsConnectionAdapterOptions
                 {
                     ServerCertificate = certificates.Own,
@@ -51,6 +52,7 @@ internal sealed class PeerServer : IAsyncDisposable
                     OnAuthenticate = static (_, tls) => tls.CertificateChainPolicy = OfflineChainPolicy.Create(),
                 });
                 listener.Use(handshakes.End);
+                listener.Use(BatchedResponses.AboveTls);
             });
         });
 
