@@ -27,6 +27,7 @@ internal sealed class StripeFetcher : IAsyncDisposable
     private readonly Action<int> _onDamage;
     private readonly TimeProvider _time;
     private readonly ShardCursor[] _cursors;
+    private readonly bool _hasLocalSubstitute;
 
     // Fetches end on other threads, so each decision is based on a snapshot of the cursors' states.
     private readonly FrameState[] _states;
@@ -49,6 +50,9 @@ internal sealed class StripeFetcher : IAsyncDisposable
             _cursors[index] = new ShardCursor(
                 index, slot, placement.ShardAt(index, blob, blobLength), slot.IsMissing ? null : findDisk(slot.Disk), _changed, time);
         }
+
+        _hasLocalSubstitute = Array.Exists(_cursors, cursor => cursor.Index < _dataShards && !cursor.IsLocal)
+            && Array.Exists(_cursors, cursor => cursor.Index >= _dataShards && cursor is { IsLocal: true, IsSuspect: false });
     }
 
     public int Width => _cursors.Length;
@@ -209,8 +213,14 @@ internal sealed class StripeFetcher : IAsyncDisposable
         }
 
         // Return false for a replicated blob. Any replica will do, so StartAny chooses the best one.
-        return _dataShards > 1;
+        return _dataShards > 1 && !PrefersLocalParity(needed);
     }
+
+    /// <summary>
+    /// Returns true if a local parity shard can replace a remote data shard, because decoding costs less than the transfer. A part of a
+    /// stripe is read directly, because decoding needs a whole stripe.
+    /// </summary>
+    private bool PrefersLocalParity(StripeRange needed) => _hasLocalSubstitute && needed.Last - needed.First + 1 == _dataShards;
 
     private bool StartNeeded(StripeRange needed)
     {
@@ -264,7 +274,7 @@ internal sealed class StripeFetcher : IAsyncDisposable
     private int RankOf(ShardCursor cursor, StripeRange needed)
     {
         var rank = 0;
-        var isNeeded = _dataShards > 1 && needed.Contains(cursor.Index);
+        var isNeeded = _dataShards > 1 && (needed.Contains(cursor.Index) || (cursor is { IsLocal: true, IsSuspect: false } && PrefersLocalParity(needed)));
         foreach (var isWorse in (ReadOnlySpan<bool>)
             [cursor.IsOffline, cursor.IsAvoided, !isNeeded, !cursor.IsAt(needed.Stripe), cursor.IsOnSlowNode, !cursor.IsLocal, cursor.IsSuspect])
         {

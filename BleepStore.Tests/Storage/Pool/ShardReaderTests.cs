@@ -22,6 +22,31 @@ public sealed class ShardReaderTests
         rig.Disks.Select(disk => disk.Opens).ShouldBe(frames.Select(Math.Sign));
     }
 
+    [Theory]
+    [InlineData(0, 6 * Frame, new[] { 3, 0, 3 })]
+    [InlineData(Frame + 10, 100, new[] { 0, 1, 0 })]
+    public async Task Local_parity_replaces_a_remote_data_shard_when_whole_stripes_are_read(int offset, int length, int[] frames)
+    {
+        var rig = await ShardRig.StoredAsync(2, 1, 6 * Frame);
+        rig.MakeRemote(0, 1);
+
+        await rig.ShouldReadAsync(offset, length);
+
+        rig.Disks.Select(disk => (int)disk.BytesRead / Frame).ShouldBe(frames);
+    }
+
+    [Fact]
+    public async Task Corrupt_local_parity_is_reported_and_the_remote_data_is_read_instead()
+    {
+        var rig = await ShardRig.StoredAsync(2, 1, 6 * Frame);
+        rig.MakeRemote(0, 1);
+        rig.Corrupt(2, stripe: 1);
+
+        await rig.ShouldReadAsync();
+
+        rig.Damage.ShouldBe([2]);
+    }
+
     [Fact]
     public async Task Replicas_are_tried_local_first_then_confirmed_then_suspect_then_offline()
     {
