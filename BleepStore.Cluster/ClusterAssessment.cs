@@ -28,7 +28,7 @@ internal static class ClusterAssessment
         {
             HasQuorum = hasQuorum,
             Problems = [.. hasQuorum ? problems : problems.Prepend("The cluster has no quorum. Start the unreachable nodes.")],
-            Warnings = status.EtcdWarning is { } etcd ? warnings.Add(etcd) : warnings,
+            Warnings = [.. warnings.Concat([pool?.HeldCodeNote, status.EtcdWarning]).OfType<string>()],
             UnderReplicatedBlobs = pool?.UnderReplicated.Blobs,
             UnderReplicatedBytes = pool?.UnderReplicated.Bytes,
             Nodes = [.. status.Nodes.Select(

@@ -76,8 +76,8 @@ internal sealed class StorageCommands(CommandBuilder cli)
         var environment = new HostEnvironmentValues { Variables = cli.Environment };
         var (ownership, kept) = await StoreOpener.ClaimAsync(options, acceptEmptyStorage: parsed.GetValue(_force), environment, cancellationToken);
         await OfflineSnapshot.TakeAsync(options, environment, cli.Errors, cancellationToken);
-        return await cli.PrintAsync(
-            JsonSerializer.Serialize(OwnershipView.Of(options, ownership, kept), AdminResponse.Json.GetTypeInfo(typeof(OwnershipView))));
+        var view = OwnershipView.Of(options, ownership, kept) with { Storage = new DiskLocations(options).Describe() };
+        return await cli.PrintAsync(JsonSerializer.Serialize(view, AdminResponse.Json.GetTypeInfo(typeof(OwnershipView))));
     }
 
     private async Task<int> PrintOrphansAsync(AdminClient client, string method, string query, CancellationToken cancellationToken)

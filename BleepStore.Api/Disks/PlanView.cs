@@ -29,7 +29,8 @@ internal sealed record PlanView(string Code, FailureTolerance Survives, long Usa
             $"Redundancy:  Code {plan.Code} survives the loss of {failures}."
                 + (plan.IsCodeHeldBack ? " A wider code would use less space, but survive fewer failures." : ""),
             $"Capacity:    About {ByteSizes.Describe(usable)} usable, {ByteSizes.Describe(plan.FreeBytes)} of it free.",
-            $"To move:     {RedundancyText.Count(plan.Moves.Blobs, "blob")}{(plan.Moves.Blobs > 0 ? $" ({ByteSizes.Describe(plan.Moves.Bytes)})" : "")}.",
+            $"To move:     {RedundancyText.Count(plan.Moves.Blobs, "blob")}{(plan.Moves.Blobs > 0 ? $" ({ByteSizes.Describe(plan.Moves.Bytes)})" : "")}"
+                + (plan.IsEstimate ? ", estimated from a sample." : "."),
         ];
         return new PlanView(plan.Code.ToString(), survives, usable, plan.FreeBytes, plan.Moves, summary, [.. plan.Warnings]);
     }

@@ -46,7 +46,7 @@ internal static class RedundancyText
             sentences.Add("This is not yet confirmed for the existing objects.");
         }
 
-        return string.Join(' ', sentences);
+        return string.Join(' ', sentences.Append(status.HeldCodeNote).OfType<string>());
     }
 
     /// <summary>Describes the failures that a cluster's metadata survives.</summary>

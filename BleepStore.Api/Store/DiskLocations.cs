@@ -43,6 +43,12 @@ internal sealed class DiskLocations(BleepStoreOptions options)
         }
     }
 
+    /// <summary>Names the storage for a command, which may have been given the data directory without the server's disk arguments.</summary>
+    public string Describe()
+        => options.Storage.Disks.IsEmpty && HasPool && ListPath is not null && KnownDisks.Read(new PhysicalFileSystem(), ListPath) is { } remembered
+            ? string.Join(", ", remembered.Disks.Select(disk => disk.Path))
+            : options.Storage.Location;
+
     /// <summary>
     /// Returns true if any directory belongs to a store. The directories are checked in parallel, so a hung disk does not delay finding the
     /// store on another disk.

@@ -67,6 +67,7 @@ internal sealed partial class StoreStartup
                 return null;
             }
 
+            pairing.Protection?.RequireLog();
             var store = await startup.BootAsync(metadata, storage, rootKey, cancellationToken);
             await ProtectMetadataAsync(store, cancellationToken);
             await startup.FinishPendingChangesAsync(store, cancellationToken);
@@ -171,6 +172,7 @@ internal sealed partial class StoreStartup
             await _conversion.CopyRowsAsync(_metadata, _options, _environment, cancellationToken);
         }
 
+        MetadataRecovery.DeleteWorkspace(_options.Metadata);
         await StoreOpener.RequireCompleteAsync(_metadata, _options, cancellationToken);
         return _metadata;
     }

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool;
 
 namespace BleepStore.Maintenance.Integrity;
 
@@ -46,6 +48,13 @@ internal sealed class SegmentCheck(FsckScope scope)
         var fault = scope.Settings.IsDeep
             ? await scope.Probe.ProbeWholeAsync(segment, encryption, digests: null, scope.Run, cancellationToken)
             : await scope.Probe.ProbeEndsAsync(segment, encryption, scope.Run, cancellationToken);
+
+        // A read succeeds without some shards. A writable server finds and rebuilds them itself.
+        if (fault is null && segment.Kind == SegmentKind.Blob && scope.Storage is PoolObjectStorage { Context.Options.IsReadOnly: true } pool)
+        {
+            fault = await new ShardScrub(pool).FindLossAsync(ContentWriter.ToBlob(segment), scope.Settings.IsDeep, cancellationToken);
+        }
+
         if (fault is { } found)
         {
             await subject.ReportAsync(scope.Run, found.Kind, found.Detail, new BlobId(segment.BlobId));

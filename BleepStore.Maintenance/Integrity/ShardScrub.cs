@@ -11,6 +11,7 @@ namespace BleepStore.Maintenance.Integrity;
 internal sealed class ShardScrub(PoolObjectStorage pool)
 {
     private const int RepairAttempts = 2;
+    private const string ReadOnlyAdvice = "; the object is readable, and a scrub on a writable server repairs it";
 
     /// <summary>Returns false for a blob that only other cluster nodes can verify.</summary>
     public bool Covers(StoredBlob blob) => pool.Context.DiskSet.Nodes.Length == 1 || pool.HasLocalShard(blob);
@@ -39,18 +40,59 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
         }
     }
 
+    /// <summary>Describes the shards that a readable blob lacks, or returns null. Skips offline disks that may return.</summary>
+    /// <param name="isDeep">True to verify the whole content of each shard, instead of its end.</param>
+    public async ValueTask<SegmentError?> FindLossAsync(StoredBlob blob, bool isDeep, CancellationToken cancellationToken)
+    {
+        if (blob.Backend != pool.Name)
+        {
+            return null;
+        }
+
+        var layout = pool.Context.Layout;
+        var placement = layout.PlacementOf(blob);
+        var lost = placement.Slots.Count(slot => slot.IsMissing);
+        foreach (var (id, shard) in placement.ListShards(blob.Id, blob.Length))
+        {
+            var isIntact = layout.IsOnline(id) ? await IsIntactAsync(layout.Find(id)!, shard, isDeep, cancellationToken) : layout.MayBeReadable(id);
+            lost += isIntact ? 0 : 1;
+        }
+
+        return lost == 0 ? null : new SegmentError(FindingKind.ShardDamaged, Describe(lost) + ReadOnlyAdvice);
+    }
+
     /// <summary>Repairs a readable blob with damaged shards, and describes the outcome.</summary>
     public async ValueTask<SegmentError> RepairAsync(BlobId id, int damaged, CancellationToken cancellationToken)
     {
-        var detail = damaged == 1 ? "1 shard was corrupt or missing" : $"{damaged} shards were corrupt or missing";
+        var detail = Describe(damaged);
         if (pool.Context.Options.IsReadOnly)
         {
-            return new SegmentError(FindingKind.ShardDamaged, $"{detail}; the object is readable, and a scrub on a writable server repairs it");
+            return new SegmentError(FindingKind.ShardDamaged, detail + ReadOnlyAdvice);
         }
 
         return await TryRepairAsync(id, cancellationToken)
             ? new SegmentError(FindingKind.BlobDamaged, detail, IsRepaired: true)
             : new SegmentError(FindingKind.ShardDamaged, $"{detail}; the object is readable and is queued for repair");
+    }
+
+    private static string Describe(int damaged) => damaged == 1 ? "1 shard was corrupt or missing" : $"{damaged} shards were corrupt or missing";
+
+    private static async ValueTask<bool> IsIntactAsync(IDisk disk, Shard shard, bool isDeep, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (isDeep || shard.Length == 0)
+            {
+                return await disk.VerifyAsync(shard, cancellationToken) == ShardState.Intact;
+            }
+
+            await using var end = await disk.OpenAsync(shard, shard.Length - 1, 1, cancellationToken);
+            return end is not null;
+        }
+        catch (BlobCorruptException)
+        {
+            return false;
+        }
     }
 
     private async ValueTask<bool> TryRepairAsync(BlobId id, CancellationToken cancellationToken)

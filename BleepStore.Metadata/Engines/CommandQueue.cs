@@ -27,11 +27,14 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
         set => _log = value;
     }
 
+    /// <summary>True to reject uploads while there is no <see cref="Log"/>. Set it before commands are queued concurrently.</summary>
+    public bool RequiresLog { get; set; }
+
     /// <summary>Queues a command and returns its result after it commits.</summary>
     public Task<TResult> EnqueueAsync<TResult>(MetadataCommand<TResult> command, CancellationToken cancellationToken)
     {
         var log = command.IsUpload ? _log : null;
-        if (log is { AcceptsUploads: false })
+        if (command.IsUpload && (log is null ? RequiresLog : !log.AcceptsUploads))
         {
             return Task.FromException<TResult>(MetadataUnavailableException.NotLogged(outcomeUnknown: false));
         }

@@ -25,6 +25,11 @@ internal interface ILoggedDatabase
     /// <summary>Logs every batch that begins after this call.</summary>
     void Attach(IChangeLog log);
 
+    /// <summary>Rejects uploads until a log is attached. A row store has nothing to do, because its commands wait in a queue in front of it.</summary>
+    void RequireLog()
+    {
+    }
+
     /// <summary>Writes a consistent, durable copy that only its owner can read, verifies it, and returns its mark. Commits continue.</summary>
     /// <param name="onProgress">Called after each step. It may throw to cancel.</param>
     LogMark? CopyTo(string path, Action onProgress);

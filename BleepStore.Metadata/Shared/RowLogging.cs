@@ -13,5 +13,7 @@ internal sealed class RowLogging(ILoggedDatabase rows, CommandQueue queue) : ILo
         queue.Log = log;
     }
 
+    public void RequireLog() => queue.RequiresLog = true;
+
     public LogMark? CopyTo(string path, Action onProgress) => rows.CopyTo(path, onProgress);
 }

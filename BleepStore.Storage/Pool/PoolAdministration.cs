@@ -67,12 +67,19 @@ internal sealed partial class PoolAdministration(PoolContext pool)
         var replaced = layout.Map.Find(disk.Replaces);
         var map = (replaced is null ? layout.Map : layout.Map.With(DiskRegistration.Retire(replaced)))
             .With(new DiskEntry(id.Value, disk.Node, disk.Zone, disk.Path, disk.Device, HasLegacyBlobs: false));
-        var forecast = await _planner.PredictAsync(layout, map, (id, disk), cancellationToken);
+
+        // A rebuild is urgent, and is not harmed by a missed obstacle. Only a rejection therefore has to be confirmed with all blobs.
+        var forecast = await _planner.EstimateAsync(layout, map, [(id, disk)], cancellationToken);
+        if (forecast.Plan.IsEstimate && !isForced && FindObstacle() is not null)
+        {
+            forecast = await _planner.PredictAsync(layout, map, [(id, disk)], cancellationToken);
+        }
+
+        return Decide(forecast, FindObstacle() ?? forecast.Drop, $"Cannot use {disk.Path} as a new disk.", isForced);
 
         // A pool that already lacks space may need several new disks, so an obstacle counts against a disk only if the disk causes the moves.
-        var causesMoves = replaced is not null || forecast.Plan.Code.Parity > layout.Code.Parity;
-        var objection = (causesMoves && !forecast.IsWaitingForDisks ? forecast.Obstacle : null) ?? forecast.Drop;
-        return Decide(forecast, objection, $"Cannot use {disk.Path} as a new disk.", isForced);
+        string? FindObstacle()
+            => (replaced is not null || forecast.Plan.Code.Parity > layout.Code.Parity) && !forecast.IsWaitingForDisks ? forecast.Obstacle : null;
     }
 
     /// <summary>
@@ -164,7 +171,8 @@ internal sealed partial class PoolAdministration(PoolContext pool)
 
     private static PoolChangeException ReadOnly() => new("The server is read-only.");
 
-    private static PoolMap WithCode(PoolMap map, ErasureCode? code) => map with { Code = code?.ToString(), PrefersReplicas = false, HoldsReplicas = false };
+    private static PoolMap WithCode(PoolMap map, ErasureCode? code)
+        => map with { Code = code?.ToString(), PrefersReplicas = false, HoldsReplicas = false, IsCodePending = false };
 
     private static PoolPlan Decide(Forecast forecast, string? objection, string refusal, bool isForced)
         => objection is not null && !isForced
@@ -217,7 +225,7 @@ internal sealed partial class PoolAdministration(PoolContext pool)
                 return null;
             }
 
-            var forecast = await _planner.PredictAsync(layout, planned, added: null, cancellationToken);
+            var forecast = await _planner.PredictAsync(layout, planned, added: [], cancellationToken);
             var isUnchanged = planned == layout.Map;
             var plan = Decide(forecast, isUnchanged ? null : findObjection(layout, forecast), refusal, options.IsForced);
             if (options.IsDryRun || isUnchanged)

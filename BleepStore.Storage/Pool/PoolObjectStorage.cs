@@ -97,7 +97,7 @@ internal sealed class PoolObjectStorage : IObjectStorage
                 return map;
             }
 
-            var configured = map with { Code = code.ToString() };
+            var configured = map with { Code = code.ToString(), IsCodePending = false };
             return disks.Nodes is [""] && new PoolLayout(configured, disks.Disks, disks.Nodes).Code != code
                 ? throw new PoolChangeException(
                     $"storage.code {code} needs {code.Width} disks, but only {map.Disks.Count(entry => entry.IsMember)} are in use.")

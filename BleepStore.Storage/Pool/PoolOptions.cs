@@ -27,4 +27,7 @@ internal sealed record PoolOptions
 
     /// <summary>True to leave the metadata and the disks unchanged.</summary>
     public bool IsReadOnly { get; init; }
+
+    /// <summary>The number of blobs from which the plan for a new disk is extrapolated.</summary>
+    public int PlanSampleSize { get; init; } = 10_000;
 }

@@ -11,11 +11,16 @@ using BleepStore.Storage.Pool.Disks;
 namespace BleepStore.Api.Store.Snapshots;
 
 /// <summary>Copies the metadata to one disk, and from there to the others. The metadata's own drive needs no free space.</summary>
+/// <param name="openedFile">The result of <see cref="IdentifyDatabase"/> when the database was opened.</param>
 /// <param name="cut">The point in the log that the snapshot must have reached, or null without a log.</param>
-internal sealed class CheckpointWriter(BleepStoreOptions options, ILoggedDatabase database, DiskCalls calls, LogCut? cut)
+internal sealed class CheckpointWriter(BleepStoreOptions options, ILoggedDatabase database, (ulong, ulong)? openedFile, DiskCalls calls, LogCut? cut)
 {
     // The first sync of a copy may have to write most of it.
     private const long SlowestBytesPerSecond = 20 << 20;
+
+    /// <summary>Identifies the file at the path of a SQLite database. Returns null if that is impossible, and for an engine that copies from memory.</summary>
+    public static (ulong Device, ulong Inode)? IdentifyDatabase(MetadataOptions metadata)
+        => metadata.Engine == MetadataEngine.Sqlite ? LinuxCalls.Identify(SnapshotFiles.DatabaseOf(metadata)) : null;
 
     /// <summary>Returns the snapshot and the disks that hold it. Older snapshots are kept.</summary>
     /// <param name="info">The description without the files and the log position.</param>
@@ -74,10 +79,14 @@ internal sealed class CheckpointWriter(BleepStoreOptions options, ILoggedDatabas
             });
 
             // The copy is read by path, which leads to another database if the data directory was replaced or unmounted.
-            if (cut?.IsReachedBy(mark) == false)
+            var problem = cut?.IsReachedBy(mark) == false ? "lacks logged changes"
+                : IdentifyDatabase(options.Metadata) != openedFile ? "is not the file that the server opened"
+                : null;
+            if (problem is not null)
             {
                 throw new IOException(
-                    $"{options.Metadata.Location} lacks logged changes. If it was replaced, stop the server and run 'bleepstore disk restore-metadata'.");
+                    $"{options.Metadata.Location} {problem}. If it was replaced, stop the server. "
+                    + "Then put the original back, or run 'bleepstore disk restore-metadata'.");
             }
 
             using var copy = File.OpenRead(path);

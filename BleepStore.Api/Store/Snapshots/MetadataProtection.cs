@@ -40,6 +40,7 @@ internal sealed class MetadataProtection : IMetadataHistory, IAsyncDisposable
     private readonly DiskCalls _calls;
     private readonly string? _keyPath;
     private readonly string _device;
+    private readonly (ulong Device, ulong Inode)? _file;
 
     // Null once the database has become the owner of the disks.
     private volatile DiskHistory? _history;
@@ -54,6 +55,7 @@ internal sealed class MetadataProtection : IMetadataHistory, IAsyncDisposable
         (_options, _metadata, _database, _disks, _time, _logger) = (options, metadata, SnapshotFiles.FindDatabase(metadata)!, disks, environment.Time, logger);
         (_calls, _keyPath) = (new DiskCalls(_time, logger), RootKeyFile.PathOf(options, environment, metadata));
         _device = DiskDevice.Of(CanonicalPath.Of(options.Metadata.Directory!));
+        _file = CheckpointWriter.IdentifyDatabase(options.Metadata);
         var layout = new PoolLayout(DiskRegistration.Apply(map, disks), disks.Disks, disks.Nodes);
         FindLayout = () => layout;
     }
@@ -140,6 +142,15 @@ internal sealed class MetadataProtection : IMetadataHistory, IAsyncDisposable
         return isContinued ? history!.Tail : null;
     }
 
+    /// <summary>Rejects uploads until <see cref="Start"/> is called, if the server would otherwise log them.</summary>
+    public void RequireLog()
+    {
+        if (HasLog(_options) && Disks.Parity > 0)
+        {
+            _database.RequireLog();
+        }
+    }
+
     /// <summary>Writes a snapshot, and then deletes what it makes obsolete. The database must own the disks. Calls must not overlap.</summary>
     /// <exception cref="IOException">No copy could be written.</exception>
     public async Task<SavedSnapshot> TakeSnapshotAsync(string rootKeyId, CancellationToken cancellationToken)
@@ -158,7 +169,7 @@ internal sealed class MetadataProtection : IMetadataHistory, IAsyncDisposable
             Term = cut?.First.Term ?? _term,
             Quorum = log?.Quorum,
         };
-        var (info, bytes, written) = await new CheckpointWriter(_options, _database, _calls, cut)
+        var (info, bytes, written) = await new CheckpointWriter(_options, _database, _file, _calls, cut)
             .WriteAsync(template, _keyPath, disks, _latest?.Copies.Disks ?? [], cancellationToken);
         var saved = new SavedSnapshot(info, bytes, StoredCopies.Of(SnapshotFolder.DatabasePathOf(info), written), written.Count >= disks.Wanted, drained);
         if (cut is not null)

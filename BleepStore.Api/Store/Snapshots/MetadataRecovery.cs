@@ -43,7 +43,7 @@ internal sealed record RecoveredMetadata(SnapshotInfo Info, string Directory, Da
 internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmentValues environment, Action<string> warn)
 {
     private readonly string _database = SnapshotFiles.DatabaseOf(options.Metadata);
-    private readonly string _workspace = Path.Join(options.Metadata.Directory, "snapshot.restoring");
+    private readonly string _workspace = WorkspaceOf(options.Metadata);
 
     private string RestoredFile => Path.Join(_workspace, SnapshotFiles.FileNameOf(options.Metadata.Engine));
 
@@ -65,6 +65,15 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
                 $"{disk} belongs to an existing store, but the metadata {SnapshotFiles.DatabaseOf(options.Metadata)} is missing. "
                 + "Check that the metadata disk is mounted and that the 'data' setting is correct. "
                 + "If the metadata is lost, run 'bleepstore disk restore-metadata' with the same configuration and disks as the server.");
+        }
+    }
+
+    /// <summary>Deletes the copy of the database and the root key that an interrupted restore has left. The metadata must be locked.</summary>
+    public static void DeleteWorkspace(MetadataOptions metadata)
+    {
+        if (metadata.IsOnDisk && Directory.Exists(WorkspaceOf(metadata)))
+        {
+            Directory.Delete(WorkspaceOf(metadata), recursive: true);
         }
     }
 
@@ -116,6 +125,8 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
         }
     }
 
+    private static string WorkspaceOf(MetadataOptions metadata) => Path.Join(metadata.Directory, "snapshot.restoring");
+
     private static string[] DisksOf(BleepStoreOptions options)
         => new DiskLocations(options) is { NeedsPool: true } locations ? [.. options.Storage.Disks.IsEmpty ? locations.All : options.Storage.Disks] : [];
 
@@ -143,6 +154,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
             throw new StartException(ExitCodes.Usage, $"The snapshot {directory} is from another metadata engine. Use the same metadata.engine as the server.");
         }
 
+        DeleteWorkspace(options.Metadata);
         Directory.CreateDirectory(_workspace);
         try
         {

@@ -3,12 +3,17 @@ namespace BleepStore.Storage.Pool.Disks;
 /// <summary>The errors of a disk since its node started.</summary>
 /// <param name="Read">Failed calls that open, list or read a file.</param>
 /// <param name="Write">Failed calls that change or sync a file, except for lack of space.</param>
-/// <param name="Checksum">Reads of a shard that returned corrupt or truncated data.</param>
+/// <param name="Checksum">Shards that were found corrupt or truncated.</param>
 internal readonly record struct DiskErrorCounts(long Read, long Write, long Checksum);
 
 /// <summary>Counts the errors of one disk across its sessions. Thread-safe.</summary>
 internal sealed class DiskErrorCounter
 {
+    // A repair reads a damaged shard again, and so may clients. Beyond this number of shards, such a read can count a second time.
+    private const int MaxRemembered = 65_536;
+
+    private readonly Lock _lock = new();
+    private readonly HashSet<BlobId> _damaged = [];
     private long _read;
     private long _write;
     private long _checksum;
@@ -19,5 +24,25 @@ internal sealed class DiskErrorCounter
 
     public void AddWrite() => Interlocked.Increment(ref _write);
 
-    public void AddChecksum() => Interlocked.Increment(ref _checksum);
+    /// <summary>Counts a damaged shard, unless it has been counted since it was written.</summary>
+    public void AddChecksum(BlobId shard)
+    {
+        lock (_lock)
+        {
+            if (_damaged.Count == MaxRemembered)
+            {
+                _damaged.Clear();
+            }
+
+            _checksum += _damaged.Add(shard) ? 1 : 0;
+        }
+    }
+
+    public void OnRewritten(BlobId shard)
+    {
+        lock (_lock)
+        {
+            _damaged.Remove(shard);
+        }
+    }
 }

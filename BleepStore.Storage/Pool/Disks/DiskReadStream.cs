@@ -165,7 +165,7 @@ internal sealed class DiskReadStream : ReadOnlyStream
             _session.Files.RequireMounted();
             if (e is BlobCorruptException)
             {
-                _session.Health.Errors.AddChecksum();
+                _session.Health.Errors.AddChecksum(_shard.Id);
             }
 
             _corruption = e as BlobCorruptException ?? new BlobCorruptException(_shard.Id, $"it cannot be read from {_session.Root.Path}: {e.Message}");

@@ -101,15 +101,19 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
             throw new StorageUnavailableException($"Disk {Known.Path} is not open for writing.");
         }
 
-        if (length <= settings.Packs.Threshold && await TryAppendAsync(session, shard, content, length.Value, isRepair, cancellationToken) is { } locator)
+        var locator = length <= settings.Packs.Threshold ? await TryAppendAsync(session, shard, content, length.Value, isRepair, cancellationToken) : null;
+        if (locator is null)
         {
-            session.Generation.OnWritten();
-            return locator;
+            await new DiskFileWrite(session, shard, length, settings.CrashPoints).WriteAsync(content, isRepair, cancellationToken);
         }
 
-        await new DiskFileWrite(session, shard, length, settings.CrashPoints).WriteAsync(content, isRepair, cancellationToken);
         session.Generation.OnWritten();
-        return "";
+        if (isRepair)
+        {
+            session.Health.Errors.OnRewritten(shard);
+        }
+
+        return locator ?? "";
     }
 
     public async ValueTask<Stream?> OpenAsync(Shard shard, long offset, long length, CancellationToken cancellationToken)

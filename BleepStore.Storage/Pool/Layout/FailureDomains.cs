@@ -30,7 +30,8 @@ internal sealed class FailureDomains
     /// <param name="members">The disks to consider when choosing the erasure code.</param>
     /// <param name="configured">The code that an operator configured, or null.</param>
     /// <param name="floor">The failures that the pool must continue to survive, as far as the disks and the configured code allow.</param>
-    public FailureDomains(ImmutableArray<DiskEntry> members, ErasureCode? configured, bool prefersReplicas, FailureTolerance floor)
+    /// <param name="isCodePending">See <see cref="PoolMap.IsCodePending"/>.</param>
+    public FailureDomains(ImmutableArray<DiskEntry> members, ErasureCode? configured, bool prefersReplicas, FailureTolerance floor, bool isCodePending = false)
     {
         (Topology, _floor) = (new Topology(members), floor);
         var (zones, nodes) = (Topology.HasZones ? Count(DomainKind.Zone) : 0, Count(DomainKind.Node));
@@ -45,7 +46,7 @@ internal sealed class FailureDomains
 
         var candidates = ListCodes(configured).Where(candidate => Fits(candidate) && (candidate.Data == 1 || !prefersReplicas))
             .DefaultIfEmpty(new ErasureCode(1, 0)).ToList();
-        Code = configured is { } code && Fits(code) ? code : candidates.MaxBy(Rank);
+        Code = configured is not { } code || !Fits(code) ? candidates.MaxBy(Rank) : isCodePending ? candidates.Prepend(code).MaxBy(Rank) : code;
         IsHeldBack = Code != configured && Code != candidates[0];
         _tolerance = ToleranceOf(Code);
 
@@ -56,7 +57,10 @@ internal sealed class FailureDomains
         }
     }
 
-    /// <summary>The configured code if it fits. Otherwise, the most space-efficient default code that comes closest to the floor.</summary>
+    /// <summary>
+    /// The configured code if it fits, unless it is pending and would survive fewer failures than a default code. Otherwise, the most
+    /// space-efficient default code that comes closest to the floor.
+    /// </summary>
     public ErasureCode Code { get; }
 
     /// <summary>True if a more space-efficient default code fits the disks, but would survive fewer failures than the floor.</summary>
@@ -110,6 +114,9 @@ internal sealed class FailureDomains
     /// </summary>
     public FailureTolerance GetTolerance() => _tolerance;
 
+    /// <summary>Returns the result of <see cref="GetTolerance"/> for another code.</summary>
+    public FailureTolerance ToleranceOf(ErasureCode code) => SpreadOf(code).Tolerance.Min(SpreadOf(code.Replicas).Tolerance);
+
     // If a configured code with more than the default parity does not fit, its substitute keeps as much of that parity as possible.
     private static IEnumerable<ErasureCode> ListCodes(ErasureCode? configured)
         => Enumerable.Range(0, (configured?.Parity ?? 0) + 1).Where(parity => parity > DefaultParity).Reverse()
@@ -117,8 +124,6 @@ internal sealed class FailureDomains
             .Concat(DefaultCodes);
 
     private int Count(DomainKind kind) => Topology.GroupsOf(kind).Length;
-
-    private FailureTolerance ToleranceOf(ErasureCode code) => SpreadOf(code).Tolerance.Min(SpreadOf(code.Replicas).Tolerance);
 
     // Two zones are not domains, but every blob must still have a shard in each.
     private Spread CreateSpread(ErasureCode code, int perDomain, FailureTolerance floor)

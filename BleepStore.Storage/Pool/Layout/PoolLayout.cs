@@ -31,7 +31,11 @@ internal sealed class PoolLayout
         var placeholders = SilentNodes.Select(node => new DiskEntry(0, node, Zone: null, "", "", HasLegacyBlobs: false));
         Configured = ErasureCode.TryParse(map.Code, out var code) ? code : null;
         Domains = new FailureDomains(
-            [.. map.Disks.Where(entry => entry.IsMember), .. placeholders], Configured, map.PrefersReplicas && !map.HoldsReplicas, map.Floor ?? default);
+            [.. map.Disks.Where(entry => entry.IsMember), .. placeholders],
+            Configured,
+            map.PrefersReplicas && !map.HoldsReplicas,
+            map.Floor ?? default,
+            map.IsCodePending);
         var next = 0;
         foreach (var entry in map.Disks)
         {
@@ -55,6 +59,12 @@ internal sealed class PoolLayout
     public ErasureCode? Configured { get; }
 
     public ErasureCode Code => Domains.Code;
+
+    /// <summary>Explains why the configured code is not used although it fits the disks. Null in any other case.</summary>
+    public string? HeldCodeNote => Configured is { } wanted && wanted != Code && Domains.Fits(wanted)
+        ? $"The pool uses {Code}, because the configured code {wanted} would survive "
+            + $"{Domains.ToleranceOf(wanted).DescribeDrop(Domains.GetTolerance())}. To accept that, run 'bleepstore disk code {wanted}'."
+        : null;
 
     /// <summary>A hash of the disks' states. It changes whenever the set of repairable blobs may have changed.</summary>
     public int Fingerprint => Map.Disks.Aggregate(

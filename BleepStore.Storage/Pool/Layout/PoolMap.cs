@@ -56,6 +56,13 @@ internal sealed partial record PoolMap(int Format, long Epoch, ImmutableArray<Di
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsCodeFromCommand { get; init; }
 
+    /// <summary>
+    /// True if the disks did not fit <see cref="Code"/>, so that the pool uses another code. New disks then put the configured code into
+    /// effect only if it meets the <see cref="Floor"/>.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsCodePending { get; init; }
+
     /// <summary>True for a cluster that predates erasure coding. It keeps storing replicas until a code is configured.</summary>
     public bool PrefersReplicas { get; init; }
 
@@ -114,12 +121,14 @@ internal sealed partial record PoolMap(int Format, long Epoch, ImmutableArray<Di
     /// <param name="nodes">The cluster members.</param>
     public PoolMap Succeed(PoolMap previous, ImmutableArray<string> nodes)
     {
-        if (Disks == previous.Disks && (Code, PrefersReplicas) == (previous.Code, previous.PrefersReplicas))
+        if (Disks == previous.Disks && (Code, PrefersReplicas, IsCodePending) == (previous.Code, previous.PrefersReplicas, previous.IsCodePending))
         {
             return this;
         }
 
-        var map = this with { Floor = Floor ?? FloorOf(new PoolLayout(previous, [], [])) };
+        // Derive both properties again, because an older release may have dropped them.
+        var reported = new PoolLayout(previous, [], []);
+        var map = this with { Floor = Floor ?? FloorOf(reported), IsCodePending = Code == previous.Code && Disks != previous.Disks && IsPending(reported) };
         var (before, after) = (new PoolLayout(previous, [], nodes), new PoolLayout(map, [], nodes));
         var holds = after is { Domains.IsHeldBack: true, Code.Data: 1 };
         map = map with
@@ -128,9 +137,12 @@ internal sealed partial record PoolMap(int Format, long Epoch, ImmutableArray<Di
             Floor = after.SilentNodes.IsEmpty ? FloorOf(after) : map.Floor,
             PrefersReplicas = holds || (PrefersReplicas && !HoldsReplicas),
             HoldsReplicas = holds,
+            IsCodePending = IsPending(after) || (map.IsCodePending && !after.SilentNodes.IsEmpty),
         };
         var hasNewRules = (before.Code, before.Domains.GetTolerance()) != (after.Code, after.Domains.GetTolerance());
         return hasNewRules && Epoch == previous.Epoch ? map.NextEpoch() : map;
+
+        static bool IsPending(PoolLayout layout) => layout.Configured is { } wanted && wanted != layout.Code;
 
         // While zones are being assigned node by node, each remaining node counts as a zone. That is no tolerance to preserve.
         static FailureTolerance FloorOf(PoolLayout layout) => layout.Map.Disks.Any(disk => disk is { IsMember: true, Zone: null })

@@ -71,7 +71,7 @@ internal sealed class Spread
         return chosen.Count;
     }
 
-    private int Survives(DomainKind kind) => Topology.CountSurvivable(_topology.GroupsOf(kind).Select(CountPlaceable), Code.Parity);
+    private int Survives(DomainKind kind) => Topology.CountSurvivable(Array.ConvertAll(_topology.GroupsOf(kind), CountPlaceable), Code.Parity);
 
     private void SetLimits(DomainKind kind, int limit)
     {

@@ -62,11 +62,18 @@ internal sealed class Topology
         _ => $"{disk.Node} {disk.Id}",
     };
 
-    /// <summary>Returns how many domains can fail, given the number of shards in each.</summary>
-    public static int CountSurvivable(IEnumerable<int> shardsPerDomain, int parity)
+    /// <summary>Returns how many domains can fail, given the number of shards in each. Sorts the numbers.</summary>
+    public static int CountSurvivable(Span<int> shardsPerDomain, int parity)
     {
-        var lost = 0;
-        return shardsPerDomain.OrderDescending().TakeWhile(shards => (lost += shards) <= parity).Count();
+        // The worst failures are those of the domains with the most shards.
+        shardsPerDomain.Sort();
+        var failures = 0;
+        while (failures < shardsPerDomain.Length && (parity -= shardsPerDomain[^(failures + 1)]) >= 0)
+        {
+            failures++;
+        }
+
+        return failures;
     }
 
     /// <summary>Returns the disks of each domain of a kind.</summary>
@@ -77,6 +84,18 @@ internal sealed class Topology
     {
         return new FailureTolerance(parity, For(DomainKind.Device), For(DomainKind.Node), HasZones ? For(DomainKind.Zone) : 0);
 
-        int For(DomainKind kind) => CountSurvivable(shards.CountBy(shard => shard[kind]).Select(domain => domain.Value), parity);
+        // The status calls this for every queued blob, so it does not allocate.
+        int For(DomainKind kind)
+        {
+            Span<int> domains = stackalloc int[shards.Length];
+            Span<int> sizes = stackalloc int[shards.Length];
+            for (var i = 0; i < shards.Length; i++)
+            {
+                domains[i] = shards[i][kind];
+                sizes[domains.IndexOf(domains[i])]++;
+            }
+
+            return CountSurvivable(sizes, parity);
+        }
     }
 }

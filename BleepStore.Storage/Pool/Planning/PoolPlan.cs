@@ -18,5 +18,8 @@ internal sealed record PoolPlan(ErasureCode Code, FailureTolerance Tolerance, Bl
     /// <inheritdoc cref="Layout.FailureDomains.IsHeldBack"/>
     public bool IsCodeHeldBack { get; init; }
 
+    /// <summary>True if the plan was extrapolated from a sample of the blobs.</summary>
+    public bool IsEstimate { get; init; }
+
     public ImmutableArray<string> Warnings { get; init; } = [];
 }

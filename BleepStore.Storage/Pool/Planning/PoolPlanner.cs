@@ -13,30 +13,25 @@ namespace BleepStore.Storage.Pool.Planning;
 /// <param name="IsWaitingForDisks">True if the obstacle is expected to disappear when the offline disks return or are replaced.</param>
 internal sealed record Forecast(PoolPlan Plan, string? Drop, string? Obstacle, bool IsWaitingForDisks);
 
-/// <summary>Predicts the redundancy, capacity and data movement that result from a new pool map. Reads the metadata of all blobs.</summary>
+/// <summary>Predicts the redundancy, capacity and data movement that result from a new pool map.</summary>
 internal sealed class PoolPlanner(PoolContext pool)
 {
-    /// <summary>Simulates the change from the current layout to a map.</summary>
-    /// <param name="added">A disk that is in <paramref name="map"/> but has not been opened yet.</param>
-    public async ValueTask<Forecast> PredictAsync(PoolLayout before, PoolMap map, (DiskId Id, DiskStatus Status)? added, CancellationToken cancellationToken)
-    {
-        map = map.Succeed(before.Map, before.Nodes);
-        var online = before.Disks.Select(disk => (disk.Id, disk.Status)).Concat(added is { } one ? [one] : []).Where(disk => disk.Status.IsOnline).ToList();
-        var simulation = new PoolSimulation(map, online, before.Nodes);
-        await simulation.RunAsync(pool.ListBlobsAsync(cancellationToken), cancellationToken);
+    /// <summary>Simulates the change from the current layout to a map. Reads the metadata of all blobs.</summary>
+    /// <param name="added">Disks that are in <paramref name="map"/> but have not been opened yet.</param>
+    public ValueTask<Forecast> PredictAsync(PoolLayout before, PoolMap map, (DiskId Id, DiskStatus Status)[] added, CancellationToken cancellationToken)
+        => PredictAsync(before, map, added, new Input(pool.ListBlobsAsync(cancellationToken), Weight: 1, IsSample: false), cancellationToken);
 
-        var after = simulation.Layout;
-        var (tolerance, stuck) = (after.Domains.GetTolerance(), simulation.Stuck);
-        var plan = new PoolPlan(after.Code, tolerance, simulation.Moves, simulation.UsedBytes, simulation.Fill())
-        {
-            IsCodeHeldBack = after.Domains.IsHeldBack,
-            Warnings = [.. ListWarnings(before, after, simulation.Narrowed)],
-        };
-        return new Forecast(
-            plan,
-            tolerance.DescribeDrop(before.Domains.GetTolerance()) is { } drop ? $"The object data would survive {drop}." : null,
-            stuck.Blobs == 0 ? null : $"No valid placement exists for {Count(stuck)}. {simulation.Obstacle}",
-            stuck.Blobs > 0 && await IsPossibleWithAllDisksAsync(after, online, cancellationToken));
+    /// <summary>
+    /// Simulates the change for the oldest blobs, on disks that are smaller in proportion, and extrapolates the result. The time does not
+    /// depend on the size of the store, but an obstacle can be missed or be false.
+    /// </summary>
+    public async ValueTask<Forecast> EstimateAsync(
+        PoolLayout before, PoolMap map, (DiskId Id, DiskStatus Status)[] added, CancellationToken cancellationToken)
+    {
+        var sample = await pool.ListBlobsAsync(cancellationToken).Take(pool.Options.PlanSampleSize).ToListAsync(cancellationToken);
+        var isSample = sample.Count == pool.Options.PlanSampleSize;
+        var weight = isSample ? (double)await pool.Catalog.EstimateBytesAsync(cancellationToken) / Math.Max(1, sample.Sum(blob => blob.Length)) : 1;
+        return await PredictAsync(before, map, added, new Input(sample.ToAsyncEnumerable(), Math.Max(1, weight), isSample), cancellationToken);
     }
 
     private static string Count(BlobTally tally) => string.Create(CultureInfo.InvariantCulture, $"{tally.Blobs:N0} blob{(tally.Blobs == 1 ? "" : "s")}");
@@ -54,7 +49,7 @@ internal sealed class PoolPlanner(PoolContext pool)
 
         if (after.Configured is { } configured && configured != to)
         {
-            yield return $"There are too few disks or nodes for the configured code {configured}, so the pool uses {to}.";
+            yield return after.HeldCodeNote ?? $"There are too few disks or nodes for the configured code {configured}, so the pool uses {to}.";
         }
 
         if (narrowed.Blobs > 0)
@@ -63,9 +58,33 @@ internal sealed class PoolPlanner(PoolContext pool)
         }
     }
 
+    private static async ValueTask<Forecast> PredictAsync(
+        PoolLayout before, PoolMap map, (DiskId Id, DiskStatus Status)[] added, Input input, CancellationToken cancellationToken)
+    {
+        map = map.Succeed(before.Map, before.Nodes);
+        var online = before.Disks.Select(disk => (disk.Id, disk.Status)).Concat(added).Where(disk => disk.Status.IsOnline)
+            .Select(disk => (disk.Id, Status: input.Shrink(disk.Status))).ToList();
+        var simulation = new PoolSimulation(map, online, before.Nodes);
+        await simulation.RunAsync(input.Blobs, cancellationToken);
+
+        var after = simulation.Layout;
+        var (tolerance, stuck) = (after.Domains.GetTolerance(), input.Scale(simulation.Stuck));
+        var plan = new PoolPlan(after.Code, tolerance, input.Scale(simulation.Moves), input.Scale(simulation.UsedBytes), input.Scale(simulation.Fill()))
+        {
+            IsCodeHeldBack = after.Domains.IsHeldBack,
+            IsEstimate = input.IsSample,
+            Warnings = [.. ListWarnings(before, after, input.Scale(simulation.Narrowed))],
+        };
+        return new Forecast(
+            plan,
+            tolerance.DescribeDrop(before.Domains.GetTolerance()) is { } drop ? $"The object data would survive {drop}." : null,
+            stuck.Blobs == 0 ? null : $"No valid placement exists for {Count(stuck)}. {simulation.Obstacle}",
+            stuck.Blobs > 0 && await IsPossibleWithAllDisksAsync(after, online, input.Blobs, cancellationToken));
+    }
+
     // The size of an offline disk is unknown. Assume that it, or its replacement, is as large as the largest other disk, and empty.
-    private async ValueTask<bool> IsPossibleWithAllDisksAsync(
-        PoolLayout after, List<(DiskId Id, DiskStatus Status)> online, CancellationToken cancellationToken)
+    private static async ValueTask<bool> IsPossibleWithAllDisksAsync(
+        PoolLayout after, List<(DiskId Id, DiskStatus Status)> online, IAsyncEnumerable<StoredBlob> blobs, CancellationToken cancellationToken)
     {
         var offline = after.Map.Disks.Where(entry => entry.IsMember && !after.IsWritable(entry.Id)).ToList();
         if (offline.Count == 0 && after.SilentNodes.IsEmpty)
@@ -79,7 +98,18 @@ internal sealed class PoolPlanner(PoolContext pool)
             offline.Select(entry => (entry.Id, Status: new DiskStatus(entry.Node, entry.Path) { TotalBytes = size, AvailableBytes = size }))
                 .UnionBy(online, disk => disk.Id),
             after.Nodes);
-        await simulation.RunAsync(pool.ListBlobsAsync(cancellationToken), cancellationToken);
+        await simulation.RunAsync(blobs, cancellationToken);
         return simulation.Stuck.Blobs == 0 || !after.SilentNodes.IsEmpty;
+    }
+
+    /// <summary>The blobs to simulate. Each stands for <paramref name="Weight"/> blobs of the store.</summary>
+    private sealed record Input(IAsyncEnumerable<StoredBlob> Blobs, double Weight, bool IsSample)
+    {
+        public long Scale(long value) => (long)Math.Round(value * Weight);
+
+        public BlobTally Scale(BlobTally tally) => new(Scale(tally.Blobs), Scale(tally.Bytes));
+
+        public DiskStatus Shrink(DiskStatus disk)
+            => disk with { TotalBytes = (long)(disk.TotalBytes / Weight), AvailableBytes = (long)(disk.AvailableBytes / Weight) };
     }
 }

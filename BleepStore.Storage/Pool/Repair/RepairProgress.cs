@@ -108,6 +108,15 @@ internal sealed class RepairProgress(TimeProvider time)
         }
     }
 
+    /// <summary>Starts measuring the speed, unless repairs are already running. The time until now was spent looking for work.</summary>
+    public void OnPassStarted()
+    {
+        lock (_lock)
+        {
+            RestartClockIfIdle();
+        }
+    }
+
     public void OnRepaired(StoredBlob blob)
     {
         lock (_lock)
@@ -123,6 +132,11 @@ internal sealed class RepairProgress(TimeProvider time)
     private void Restart(Work found)
     {
         (_found, _doneBeforeFound) = (found, _done);
+        RestartClockIfIdle();
+    }
+
+    private void RestartClockIfIdle()
+    {
         if (_done.Blobs == 0)
         {
             _older = _newer = (time.GetTimestamp(), 0);

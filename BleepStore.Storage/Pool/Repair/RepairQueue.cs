@@ -21,6 +21,9 @@ internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repaire
     private readonly ConcurrentDictionary<BlobId, (long At, TimeSpan Delay)> _failures = new();
     private int _fingerprint;
 
+    /// <summary>The number of repairable blobs from which a pass starts repairing before it has sorted the queue.</summary>
+    public int LongQueue { get; init; } = 10_000;
+
     /// <summary>Runs one pass. Returns true if it changed anything or ran out of time.</summary>
     /// <param name="mayContinue">Returns false once this node should stop.</param>
     public async ValueTask<bool> RunPassAsync(Func<bool> mayContinue, CancellationToken cancellationToken)
@@ -33,21 +36,28 @@ internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repaire
         }
 
         var isOverflowing = _failures.Count >= MaxRememberedFailures;
-        var priorities = await ListPrioritiesAsync(layout, PriorityOf, cancellationToken);
-        var maxDuration = MaxPassDuration + (10 * pool.Time.GetElapsedTime(started));
-        var repaired = 0;
-        foreach (var priority in priorities)
+        var (repaired, isSorted, headStart) = (0, false, Task.CompletedTask);
+        SortedSet<int> priorities;
+        try
         {
-            var due = pool.ListRepairsAsync(cancellationToken).Where(blob => PriorityOf(blob) == priority)
-                .TakeWhile(_ => mayContinue() && pool.Layout.Fingerprint == _fingerprint && pool.Time.GetElapsedTime(started) < maxDuration);
-            await Parallel.ForEachAsync(pool.ThrottleAsync(due, cancellationToken), BlobRepairer.Concurrency(cancellationToken), async (blob, token) =>
-            {
-                if (await TryRepairAsync(blob.Id, token))
-                {
-                    Interlocked.Increment(ref repaired);
-                    pool.Progress.OnRepaired(blob);
-                }
-            });
+            // Sorting a long queue takes many seconds, so the repair begins in the queue's own order meanwhile.
+            priorities = await ListPrioritiesAsync(
+                layout,
+                PriorityOf,
+                onLongQueue: () => headStart = Task.Run(
+                    () => RepairAsync(priority => priority < int.MaxValue, () => !Volatile.Read(ref isSorted)), CancellationToken.None),
+                cancellationToken);
+        }
+        finally
+        {
+            Volatile.Write(ref isSorted, value: true);
+            await headStart;
+        }
+
+        var maxDuration = MaxPassDuration + (10 * pool.Time.GetElapsedTime(started));
+        foreach (var next in priorities)
+        {
+            await RepairAsync(priority => priority == next, () => pool.Time.GetElapsedTime(started) < maxDuration);
         }
 
         if (repaired > 0)
@@ -57,22 +67,40 @@ internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repaire
 
         return repaired > 0 || pool.Time.GetElapsedTime(started) >= maxDuration;
 
-        int? PriorityOf(StoredBlob blob)
+        Task RepairAsync(Func<int?, bool> isSelected, Func<bool> hasTime)
         {
-            var placement = layout.PlacementOf(blob);
-            var hasFailed = _failures.TryGetValue(blob.Id, out var failure);
-            if ((hasFailed && pool.Time.GetElapsedTime(failure.At) < failure.Delay) || !BlobRepairer.CanImprove(layout, placement, blob.Length))
+            pool.Progress.OnPassStarted();
+            var due = pool.ListRepairsAsync(cancellationToken).Where(blob => isSelected(PriorityOf(blob)))
+                .TakeWhile(_ => mayContinue() && pool.Layout.Fingerprint == _fingerprint && hasTime());
+            return Parallel.ForEachAsync(pool.ThrottleAsync(due, cancellationToken), BlobRepairer.Concurrency(cancellationToken), async (blob, token) =>
             {
-                return null;
-            }
-
-            // Blobs that may be beyond repair come last, so that they cannot hold up the others.
-            var margin = layout.MarginOf(placement);
-            return hasFailed || (margin < 0 && isOverflowing) ? int.MaxValue : Math.Max(0, margin);
+                if (await TryRepairAsync(blob.Id, token))
+                {
+                    Interlocked.Increment(ref repaired);
+                    pool.Progress.OnRepaired(blob);
+                }
+            });
         }
+
+        int? PriorityOf(StoredBlob blob) => FindPriority(layout, blob, isOverflowing);
     }
 
-    private async ValueTask<SortedSet<int>> ListPrioritiesAsync(PoolLayout layout, Func<StoredBlob, int?> priorityOf, CancellationToken cancellationToken)
+    private int? FindPriority(PoolLayout layout, StoredBlob blob, bool isOverflowing)
+    {
+        var placement = layout.PlacementOf(blob);
+        var hasFailed = _failures.TryGetValue(blob.Id, out var failure);
+        if ((hasFailed && pool.Time.GetElapsedTime(failure.At) < failure.Delay) || !BlobRepairer.CanImprove(layout, placement, blob.Length))
+        {
+            return null;
+        }
+
+        // Blobs that may be beyond repair come last, so that they cannot hold up the others.
+        var margin = layout.MarginOf(placement);
+        return hasFailed || (margin < 0 && isOverflowing) ? int.MaxValue : Math.Max(0, margin);
+    }
+
+    private async ValueTask<SortedSet<int>> ListPrioritiesAsync(
+        PoolLayout layout, Func<StoredBlob, int?> priorityOf, Action onLongQueue, CancellationToken cancellationToken)
     {
         var (priorities, due) = (new SortedSet<int>(), default(RepairProgress.Work));
         await foreach (var blob in pool.ListRepairsAsync(cancellationToken))
@@ -81,6 +109,10 @@ internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repaire
             {
                 priorities.Add(priority);
                 due = due.Add(blob);
+                if (due.Blobs == LongQueue)
+                {
+                    onLongQueue();
+                }
             }
         }
 

@@ -43,6 +43,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
                 CurrentTolerance = FindCurrentTolerance(layout, queued),
                 RepairedShards = repairer.ShardsWritten,
                 Progress = pool.Progress.Estimate,
+                HeldCodeNote = layout.HeldCodeNote,
                 Nodes = _nodes?.Describe(layout) ?? [],
             };
 
@@ -124,7 +125,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             && (entry.State == DiskState.Active || (entry.State != DiskState.Drained && queued.SurveyedEpoch != layout.Map.Epoch)));
         var full = layout.Domains.GetTolerance();
         var unqueued = new FailureTolerance(Reduce(full.Disks), Reduce(full.Devices), Reduce(full.Nodes), Reduce(full.Zones));
-        return BlobTolerance.Min(unqueued, queued.Weakest ?? unqueued);
+        return unqueued.Min(queued.Weakest ?? unqueued);
 
         int Reduce(int failures) => Math.Max(0, failures - offline);
     }
@@ -179,7 +180,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             }
         }
 
-        if (layout.Configured is { } configured && configured != layout.Code)
+        if (layout.Configured is { } configured && !layout.Domains.Fits(configured))
         {
             yield return $"There are too few disks or nodes for the configured code {configured}, so new objects use {layout.Code}. "
                 + "Add disks or change storage.code.";
@@ -208,11 +209,11 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             var recoverable = placement.Slots.Count(slot => layout.IsOnline(slot.Disk) ? slot.IsConfirmed : layout.MayBeReadable(slot.Disk));
             var parity = layout.Accepts(placement.Code, blob.Length) ? placement.Code.Parity : layout.Code.Parity;
             var survives = tolerance.Of(placement);
-            var isWeak = margin < parity || BlobTolerance.Min(survives, tolerance.Expected) != tolerance.Expected;
+            var isWeak = margin < parity || !survives.Meets(layout.Domains.GetTolerance());
             return this with
             {
                 All = All.Add(blob.Length),
-                Weakest = BlobTolerance.Min(survives, Weakest ?? survives),
+                Weakest = survives.Min(Weakest ?? survives),
                 UnderReplicated = isWeak ? UnderReplicated.Add(blob.Length) : UnderReplicated,
                 Unreadable = margin < 0 ? Unreadable.Add(blob.Length) : Unreadable,
                 Lost = recoverable < placement.DataShards ? Lost.Add(blob.Length) : Lost,

@@ -74,6 +74,9 @@ internal sealed record PoolStatus(ErasureCode Code, FailureTolerance Tolerance, 
     /// <summary>The counts of missing and damaged shards, by node ID. A node that has not been counted yet is absent.</summary>
     public ImmutableDictionary<string, NodeShards> Nodes { get; init; } = [];
 
+    /// <inheritdoc cref="Layout.PoolLayout.HeldCodeNote"/>
+    public string? HeldCodeNote { get; init; }
+
     /// <summary>The reasons why the pool is degraded, as sentences for operators.</summary>
     public ImmutableArray<string> Problems { get; init; } = [];
 }

@@ -1,3 +1,5 @@
+using System.Net;
+using Amazon.S3;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
@@ -74,13 +76,20 @@ public sealed class MetadataRestoreTests
         await store.StartAsync();
         await store.ShouldHaveAsync();
         (await store.RunAsync(ExitCodes.Failure, "storage", "status")).ShouldMatch("that is newer.*disk restore-metadata");
+        (await Should.ThrowAsync<AmazonS3Exception>(() => store.PutAsync("unlogged", 100))).StatusCode.ShouldBe(HttpStatusCode.ServiceUnavailable);
+        (await store.RunAsync(ExitCodes.Failure, "disk", "list", "--check")).ShouldContain("Uploads are rejected");
         (await store.RunAsync(ExitCodes.Success, "storage", "claim")).ShouldContain(KeptMetadata.Folder);
         await store.PutAsync("after-claim", 100);
         await store.StopAsync(isClean: false);
 
         Directory.Delete(store.Data, recursive: true);
         (await store.RunAsync(ExitCodes.Success, "disk", "restore-metadata")).ShouldContain("--kept");
+
+        // A restore that is killed at its end leaves its workspace.
+        var workspace = Directory.CreateDirectory(Path.Join(store.LoadOptions().Metadata.Directory, "snapshot.restoring")).FullName;
+        await File.WriteAllTextAsync(Path.Join(workspace, SnapshotFiles.KeyFile), "key", Token);
         await store.StartAsync();
+        Directory.Exists(workspace).ShouldBeFalse();
         await store.ShouldHaveAsync("after-claim");
         await store.StopAsync(isClean: false);
 
@@ -223,11 +232,13 @@ public sealed class MetadataRestoreTests
         await store.ShouldHaveAsync("encrypted");
     }
 
-    [Fact]
-    public async Task A_database_that_is_swapped_under_the_server_does_not_replace_the_snapshot_and_the_log()
+    [Theory]
+    [InlineData("true", "lacks logged changes")]
+    [InlineData("false", "is not the file that the server opened")]
+    public async Task A_database_that_is_swapped_under_the_server_does_not_replace_the_snapshot_and_the_log(string hasLog, string reason)
     {
-        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows cannot move a directory with open files.");
-        await using var store = new PoolDeployment(disks: 2, "1+1");
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "The server identifies files only on Linux.");
+        await using var store = new PoolDeployment(disks: 2, "1+1") { Settings = { ["storage.metadata_log"] = hasLog } };
         var outdated = store.CreateDirectory("outdated");
         await store.StartAsync();
         await store.StopAsync(isClean: true);
@@ -235,12 +246,13 @@ public sealed class MetadataRestoreTests
         await store.StartAsync();
         await store.PauseSnapshotsAsync();
         await store.PutAsync("newer", 100);
+        await (hasLog == "true" ? Task.CompletedTask : store.Snapshots.UpdateAsync(Token));
         Directory.Move(store.Data, store.Data + "-away");
         Directory.Move(outdated, store.Data);
 
         var opened = store.Server.Services.GetRequiredService<OpenedStore>();
         var error = await Should.ThrowAsync<IOException>(() => opened.Protection!.TakeSnapshotAsync(opened.RootKey.Id, Token));
-        error.Message.ShouldContain("lacks logged changes");
+        error.Message.ShouldContain(reason);
         await store.StopAsync(isClean: false);
 
         Directory.Delete(store.Data, recursive: true);

@@ -3,6 +3,7 @@ using BleepStore.Api.Disks;
 using BleepStore.Api.Startup;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Repair;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Api.Disks;
@@ -60,11 +61,14 @@ public sealed class ProvenStatusTests
         await store.PutAsync("packed", 20_000);
         await store.PutAsync("large", 300_000);
         await store.StopAsync(isClean: false);
+        await store.RunAsync(ExitCodes.Success, "fsck");
         File.Delete(ShardFilesOf(store.Disks[0])[0]);
+        (await store.RunAsync(ExitCodes.DamageFound, "fsck")).ShouldMatch("(?s)shard-damaged.*1 shard was corrupt or missing.*: 1 damaged");
 
         // The pool is scrubbed by default even if only the data directory lists its disks.
         store.Settings.Remove("storage.disks.0");
         store.Settings.Remove("storage.disks.1");
+        (await store.RunAsync(ExitCodes.Success, "storage", "claim", "--offline")).ShouldMatch("\"storage\": \"[^\"]*d0, [^\"]*d1\"");
         store.Settings["server.read_only"] = "true";
         await store.StartAsync();
         (await store.RunAsync(ExitCodes.Failure, "disk", "list", "--check")).ShouldContain("lack 1 of their shards");
@@ -76,9 +80,16 @@ public sealed class ProvenStatusTests
         await TestTimeout.UntilAsync(async () => (await store.ListAsync())["problems"]!.AsArray().Count == 0);
         Array.ForEach([.. store.Disks.SelectMany(ShardFilesOf)], Truncate);
 
+        // The repair reads each damaged shard again, which must not count as another error.
+        await store.RunAsync(ExitCodes.Failure, "disk", "list", "--check");
+        await foreach (var blob in store.Pool.Context.ListRepairsAsync(TestContext.Current.CancellationToken))
+        {
+            await store.Pool.Repairer.RepairAsync(blob.Id, TestContext.Current.CancellationToken);
+        }
+
         var list = JsonNode.Parse(await store.RunAsync(ExitCodes.Failure, "disk", "list", "--check", "--json"))!;
         ((int)list["repair"]!["lost"]!["blobs"]!, (int)list["redundancy"]!["survives"]!["disks"]!).ShouldBe((2, 0));
-        list["disks"]!.AsArray().ShouldAllBe(disk => (int)disk!["checksum_errors"]! >= 2 && (int)disk["read_errors"]! == 0);
+        list["disks"]!.AsArray().ShouldAllBe(disk => (int)disk!["checksum_errors"]! == 2 && (int)disk["read_errors"]! == 0);
         (await store.GetAsync("/metrics")).ShouldMatch(@"\nbleepstore_disk_errors_total\{[^}]*type=""checksum""[^}]*\} [1-9]");
     }
 

@@ -12,6 +12,8 @@ internal sealed class ObservedCatalog(IPoolCatalog inner) : IPoolCatalog
 
     public long RowsRead => Interlocked.Read(ref _rowsRead);
 
+    public Func<Task>? BeforeSecondRepairPage { get; set; }
+
     /// <summary>Runs an action once, before the next relocation is committed.</summary>
     public void BeforeRelocation(Func<Task> action) => _beforeRelocation = action;
 
@@ -53,6 +55,7 @@ internal sealed class ObservedCatalog(IPoolCatalog inner) : IPoolCatalog
 
     public async ValueTask<ImmutableArray<StoredBlob>> ListRepairsAsync(BlobId? after, int limit, CancellationToken cancellationToken)
     {
+        await (after is not null && BeforeSecondRepairPage is { } wait ? wait() : Task.CompletedTask);
         var page = await inner.ListRepairsAsync(after, limit, cancellationToken);
         Interlocked.Add(ref _rowsRead, page.Length);
         return page;

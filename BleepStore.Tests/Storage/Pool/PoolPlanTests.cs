@@ -106,6 +106,24 @@ public sealed class PoolPlanTests : RandomPoolTest
     }
 
     [Fact]
+    public async Task A_replacement_in_a_large_store_is_accepted_from_a_sample_but_rejected_only_after_a_full_plan()
+    {
+        PlanSampleSize = 100;
+        await StartAsync("...");
+        await FillAsync(600, large: Small);
+        SetOnline(Disks[0], isOnline: false);
+        var disk = new DiskStatus("", "/mnt/d1") { TotalBytes = 1000 * Small, AvailableBytes = 1000 * Small, Replaces = Disks[0].Id };
+        var rows = Catalog.RowsRead;
+
+        var plan = await Pool.Admin.PlanNewDiskAsync(disk, isForced: false, Cancellation);
+
+        (Catalog.RowsRead - rows, plan.IsEstimate, plan.Moves).ShouldBe((BlobScans.PageSize, true, new BlobTally(600, 600 * Small)));
+        (await RejectionAsync(() => Pool.Admin.PlanNewDiskAsync(disk with { AvailableBytes = 400 * Small }, isForced: false, Cancellation)))
+            .ShouldContain("No valid placement");
+        (Catalog.RowsRead - rows).ShouldBe((2 * BlobScans.PageSize) + 600);
+    }
+
+    [Fact]
     public async Task A_node_is_not_removed_if_its_data_fits_nowhere()
     {
         await StartAsync("abc");

@@ -40,6 +40,8 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
 
     private protected bool MayDelete { get; set; } = true;
 
+    private protected int PlanSampleSize { get; set; } = new PoolOptions().PlanSampleSize;
+
     private protected IReadOnlyCollection<string> Keys => _written.Keys;
 
     /// <summary>Adds a disk to a node, which becomes a cluster member unless its ID is empty.</summary>
@@ -66,7 +68,7 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
             AddDisk(node == '.' ? "" : node.ToString());
         }
 
-        var options = new PoolOptions { Code = ErasureCode.TryParse(code, out var parsed) ? parsed : null, IsCodeAuto = code == "auto", PeerTimeout = TimeSpan.Zero, RepairBytesPerSecond = 0, ReleaseDelay = releaseDelay };
+        var options = new PoolOptions { Code = ErasureCode.TryParse(code, out var parsed) ? parsed : null, IsCodeAuto = code == "auto", PeerTimeout = TimeSpan.Zero, RepairBytesPerSecond = 0, ReleaseDelay = releaseDelay, PlanSampleSize = PlanSampleSize };
         Catalog = new ObservedCatalog(new MetadataPoolCatalog(Store, Clock));
         Pool = await PoolObjectStorage.OpenAsync(_set, Catalog, options, hasLegacyBlobs, Clock, NullLogger.Instance, Cancellation);
         Worker = new PoolWorker(Pool, () => true, _ => ValueTask.FromResult(MayDelete));

@@ -45,14 +45,56 @@ public sealed class RedundancyFloorTests : PoolTest
             => await Pool.Context.UpdateAsync(map => map with { Floor = null, HoldsReplicas = false }, Cancellation);
     }
 
+    [Theory]
+    [InlineData("abc", "4+2", "abc", "1+2", "1 failed node instead of 2")]
+    [InlineData("aabb", "2+1", "c", "2+2", "1 failed disk instead of 2")]
+    [InlineData("....", "4+1", ".", "2+2", "1 failed disk instead of 2")]
+    public async Task A_configured_code_that_begins_to_fit_waits_for_an_operator_if_it_survives_less(
+        string nodes, string code, string added, string held, string drop)
+    {
+        await StartAsync(nodes);
+        await FillAsync(2);
+        await Pool.Context.UpdateAsync(map => (map with { Code = code }).NextEpoch(), Cancellation);
+        var before = (await SettleAsync()).Tolerance;
+
+        // A joining node counts as a disk before it has reported any.
+        AddNode(added[..1].Trim('.'));
+        Pool.Context.Layout.Domains.GetTolerance().DescribeDrop(before).ShouldBeNull();
+        await StartAsync(added, code);
+        var status = await SettleAsync();
+
+        (status.Code.ToString(), status.Problems.Length).ShouldBe((held, 0));
+        status.HeldCodeNote.ShouldNotBeNull().ShouldContain(drop);
+        await ShouldAllSurviveAsync(before);
+
+        (await Pool.Admin.SetCodeAsync(Pool.Context.Options.Code, default, Cancellation)).Warnings.ShouldHaveSingleItem().ShouldContain(drop);
+        await SettleAsync();
+        await StartAsync("", code);
+        Pool.Status.HeldCodeNote.ShouldBeNull();
+        await ShouldBeFullyRedundantAsync(code);
+    }
+
     [Fact]
-    public void Growing_a_random_topology_never_reduces_the_failures_survived()
+    public async Task A_configured_code_takes_effect_when_it_fits_and_survives_as_much()
+    {
+        await StartAsync("aabb", "4+2");
+        await StartAsync("cc", "4+2");
+
+        Pool.Status.Code.ToString().ShouldBe("4+2");
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("2+1")]
+    [InlineData("4+2")]
+    [InlineData("5+3")]
+    public void Growing_a_random_topology_never_reduces_the_failures_survived(string? code)
     {
         for (var seed = 1; seed <= 150; seed++)
         {
             var random = new Random(seed);
             var (zones, nodeCount) = (random.Next(5), random.Next(1, 8));
-            var (map, before) = (PoolMap.Empty, default(FailureTolerance));
+            var (map, before) = (PoolMap.Empty with { Code = code }, default(FailureTolerance));
             for (var number = 1u; number <= 14; number++)
             {
                 var node = random.Next(nodeCount);

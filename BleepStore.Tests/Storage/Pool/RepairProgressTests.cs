@@ -23,6 +23,37 @@ public sealed class RepairProgressTests : PoolTest
     }
 
     [Fact]
+    public void The_wait_for_the_first_pass_does_not_lower_the_measured_speed()
+    {
+        var progress = new RepairProgress(Clock);
+        progress.BeginSurvey(epoch: 2, storeBytes: 1100 * Blob.Length);
+        Repeat(200, _ => progress.OnSurveyed(Blob, needsRepair: true));
+        Clock.Advance(TimeSpan.FromSeconds(1));
+
+        progress.OnPassStarted();
+        Clock.Advance(TimeSpan.FromSeconds(1));
+        Repeat(100, _ => progress.OnRepaired(Blob));
+
+        progress.Estimate!.RemainingSeconds.ShouldBe(10);
+    }
+
+    [Fact]
+    public async Task The_repair_of_a_long_queue_begins_before_the_queue_is_sorted()
+    {
+        await StartAsync("...");
+        SetOnline(Disks[0], isOnline: false);
+        await FillAsync(6, large: Small);
+        SetOnline(Disks[0], isOnline: true);
+
+        // The sorting reaches the end of the queue only after a blob has been repaired.
+        Catalog.BeforeSecondRepairPage = () => TestTimeout.UntilAsync(() => Pool.Repairer.ShardsWritten > 0);
+        await new RepairQueue(Pool.Context, Pool.Repairer) { LongQueue = 3 }.RunPassAsync(() => true, Cancellation);
+
+        await Pool.RefreshStatusAsync(Cancellation);
+        await ShouldBeFullyRedundantAsync();
+    }
+
+    [Fact]
     public void A_resumed_survey_gives_no_time_estimate_until_the_queue_is_counted()
     {
         var progress = new RepairProgress(Clock);
