@@ -46,7 +46,7 @@ internal sealed class DiskLocations(BleepStoreOptions options)
     /// <summary>Names the storage for a command, which may have been given the data directory without the server's disk arguments.</summary>
     public string Describe()
         => options.Storage.Disks.IsEmpty && HasPool && ListPath is not null && KnownDisks.Read(new PhysicalFileSystem(), ListPath) is { } remembered
-            ? string.Join(", ", remembered.Disks.Select(disk => disk.Path))
+            ? string.Join(", ", remembered.Disks.Select(disk => disk.Path).Order(StringComparer.Ordinal))
             : options.Storage.Location;
 
     /// <summary>

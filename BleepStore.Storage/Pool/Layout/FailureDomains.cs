@@ -99,8 +99,7 @@ internal sealed class FailureDomains
     }
 
     /// <summary>Returns the placement rule for a code, which spreads a blob over as many domains as possible.</summary>
-    public Spread SpreadOf(ErasureCode code)
-        => _spreads.GetOrAdd(code, static (code, domains) => domains.CreateSpread(code, domains.MaxShardsPerDomain(code), domains._floor), this);
+    public Spread SpreadOf(ErasureCode code) => _spreads.GetOrAdd(code, static (code, domains) => domains.ChooseSpread(code), this);
 
     /// <summary>
     /// Returns the rules to try when too few disks have free space for <see cref="SpreadOf"/>, widest code first. They use fewer data shards
@@ -124,6 +123,15 @@ internal sealed class FailureDomains
             .Concat(DefaultCodes);
 
     private int Count(DomainKind kind) => Topology.GroupsOf(kind).Length;
+
+    // The most even spread can need two disks on one device. A less even one is used if only that meets the floor.
+    private Spread ChooseSpread(ErasureCode code)
+    {
+        var lowest = MaxShardsPerDomain(code);
+        var even = CreateSpread(code, lowest, _floor);
+        return Enumerable.Range(lowest + 1, Math.Max(0, code.Parity - lowest)).Select(limit => CreateSpread(code, limit, _floor)).Prepend(even)
+            .FirstOrDefault(spread => spread.Tolerance.Meets(_floor), even);
+    }
 
     // Two zones are not domains, but every blob must still have a shard in each.
     private Spread CreateSpread(ErasureCode code, int perDomain, FailureTolerance floor)

@@ -17,17 +17,29 @@ internal sealed class Spread
     public Spread(ErasureCode code, Topology topology, Func<DomainKind, int> limitOf, FailureTolerance floor)
     {
         (Code, _topology, _limits) = (code, topology, new int[topology.GroupCount]);
-        foreach (var kind in Topology.Kinds)
+        Tolerance = Reach(Topology.Kinds);
+
+        // The limits of the large domains come first, but they can force two shards onto one device although the floor is reachable.
+        if (Tolerance.Min(floor) is var kept && kept != floor)
         {
-            SetLimits(kind, limitOf(kind));
+            var other = Reach(Enumerable.Reverse(Topology.Kinds));
+            Tolerance = other.Meets(kept) && other.Min(floor) != kept ? other : Reach(Topology.Kinds);
         }
 
-        foreach (var kind in Topology.Kinds.Where(kind => kind != DomainKind.Zone || topology.HasZones))
+        FailureTolerance Reach(IEnumerable<DomainKind> order)
         {
-            Tighten(kind, limitOf(kind), Math.Min(floor.Of(kind), code.Parity));
-        }
+            foreach (var kind in Topology.Kinds)
+            {
+                SetLimits(kind, limitOf(kind));
+            }
 
-        Tolerance = new(code.Parity, Survives(DomainKind.Device), Survives(DomainKind.Node), topology.HasZones ? Survives(DomainKind.Zone) : 0);
+            foreach (var kind in order.Where(kind => kind != DomainKind.Zone || topology.HasZones))
+            {
+                Tighten(kind, limitOf(kind), Math.Min(floor.Of(kind), code.Parity));
+            }
+
+            return new(code.Parity, Survives(DomainKind.Device), Survives(DomainKind.Node), topology.HasZones ? Survives(DomainKind.Zone) : 0);
+        }
     }
 
     public ErasureCode Code { get; }

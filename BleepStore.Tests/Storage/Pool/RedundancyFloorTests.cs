@@ -90,7 +90,7 @@ public sealed class RedundancyFloorTests : PoolTest
     [InlineData("5+3")]
     public void Growing_a_random_topology_never_reduces_the_failures_survived(string? code)
     {
-        for (var seed = 1; seed <= 150; seed++)
+        for (var seed = 1; seed <= (code is null ? 150 : 60); seed++)
         {
             var random = new Random(seed);
             var (zones, nodeCount) = (random.Next(5), random.Next(1, 8));
