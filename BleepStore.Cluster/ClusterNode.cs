@@ -111,11 +111,7 @@ internal sealed class ClusterNode : IAsyncDisposable
                 await ClusterRecovery.DiscardEtcdAsync(settings, StartEtcd, OpenOwnRows, time, cancellationToken);
             }
 
-            if (!isConverting && MustFindCluster(settings))
-            {
-                await detector.WaitForFormerClusterAsync(cancellationToken);
-            }
-
+            await (isConverting ? Task.CompletedTask : new PeerSearch(settings, certificates, detector, time, logger).RunAsync(cancellationToken));
             var members = new EtcdMembership([settings.Self, .. PeerRegistry.GetPeers(settings)], certificates, detector.OwnGeneration.GetClusterId);
             var mustJoin = IsNew(settings) && !PeerRegistry.GetPeers(settings).IsEmpty;
             var node = new ClusterNode(settings, certificates, server, detector, StartEtcd(), members, time, loggers);
@@ -277,8 +273,8 @@ internal sealed class ClusterNode : IAsyncDisposable
     }
 
     /// <inheritdoc cref="MemberChanges.PlanRemovalAsync"/>
-    internal Task<PoolPlan?> PlanRemovalAsync(string name, bool isForced, CancellationToken cancellationToken)
-        => Changes.PlanRemovalAsync(name, isForced, cancellationToken);
+    internal Task<PoolPlan?> PlanRemovalAsync(string name, bool isForced, bool isReplaced, CancellationToken cancellationToken)
+        => Changes.PlanRemovalAsync(name, isForced, isReplaced, cancellationToken);
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()

@@ -50,7 +50,8 @@ internal sealed class ClusterRoutes(OpenedStore store, ClusterMonitor? monitor =
 
     private ValueTask<AdminResponse> PlanRemovalAsync(AdminRequest request, CancellationToken cancellationToken) => WithClusterAsync(async cluster =>
     {
-        var plan = await cluster.PlanRemovalAsync(request.Argument, isForced: request.Query("force") == "true", cancellationToken);
+        var plan = await cluster.PlanRemovalAsync(
+            request.Argument, isForced: request.Query("force") == "true", isReplaced: request.Query("replace") == "true", cancellationToken);
         return AdminResponse.Ok(new PlanResponse(plan is null ? null : PlanView.Of(plan, isCluster: true)));
     });
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using BleepStore.Api.Admin;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
@@ -12,6 +13,8 @@ namespace BleepStore.Api.CommandLine;
 /// <summary>The <c>cluster</c> commands, which show cluster status and change its membership.</summary>
 internal sealed class ClusterCommands(CommandBuilder cli)
 {
+    private const string NodesPath = "/admin/cluster/nodes";
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     private readonly PlanOptions _plan = new(cli);
@@ -67,28 +70,71 @@ internal sealed class ClusterCommands(CommandBuilder cli)
             "This node will restart as a single-node cluster with its current data. "
             + "Keep the object data of the other nodes, because this node may not hold all of it. "
             + "On each of the other nodes, delete the contents of cluster.data_dir and nothing else. "
-            + "Then add each node again: bleepstore cluster add ADDRESS");
+            + "Then, one node at a time, run 'bleepstore cluster add ADDRESS' and start the node.");
     }
 
     private async Task<string> AddAsync(AdminClient client, ParseResult parsed, CancellationToken cancellationToken)
     {
         var node = new ClusterRoutes.AddNodeRequest(parsed.GetValue(_address)!);
-        var response = await client.SendAsync(
-            "POST", "/admin/cluster/nodes", JsonSerializer.Serialize(node, AdminJson.Default.AddNodeRequest), cancellationToken);
+        var response = await client.SendAsync("POST", NodesPath, JsonSerializer.Serialize(node, AdminJson.Default.AddNodeRequest), cancellationToken);
         await ClusterStatusCommand.WriteWarningsAsync(cli.Errors, response);
         return response;
     }
 
     private async Task<string> RemoveAsync(AdminClient client, ParseResult parsed, CancellationToken cancellationToken)
     {
-        var (path, query) = ($"/admin/cluster/nodes/{Uri.EscapeDataString(parsed.GetValue(_node)!)}", parsed.GetValue(_force) ? "?force=true" : "?force=false");
+        await PrintPlanAsync(client, parsed, isReplaced: false, cancellationToken);
+        return parsed.GetValue(_plan.DryRun) ? PlanOptions.NothingChanged : await WaitForRemovalAsync(client, parsed, cancellationToken);
+    }
+
+    // Each step is skipped if it is done, so that an interrupted command can be repeated.
+    private async Task<string> ReplaceAsync(AdminClient client, ParseResult parsed, CancellationToken cancellationToken)
+    {
+        if (!ClusterOptions.TryParse(parsed.GetValue(_address)!, out var host, out var port))
+        {
+            throw new ConfigurationException("ADDRESS must be an address and a port, such as 10.0.0.4:9100. Nothing was changed.");
+        }
+
+        var (name, address) = (parsed.GetValue(_node)!, new ClusterPeer("", host, port).Addr);
+        var nodes = JsonNode.Parse(await client.SendAsync("GET", NodesPath, body: null, cancellationToken))!.AsArray()
+            .Select(node => new Member((string)node!["id"]!, (string)node["addr"]!, (string)node["state"]!)).ToList();
+        var old = nodes.Find(node => node.Id == name || node.Addr == name);
+        var atAddress = nodes.Find(node => address.Equals(node.Addr, StringComparison.OrdinalIgnoreCase));
+        var added = atAddress is null || atAddress == old
+            ? null
+            : JsonSerializer.Serialize(
+                new ClusterRoutes.AddedNode(atAddress.Addr, atAddress.State, []), AdminResponse.Json.GetTypeInfo(typeof(ClusterRoutes.AddedNode)));
+        if (old is null && added is not null)
+        {
+            await cli.Errors.WriteLineAsync(DiskTable.Escape($"bleepstore: warning: {name} is not a member, and {address} already is. Nothing was changed."));
+            return added;
+        }
+
+        await PrintPlanAsync(client, parsed, isReplaced: true, cancellationToken);
+        if (parsed.GetValue(_plan.DryRun))
+        {
+            return PlanOptions.NothingChanged;
+        }
+
+        // Add the new node first, so that the pool waits for it. It does not count toward the quorum until it has caught up. However, two
+        // members cannot share an address, and only one can be joining.
+        added ??= atAddress is null && old is { State: not ("expected" or "learner") } ? await AddAsync(client, parsed, cancellationToken) : null;
+        await WaitForRemovalAsync(client, parsed, cancellationToken);
+        return added ?? await AddAsync(client, parsed, cancellationToken);
+    }
+
+    private string UrlOf(ParseResult parsed, string suffix)
+        => $"{NodesPath}/{Uri.EscapeDataString(parsed.GetValue(_node)!)}{suffix}?force={(parsed.GetValue(_force) ? "true" : "false")}";
+
+    private async Task PrintPlanAsync(AdminClient client, ParseResult parsed, bool isReplaced, CancellationToken cancellationToken)
+    {
         var isDryRun = parsed.GetValue(_plan.DryRun);
 
-        // To plan the removal, the server reads the metadata of every object.
+        // To plan the removal, the server may read the metadata of every object.
         client.DisableTimeout();
         try
         {
-            var planned = await client.SendAsync("GET", $"{path}/removal-plan{query}", body: null, cancellationToken);
+            var planned = await client.SendAsync("GET", UrlOf(parsed, "/removal-plan") + (isReplaced ? "&replace=true" : ""), body: null, cancellationToken);
             if (JsonSerializer.Deserialize(planned, DiskClientJson.Default.PlanResponse)!.Plan is { } plan)
             {
                 await _plan.PrintAsync(plan, isDryRun ? cli.Output : cli.Errors);
@@ -98,10 +144,13 @@ internal sealed class ClusterCommands(CommandBuilder cli)
         {
             // An older server has no plans, and a forced removal must also work while the metadata cannot be read.
         }
+    }
 
-        for (string[] reported = []; !isDryRun; await Task.Delay(PollInterval, cancellationToken))
+    private async Task<string> WaitForRemovalAsync(AdminClient client, ParseResult parsed, CancellationToken cancellationToken)
+    {
+        for (string[] reported = []; ; await Task.Delay(PollInterval, cancellationToken))
         {
-            var response = await client.SendAsync("DELETE", path + query, body: null, cancellationToken);
+            var response = await client.SendAsync("DELETE", UrlOf(parsed, ""), body: null, cancellationToken);
             var removal = JsonSerializer.Deserialize(response, AdminJson.Default.ClusterRemoval)!;
             if (removal.WaitingFor.IsEmpty)
             {
@@ -121,22 +170,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
 
             reported = lines;
         }
-
-        return PlanOptions.NothingChanged;
     }
 
-    // Remove the old node first. A new node counts as a member as soon as it is added, even before it starts. If a failed node were still a
-    // member at that point, two members would be down, and the cluster could lose its quorum.
-    private async Task<string> ReplaceAsync(AdminClient client, ParseResult parsed, CancellationToken cancellationToken)
-    {
-        if (!ClusterOptions.TryParse(parsed.GetValue(_address)!, out _, out _))
-        {
-            throw new ConfigurationException("ADDRESS must be an address and a port, such as 10.0.0.4:9100. Nothing was changed.");
-        }
-
-        var removed = await RemoveAsync(client, parsed, cancellationToken);
-        return parsed.GetValue(_plan.DryRun)
-            ? $"This plan applies until the new node has started. {removed}"
-            : await AddAsync(client, parsed, cancellationToken);
-    }
+    private sealed record Member(string Id, string Addr, string State);
 }

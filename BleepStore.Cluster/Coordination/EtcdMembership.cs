@@ -17,8 +17,9 @@ namespace BleepStore.Cluster.Coordination;
 /// <param name="getClusterId">Returns the expected etcd cluster ID, or 0 to accept any.</param>
 internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCertificates certificates, Func<ulong>? getClusterId = null) : IMembership
 {
-    // After each membership change, etcd rejects further changes for a few seconds, until it is healthy again.
+    // etcd rejects changes during an election. The etcd of an older node also does so for a few seconds after each change.
     private const int MaxAttempts = 30;
+    private const int MaxQuorumChecks = 5;
     private const char ZoneSeparator = '@';
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
@@ -72,8 +73,18 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCert
 
     /// <inheritdoc/>
     public async Task RemoveAsync(ClusterMember member, CancellationToken cancellationToken)
-        => await RetryAsync(
+    {
+        for (var attempt = 1; !await KeepsQuorumAsync(member, cancellationToken); attempt++)
+        {
+            await (attempt < MaxQuorumChecks
+                ? Task.Delay(RetryDelay, cancellationToken)
+                : throw new RowStoreException(
+                    RowStoreFault.Rejected, $"Without {member.Peer.Addr}, too few nodes are reachable for a quorum. Start or remove the others first."));
+        }
+
+        await RetryAsync(
             (invoker, options) => new MembersClient(invoker).MemberRemoveAsync(new MemberRemoveRequest { Id = member.MemberId }, options), cancellationToken);
+    }
 
     /// <inheritdoc/>
     public async Task<ClusterStatus> GetStatusAsync(
@@ -128,6 +139,22 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCert
         var url = new Uri(member.PeerUrls.FirstOrDefault() ?? "https://unknown:1", UriKind.Absolute);
         var name = member.Name.Split(ZoneSeparator);
         return new ClusterPeer(name[0], url.Host, url.Port - ClusterPeer.EtcdPeerPort) { Zone = name.ElementAtOrDefault(1) };
+    }
+
+    private async Task<bool> KeepsQuorumAsync(ClusterMember leaving, CancellationToken cancellationToken)
+    {
+        var voters = (await FindAsync(cancellationToken) ?? []).Where(member => !member.IsLearner && member.MemberId != leaving.MemberId).ToList();
+        if (voters.Count == 0)
+        {
+            return false;
+        }
+
+        using var etcd = new EtcdFailoverClient(
+            new EtcdOptions([.. voters.Select(member => member.Peer.EtcdClient)], Tls: certificates.ClientOptions) { GetClusterId = getClusterId },
+            TimeProvider.System);
+        var responses = await etcd.SendToAllAsync(
+            (invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken);
+        return responses.Count(status => status is { Leader: > 0 }) > voters.Count / 2;
     }
 
     private async Task RetryAsync<T>(Func<Grpc.Core.CallInvoker, Grpc.Core.CallOptions, Grpc.Core.AsyncUnaryCall<T>> call, CancellationToken cancellationToken)

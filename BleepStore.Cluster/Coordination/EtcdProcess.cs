@@ -226,6 +226,8 @@ internal sealed class EtcdProcess : IDisposable
             "--peer-client-cert-auth", "--peer-trusted-ca-file", authority, "--peer-cert-file", certificate, "--peer-key-file", key,
             "--client-cert-auth", "--trusted-ca-file", authority, "--cert-file", certificate, "--key-file", key,
             "--election-timeout", Text(_settings.ElectionTimeoutMs), "--heartbeat-interval", Text(_settings.HeartbeatIntervalMs), "--pre-vote",
+            // The strict check rejects even a learner while any member is down. EtcdMembership protects the quorum instead.
+            "--strict-reconfig-check=false",
             // Automatic compaction is off because only the BleepStore nodes know which commits they still need.
             "--quota-backend-bytes", "8589934592", "--auto-compaction-retention", "0",
             // etcd keeps up to snapshot-count + 5,000 Raft log entries in memory.

@@ -43,6 +43,9 @@ internal sealed class StaleNodeDetector(
     /// </summary>
     public IReadOnlyList<ClusterPeer> ExpectedNodes { get; set; } = [];
 
+    /// <summary>The node that most recently listed this node as a member, or null.</summary>
+    public ClusterPeer? LastGreeter { get; private set; }
+
     /// <summary>The peers that are replacing their etcd member. For a few seconds, such a peer is missing from the member list.</summary>
     public IEnumerable<ClusterPeer> RejoiningNodes => _rejoining.Where(node => time.GetElapsedTime(node.Value) < RejoinTimeout).Select(node => node.Key);
 
@@ -114,6 +117,7 @@ internal sealed class StaleNodeDetector(
             return None;
         }
 
+        LastGreeter = sender;
         _greeted.TrySetResult(sender);
         if (generation == Rejoining)
         {

@@ -37,6 +37,8 @@ internal sealed class ClusterDisks(
 
     public ImmutableArray<string> Nodes => Current.Nodes;
 
+    public bool IsExpectingNode { get; private set; }
+
     public RepairCounter Repairs { get; } = new();
 
     /// <summary>The IDs of the members that this node cannot send shards to.</summary>
@@ -75,8 +77,9 @@ internal sealed class ClusterDisks(
                 return;
             }
 
-            var before = _links;
-            _links = [.. others.Select(peer => peer.Id.Length == 0
+            var (before, peers) = (_links, others.ToList());
+            IsExpectingNode = peers.Exists(static peer => peer.Id.Length == 0);
+            _links = [.. peers.Select(peer => peer.Id.Length == 0
                 ? before.FirstOrDefault(link => link.Peer.Addr == peer.Addr)
                 : before.FirstOrDefault(link => link.Peer == peer) ?? new PeerLink(peer, this, certificates, time, logger)).OfType<PeerLink>()];
             _closing.RemoveAll(static task => task.IsCompleted);

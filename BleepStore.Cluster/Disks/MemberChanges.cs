@@ -13,6 +13,12 @@ namespace BleepStore.Cluster.Disks;
 /// <param name="replica">This node's metadata replica, or null if it is not open yet.</param>
 internal sealed class MemberChanges(ClusterPeer self, IMembership membership, PeerReplicas replicas, PoolObjectStorage? pool, MetadataReplica? replica)
 {
+    // The disks of a node that has just stopped count as online for two to three seconds.
+    private const int OfflinePolls = 10;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
+
     /// <summary>Adds a node to the member list. The node joins the cluster when it starts.</summary>
     /// <exception cref="ClusterChangeException">The node cannot be added.</exception>
     public async Task AddAsync(string host, int port, CancellationToken cancellationToken)
@@ -32,7 +38,10 @@ internal sealed class MemberChanges(ClusterPeer self, IMembership membership, Pe
         await ChangeAsync(() => membership.AddAsync(peer, cancellationToken));
     }
 
-    /// <summary>Removes a member. Returns <c>copying</c> instead if the remaining nodes have not replicated all data yet.</summary>
+    /// <summary>
+    /// Removes a member. Returns <c>copying</c> instead if the remaining nodes have not replicated all data yet. A failed node is not
+    /// drained: its shards are rebuilt afterward, so that they can go straight to its replacement.
+    /// </summary>
     /// <param name="name">The node's ID or address.</param>
     /// <param name="isForced">True to skip waiting for replication.</param>
     /// <exception cref="ClusterChangeException">The node cannot be removed.</exception>
@@ -40,9 +49,10 @@ internal sealed class MemberChanges(ClusterPeer self, IMembership membership, Pe
     {
         var members = await FindMembersAsync(cancellationToken);
         var leaving = FindLeaving(members, name);
+        var hasFailed = await HasFailedAsync(leaving.Peer, cancellationToken);
         if (!isForced)
         {
-            ImmutableArray<string> incomplete = pool is not null && !await pool.TryDrainAsync(leaving.Peer.Id, cancellationToken)
+            ImmutableArray<string> incomplete = pool is not null && !hasFailed && !await pool.TryDrainAsync(leaving.Peer.Id, cancellationToken)
                 ? [.. members.Where(member => member != leaving).Select(member => member.Peer.Id.Length == 0 ? member.Peer.Addr : member.Peer.Id)]
                 : [];
             incomplete = incomplete.IsEmpty && replica is not null
@@ -54,22 +64,46 @@ internal sealed class MemberChanges(ClusterPeer self, IMembership membership, Pe
             }
         }
 
-        await ChangeAsync(() => membership.RemoveAsync(leaving, cancellationToken));
+        await ChangeAsync(async () =>
+        {
+            await (hasFailed && !isForced ? pool!.Vacancies.RequireDispensableAsync(leaving.Peer.Id, cancellationToken) : ValueTask.CompletedTask);
+            await membership.RemoveAsync(leaving, cancellationToken);
+        });
+        try
+        {
+            await (hasFailed ? pool!.Supervisor.OnRemovedAsync(leaving.Peer.Id, cancellationToken) : ValueTask.CompletedTask);
+        }
+        catch (IOException)
+        {
+            // The maintenance leader also notices the removal.
+        }
+
         return new ClusterRemoval("removed", []);
     }
 
     /// <summary>Predicts the result of <see cref="RemoveAsync"/>. Returns null if no disk of the node is in use.</summary>
     /// <exception cref="ClusterChangeException">The node cannot be removed.</exception>
-    public async Task<PoolPlan?> PlanRemovalAsync(string name, bool isForced, CancellationToken cancellationToken)
+    public async Task<PoolPlan?> PlanRemovalAsync(string name, bool isForced, bool isReplaced, CancellationToken cancellationToken)
     {
-        var leaving = FindLeaving(await FindMembersAsync(cancellationToken), name);
+        var leaving = FindLeaving(await FindMembersAsync(cancellationToken), name).Peer;
+        var hasFailed = await HasFailedAsync(leaving, cancellationToken);
         try
         {
-            return pool is null ? null : await pool.Admin.StartNodeDrainAsync(leaving.Peer.Id, new(IsDryRun: true, isForced), cancellationToken);
+            if (!hasFailed)
+            {
+                return pool is null ? null : await pool.Admin.StartNodeDrainAsync(leaving.Id, new(IsDryRun: true, isForced), cancellationToken);
+            }
+
+            await (isForced ? ValueTask.CompletedTask : pool!.Vacancies.RequireDispensableAsync(leaving.Id, cancellationToken));
+            return await pool!.Vacancies.PlanAsync(leaving.Id, isReplaced, cancellationToken);
         }
         catch (PoolChangeException e)
         {
-            throw new ClusterChangeException(e.Message, e);
+            throw new ClusterChangeException(
+                isReplaced && !hasFailed
+                    ? $"{e.Reason} To move the data straight to the new node, run 'bleepstore cluster add', start that node, and then remove this one."
+                    : e.Message,
+                e);
         }
     }
 
@@ -82,6 +116,40 @@ internal sealed class MemberChanges(ClusterPeer self, IMembership membership, Pe
         catch (RowStoreException e)
         {
             throw new ClusterChangeException($"The membership change failed: {e.Message}", e);
+        }
+        catch (PoolChangeException e)
+        {
+            throw new ClusterChangeException(e.Message, e);
+        }
+    }
+
+    private async Task<bool> HasFailedAsync(ClusterPeer peer, CancellationToken cancellationToken)
+    {
+        if (pool is null || peer.Id.Length == 0)
+        {
+            return false;
+        }
+
+        var isReachable = await IsReachableAsync(peer, cancellationToken);
+        for (var poll = 0; !isReachable && poll < OfflinePolls && pool.Context.Layout.HasOnlineDisk(peer.Id); poll++)
+        {
+            await Task.Delay(PollInterval, pool.Context.Time, cancellationToken);
+        }
+
+        return pool.Vacancies.HasFailed(peer.Id, isReachable);
+    }
+
+    private async Task<bool> IsReachableAsync(ClusterPeer peer, CancellationToken cancellationToken)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(ProbeTimeout);
+        try
+        {
+            return await replicas.FindAsync(peer, limit.Token) is not null;
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return false;
         }
     }
 

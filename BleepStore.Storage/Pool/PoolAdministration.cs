@@ -177,7 +177,7 @@ internal sealed partial class PoolAdministration(PoolContext pool)
     private static PoolPlan Decide(Forecast forecast, string? objection, string refusal, bool isForced)
         => objection is not null && !isForced
             ? throw new PoolChangeException($"{refusal} {objection} To proceed anyway, use --force.") { Reason = $"{refusal} {objection}" }
-            : forecast.Plan with { Warnings = [.. new[] { forecast.Drop, forecast.Obstacle }.OfType<string>(), .. forecast.Plan.Warnings] };
+            : forecast.AcceptedPlan;
 
     /// <summary>Returns a copy of the map with the disk marked as draining. Throws if the other disks are too few for the code.</summary>
     private static PoolMap RequireRemainingDisks(PoolLayout before, DiskId disk)

@@ -28,6 +28,7 @@ internal sealed class PoolObjectStorage : IObjectStorage
         Damage = new DamageReports(context);
         Repairer = new BlobRepairer(context);
         Supervisor = new DiskSupervisor(context);
+        Vacancies = new Vacancies(context, Supervisor);
         Inventory = new ShardInventory(this);
         Census = new PoolCensus(context, Supervisor, Repairer, Inventory);
         Admin = new PoolAdministration(context);
@@ -69,6 +70,8 @@ internal sealed class PoolObjectStorage : IObjectStorage
     public BlobRepairer Repairer { get; }
 
     public DiskSupervisor Supervisor { get; }
+
+    public Vacancies Vacancies { get; }
 
     public ShardInventory Inventory { get; }
 

@@ -13,7 +13,13 @@ internal static class DiskRegistration
     public static PoolMap Apply(PoolMap map, IDiskSet disks)
     {
         var (updated, affectsBlobs) = (map, false);
-        foreach (var disk in disks.Disks.Where(disk => disk.Status.IsOnline && disks.Nodes.Contains(disk.Status.Node)))
+        var online = disks.Disks.Where(disk => disk.Status.IsOnline && disks.Nodes.Contains(disk.Status.Node)).ToList();
+        foreach (var added in online.Where(disk => map.Find(disk.Id) is null).Select(disk => disk.Status).DistinctBy(disk => disk.Node, StringComparer.Ordinal))
+        {
+            updated = map.Disks.Any(entry => entry.Node == added.Node && !entry.IsGone) ? updated : Welcome(updated, added, online);
+        }
+
+        foreach (var disk in online)
         {
             var status = disk.Status;
             var reported = new DiskEntry(disk.Id.Value, status.Node, status.Zone, status.Path, status.Device, status.HasLegacyBlobs);
@@ -38,6 +44,19 @@ internal static class DiskRegistration
     /// <summary>Returns the entry for a disk that will not return. The disk's shards are rebuilt on other disks, and the entry is then removed.</summary>
     public static DiskEntry Retire(DiskEntry entry)
         => entry with { State = entry.State == DiskState.Drained ? DiskState.Drained : DiskState.Draining, IsGone = true };
+
+    /// <summary>Updates the entries of a node that has left the cluster. Unless it was drained or has a successor, it leaves a vacancy.</summary>
+    public static PoolMap Depart(PoolMap map, string node) => map.With(
+        entry => entry.Node == node && !entry.IsGone,
+        entry => entry.State == DiskState.Drained || entry.HasSuccessor ? Retire(entry) : entry with { State = DiskState.Failed, IsGone = true });
+
+    // A new node fills one vacancy. If there is none, it may be the replacement of an offline node that has not been removed yet.
+    private static PoolMap Welcome(PoolMap map, DiskStatus added, List<IDisk> online)
+        => map.Disks.Where(entry => entry.IsVacant).OrderBy(entry => (entry.Node != added.Node, entry.Zone != added.Zone)).FirstOrDefault() is { } vacancy
+            ? map.With(entry => entry.IsVacant && entry.Node == vacancy.Node, Retire)
+            : map.With(
+                entry => !entry.IsGone && entry.Node.Length > 0 && !online.Exists(disk => disk.Status.Node == entry.Node),
+                entry => entry with { HasSuccessor = true });
 
     private static PoolMap RetireReplaced(PoolMap map, DiskStatus added, IDiskSet disks)
         => map.Disks

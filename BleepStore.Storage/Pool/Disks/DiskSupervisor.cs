@@ -55,14 +55,17 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
     public async ValueTask UpdateStatesAsync(CancellationToken cancellationToken)
     {
         var layout = pool.Layout;
-        foreach (var entry in layout.Map.Disks.Where(entry => entry.State == DiskState.Failed && layout.IsOnline(entry.Id)))
+        foreach (var entry in layout.Map.Disks.Where(entry => entry is { State: DiskState.Failed, IsGone: false } && layout.IsOnline(entry.Id)))
         {
             await pool.UpdateAsync(map => map.Find(entry.Id) == entry ? map.With(entry with { State = DiskState.Active }) : map, cancellationToken);
         }
 
         foreach (var entry in layout.Map.Disks.Where(entry => !entry.IsGone && !layout.Nodes.Contains(entry.Node) && OfflineFor(entry.Id) >= DepartureDelay))
         {
-            await ChangeAsync(entry, DiskRegistration.Retire(entry), cancellationToken);
+            // A disk that was offline during a conversion to or from a cluster still names its former node, which nobody will replace.
+            await (entry.Node.Length == 0 || layout.Nodes is [""]
+                ? ChangeAsync(entry, DiskRegistration.Retire(entry), cancellationToken)
+                : OnRemovedAsync(entry.Node, cancellationToken));
         }
 
         // Do not mark any disk as failed while many failure domains are offline. The network is then the likely cause, and most blobs on
@@ -81,6 +84,12 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
             LogFailed(pool.Logger, entry);
         }
     }
+
+    /// <summary>Records that a node has left the cluster. Does nothing while a disk of the node is online.</summary>
+    public async ValueTask OnRemovedAsync(string node, CancellationToken cancellationToken)
+        => await pool.UpdateAsync(
+            map => !pool.Layout.HasOnlineDisk(node) && DiskRegistration.Depart(map, node) is var changed && changed != map ? changed.NextEpoch() : map,
+            cancellationToken);
 
     /// <summary>
     /// Marks a draining disk as drained once no blob needs it. If a drained disk is permanently gone, removes it from the pool map. Reads

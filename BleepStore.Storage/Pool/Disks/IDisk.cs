@@ -126,4 +126,7 @@ internal interface IDiskSet : IAsyncDisposable
 
     /// <summary>The IDs of all cluster members, including this node. A single empty ID outside a cluster.</summary>
     ImmutableArray<string> Nodes { get; }
+
+    /// <summary>True if a node has been added to the cluster but has not started. Such a node has no ID yet.</summary>
+    bool IsExpectingNode => false;
 }

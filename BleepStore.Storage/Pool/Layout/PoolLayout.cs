@@ -26,9 +26,9 @@ internal sealed class PoolLayout
         }
 
         // A node that has not reported its disks counts as one offline disk. If such nodes were ignored, the first node of a new cluster
-        // would consider itself the whole pool and accept writes alone.
+        // would consider itself the whole pool and accept writes alone. A vacancy already stands for such a node.
         SilentNodes = [.. nodes.Except(map.Disks.Where(entry => !entry.IsGone).Select(entry => entry.Node), StringComparer.Ordinal)];
-        var placeholders = SilentNodes.Select(node => new DiskEntry(0, node, Zone: null, "", "", HasLegacyBlobs: false));
+        var placeholders = SilentNodes.Skip(map.VacantNodes.Count()).Select(node => new DiskEntry(0, node, Zone: null, "", "", HasLegacyBlobs: false));
         Configured = ErasureCode.TryParse(map.Code, out var code) ? code : null;
         Domains = new FailureDomains(
             [.. map.Disks.Where(entry => entry.IsMember), .. placeholders],
@@ -77,6 +77,8 @@ internal sealed class PoolLayout
     public IDisk? Find(DiskId id) => _disks.GetValueOrDefault(id);
 
     public bool IsOnline(DiskId id) => Find(id)?.Status.IsOnline == true;
+
+    public bool HasOnlineDisk(string node) => Disks.Any(disk => disk.Status is { IsOnline: true } status && status.Node == node);
 
     public bool IsWritable(DiskId id) => Find(id)?.Status.IsWritable == true;
 

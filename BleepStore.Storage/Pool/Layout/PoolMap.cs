@@ -13,6 +13,14 @@ internal sealed record DiskEntry(uint Number, string Node, string? Zone, string 
     /// <summary>True if the disk was replaced or its node left the cluster, so it is not expected to return.</summary>
     public bool IsGone { get; init; }
 
+    /// <summary>True if a new node joined while this disk's whole node was offline. If that node is then removed, it leaves no vacancy.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HasSuccessor { get; init; }
+
+    /// <summary>True if the disk's node was removed, and the disk holds the place of a replacement (see <see cref="Disks.Vacancies"/>).</summary>
+    [JsonIgnore]
+    public bool IsVacant => IsGone && IsMember;
+
     [JsonIgnore]
     public DiskId Id => new(Number);
 
@@ -93,6 +101,10 @@ internal sealed partial record PoolMap(int Format, long Epoch, ImmutableArray<Di
     [JsonIgnore]
     public bool IsSurveyed => SurveyedEpoch == Epoch;
 
+    /// <summary>The IDs of the removed nodes whose replacements have not joined yet.</summary>
+    [JsonIgnore]
+    public IEnumerable<string> VacantNodes => Disks.Where(disk => disk.IsVacant).Select(disk => disk.Node).Distinct(StringComparer.Ordinal);
+
     /// <summary>Parses the stored form of a map.</summary>
     /// <exception cref="InvalidDataException">The map is corrupt or from a newer release.</exception>
     public static PoolMap Parse(string text)
@@ -113,6 +125,10 @@ internal sealed partial record PoolMap(int Format, long Epoch, ImmutableArray<Di
 
     /// <summary>Adds or replaces an entry.</summary>
     public PoolMap With(DiskEntry entry) => this with { Disks = Find(entry.Id) is { } old ? Disks.Replace(old, entry) : Disks.Add(entry) };
+
+    /// <summary>Replaces the entries that match a condition.</summary>
+    public PoolMap With(Func<DiskEntry, bool> isSelected, Func<DiskEntry, DiskEntry> change)
+        => Disks.Where(isSelected).Aggregate(this, (map, entry) => map.With(change(entry)));
 
     public PoolMap NextEpoch() => this with { Epoch = Epoch + 1, SurveyCursor = null, Rebalance = RebalanceOutcome.None };
 

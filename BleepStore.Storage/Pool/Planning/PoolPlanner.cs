@@ -11,7 +11,14 @@ namespace BleepStore.Storage.Pool.Planning;
 /// <param name="Drop">A sentence that names the failures that are no longer survived, or null.</param>
 /// <param name="Obstacle">The reason why some blobs cannot be placed on the disks that are online now, or null.</param>
 /// <param name="IsWaitingForDisks">True if the obstacle is expected to disappear when the offline disks return or are replaced.</param>
-internal sealed record Forecast(PoolPlan Plan, string? Drop, string? Obstacle, bool IsWaitingForDisks);
+internal sealed record Forecast(PoolPlan Plan, string? Drop, string? Obstacle, bool IsWaitingForDisks)
+{
+    /// <summary>True if the code changes in a way that re-encodes existing blobs.</summary>
+    public bool Reencodes { get; init; }
+
+    /// <summary>The plan, with the objections among its warnings.</summary>
+    public PoolPlan AcceptedPlan => Plan with { Warnings = [.. new[] { Drop, Obstacle }.OfType<string>(), .. Plan.Warnings] };
+}
 
 /// <summary>Predicts the redundancy, capacity and data movement that result from a new pool map.</summary>
 internal sealed class PoolPlanner(PoolContext pool)
@@ -79,7 +86,10 @@ internal sealed class PoolPlanner(PoolContext pool)
             plan,
             tolerance.DescribeDrop(before.Domains.GetTolerance()) is { } drop ? $"The object data would survive {drop}." : null,
             stuck.Blobs == 0 ? null : $"No valid placement exists for {Count(stuck)}. {simulation.Obstacle}",
-            stuck.Blobs > 0 && await IsPossibleWithAllDisksAsync(after, online, input.Blobs, cancellationToken));
+            stuck.Blobs > 0 && await IsPossibleWithAllDisksAsync(after, online, input.Blobs, cancellationToken))
+        {
+            Reencodes = after.Code.Data != before.Code.Data && simulation.HasConversions,
+        };
     }
 
     // The size of an offline disk is unknown. Assume that it, or its replacement, is as large as the largest other disk, and empty.

@@ -44,6 +44,9 @@ internal sealed class PoolSimulation
     /// <summary>The blobs that get new shards.</summary>
     public BlobTally Moves { get; private set; }
 
+    /// <summary>True if a blob is re-encoded with another number of data shards.</summary>
+    public bool HasConversions { get; private set; }
+
     /// <summary>The blobs that end up with a narrower code than the pool's, because disks are full.</summary>
     public BlobTally Narrowed { get; private set; }
 
@@ -131,6 +134,7 @@ internal sealed class PoolSimulation
             (Layout.Find(slot.Disk) as SimulatedDisk)?.Allocate(-SizeOf(placement.Code, blob.Length));
         }
 
+        HasConversions |= plan.Code.Data != placement.DataShards;
         Moves = plan.HasWrites ? Moves.Add(blob.Length) : Moves;
         Narrowed = plan.Code != Layout.Code.For(blob.Length) && (plan.Code != placement.Code || !Layout.Accepts(plan.Code, blob.Length))
             ? Narrowed.Add(blob.Length)

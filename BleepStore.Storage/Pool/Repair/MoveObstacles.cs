@@ -28,7 +28,8 @@ internal static class MoveObstacles
         var members = layout.Map.Disks.Where(entry => entry.IsMember).ToList();
         var offline = members.FindAll(entry => !layout.IsWritable(entry.Id));
         var full = members.FindAll(entry => layout.Find(entry.Id)?.Status is { IsWritable: true } status && IsFull(status));
-        return layout.IsShortOfSpace(length)
+        return layout.Map.VacantNodes.FirstOrDefault() is { } removed ? $"The code {code} needs a replacement for node {removed}."
+            : layout.IsShortOfSpace(length)
                 ? $"The code {code} needs free space on {code.Width} disks in enough failure domains, but there is too little on {Name(full)}. "
                     + "Add a disk, or delete objects."
             : offline.Count > 0 ? $"The code {code} needs an offline or read-only disk. Bring back or replace {Name(offline)}, or add a disk."

@@ -50,6 +50,7 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
                 RepeatAsync("repair", Often, AsLeader(token => _repairs.RunPassAsync(isLeader, token)), cancellationToken),
                 RepeatAsync("rebalancing", SlowInterval, AsLeader(RebalanceAsync), cancellationToken),
                 RepeatAsync("search for lost shards", SlowInterval, AsLeader(_rescue.RunPassAsync), cancellationToken),
+                RepeatAsync("check of removed nodes", Often, AsLeader(pool.Vacancies.RunPassAsync), cancellationToken),
                 RepeatAsync("drain check", Often, AsLeader(Plain(pool.Supervisor.CompleteDrainsAsync)), cancellationToken),
                 RepeatAsync("shard deletion", 2 * Often, _releaser.RunPassAsync, cancellationToken),
                 FindSurplusAsync(cancellationToken));
@@ -67,7 +68,8 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
         var hasProgress = false;
         if (isLeader())
         {
-            hasProgress = await _survey.RunStepAsync(cancellationToken) | await _repairs.RunPassAsync(isLeader, cancellationToken);
+            hasProgress = await pool.Vacancies.RunPassAsync(cancellationToken);
+            hasProgress |= await _survey.RunStepAsync(cancellationToken) | await _repairs.RunPassAsync(isLeader, cancellationToken);
             hasProgress |= await _rescue.RunPassAsync(cancellationToken) | await RebalanceAsync(cancellationToken);
             await pool.Supervisor.CompleteDrainsAsync(cancellationToken);
         }

@@ -35,8 +35,11 @@ internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existin
     {
         var (domains, wanted) = (layout.Domains, layout.Code.For(length));
         var regular = For(domains.SpreadOf(layout.Accepts(placement.Code, length) ? placement.Code : wanted));
+
+        // During a vacancy, a narrower code would use up the space of the remaining nodes, although a new node is expected.
         var complete = regular.IsComplete ? regular
-            : layout.IsShortOfSpace(regular.Code, length) ? ListAlternatives().Select(For).FirstOrDefault(plan => plan.IsComplete)
+            : layout.IsShortOfSpace(regular.Code, length) && !layout.Map.VacantNodes.Any()
+                ? ListAlternatives().Select(For).FirstOrDefault(plan => plan.IsComplete)
             : null;
         return complete is not null ? complete with { IsFinal = true }
             : regular.Code.Data == placement.DataShards ? regular

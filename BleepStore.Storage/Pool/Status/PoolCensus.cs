@@ -157,7 +157,15 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             yield return node.Length == 0 ? "No disk is usable." : $"Node {node} has not reported any disk.";
         }
 
-        foreach (var disk in status.Disks)
+        foreach (var node in layout.Map.VacantNodes)
+        {
+            yield return $"Node {node} was removed without a drain. " + (pool.DiskSet.IsExpectingNode
+                ? "Its shards are rebuilt when the new node has started."
+                : "Add a node with 'bleepstore cluster add' to rebuild its shards there. "
+                    + "Otherwise, they are rebuilt on the remaining nodes after storage.disk_timeout, if the data fits.");
+        }
+
+        foreach (var disk in status.Disks.Where(disk => !layout.Map.Find(disk.Id)!.IsVacant))
         {
             var entry = layout.Map.Find(disk.Id)!;
             if (entry.IsMember && disk.Status.Problem is { } problem)

@@ -40,6 +40,8 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
 
     private protected bool MayDelete { get; set; } = true;
 
+    private protected bool IsExpectingNode { get => _set.IsExpectingNode; set => _set.IsExpectingNode = value; }
+
     private protected int PlanSampleSize { get; set; } = new PoolOptions().PlanSampleSize;
 
     private protected IReadOnlyCollection<string> Keys => _written.Keys;
@@ -53,6 +55,13 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
         _set.Disks = _set.Disks.Add(Disks[^1]);
         AddNode(node);
         return Disks[^1];
+    }
+
+    private protected void Reattach(MemoryDisk disk)
+    {
+        SetOnline(disk, isOnline: true);
+        _set.Disks = _set.Disks.Add(disk);
+        AddNode(disk.Status.Node);
     }
 
     private protected void AddNode(string node) => _set.Nodes = [.. _set.Nodes.Union([node], StringComparer.Ordinal)];
@@ -215,6 +224,8 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
         public ImmutableArray<IDisk> Disks { get; set; } = [];
 
         public ImmutableArray<string> Nodes { get; set; } = [];
+
+        public bool IsExpectingNode { get; set; }
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }
