@@ -57,6 +57,8 @@ internal static class S3Registration
         services.AddSingleton<RuleAuthors>();
         services.AddSingleton<AclReader>();
         services.AddSingleton<BucketConfigurations>();
+        services.AddSingleton<ReplicationChanges>();
+        services.TryAddSingleton(new ReplicationHome("memory"));
         services.AddSingleton<BucketQuotas>();
         services.AddSingleton<QuotaGuard>();
         services.TryAddSingleton(new DefaultOrigins(settings.CorsDefaultOrigins));

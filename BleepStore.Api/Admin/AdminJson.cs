@@ -52,6 +52,8 @@ namespace BleepStore.Api.Admin;
 [JsonSerializable(typeof(QuotaRoutes.QuotaPage))]
 [JsonSerializable(typeof(ReplicationTargetRoutes.NewTarget))]
 [JsonSerializable(typeof(ReplicationTargetRoutes.TargetList))]
+[JsonSerializable(typeof(ReplicationRoutes.FailurePage))]
+[JsonSerializable(typeof(ReplicationRoutes.ReplicationView))]
 [JsonSerializable(typeof(RestoreRequest))]
 [JsonSerializable(typeof(RestoreRoutes.RestoreView))]
 [JsonSerializable(typeof(RootKeyRoutes.RootKeyView))]

@@ -34,11 +34,13 @@ internal static class AdminRegistration
         services.AddSingleton<IAdminRoutes, QuotaRoutes>();
         services.AddSingleton<IAdminRoutes, ReplicationTargetRoutes>();
         services.AddSingleton<IAdminRoutes, ReplicationVerifyRoutes>();
+        services.AddSingleton<IAdminRoutes, ReplicationRoutes>();
         services.AddSingleton<IAdminRoutes, TaskRoutes>();
         services.AddSingleton<IAdminRoutes, ClusterRoutes>();
         if (hasMetrics)
         {
             services.AddSingleton<IAdminRoutes, MetricsRoutes>();
+            services.AddSingleton<ReplicationGauges>();
             services.AddSingleton<MetricsHistory>();
             services.AddHostedService(provider => provider.GetRequiredService<MetricsHistory>());
         }

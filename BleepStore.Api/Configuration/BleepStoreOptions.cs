@@ -5,6 +5,7 @@ using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.S3.Rules.Expiration;
 using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Replication;
 
 namespace BleepStore.Api.Configuration;
 
@@ -35,6 +36,8 @@ internal sealed record BleepStoreOptions
     public required ScrubOptions Scrub { get; init; }
 
     public required BackupOptions Backup { get; init; }
+
+    public ReplicationSettings Replication { get; init; } = new();
 
     public required ObservabilityOptions Observability { get; init; }
 

@@ -78,6 +78,7 @@ internal static class ConfigurationLoader
             Queue = QueueOptions.Read(settings, environment),
             Scrub = ScrubSection.Read(settings, hasPool: (cluster is not null && !storage.IsRemote) || HasPool(storage, metadata)),
             Backup = BackupSection.Read(settings),
+            Replication = new(settings.Read("replication.rate", 0L, SettingTypes.Size(0, long.MaxValue))),
             Observability = ObservabilityOptions.Read(settings),
             Logging = LoggingOptions.Read(settings),
             Console = ConsoleOptions.Read(settings),

@@ -62,6 +62,7 @@ internal static class OpenedStoreRegistration
 
         services.AddSingleton(store.Boot);
         services.AddSingleton(store.Ownership);
+        services.AddSingleton(StoreHome.Of(store.Ownership.Settings.Database));
         services.AddSingleton(options.Deletion);
         services.AddSingleton(new ReadOnlyMode(options.Server.IsReadOnly));
         services.AddSingleton(store.RootKey);

@@ -17,6 +17,7 @@ using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Identities.Oidc;
 using BleepStore.S3.Pipeline;
 using BleepStore.Transfer;
+using BleepStore.Transfer.Replication;
 using BleepStore.WebConsole;
 
 namespace BleepStore.Api.Hosting;
@@ -38,6 +39,7 @@ internal static class ServerRegistration
         services.AddEventDelivery(options.Queue);
         services.AddMaintenance(LibrarySettings.ForMaintenance(options));
         services.AddTransfer(LibrarySettings.ForTransfer(options, environment), store.Metadata, store.Storage);
+        services.AddReplication(options.Replication, isWritable: !options.Server.IsReadOnly);
         services.AddDiskOperations(store, options);
         services.AddWebConsole(LibrarySettings.ForConsole(options));
         services.AddAdmin(hasMetrics: options.Observability.Metrics);

@@ -57,11 +57,16 @@ internal sealed record SetBucketReplication : MetadataCommand<WriteOutcome>
         // A restored bucket has no progress record. It gets none here, so that it stays paused.
         if ((kept is null ? new ReplicationProgress(Bucket, Home) : transaction.FindProgress(queue)) is { } progress)
         {
-            transaction.PutProperty(queue.Progress, (progress with { Generation = progress.Generation + 1 }).Format());
+            var startsBackfill = destination.Rules.Any(rule => rule.ReplicatesExisting && kept?.Rules.Any(old => IsSameSelection(old, rule)) != true);
+            progress = startsBackfill ? progress.WithScan(scan => scan with { FollowsRules = true }) : progress with { Generation = progress.Generation + 1 };
+            transaction.PutProperty(queue.Progress, progress.Format());
         }
 
         return destination with { Id = queue.DestinationId };
     }
+
+    private static bool IsSameSelection(ReplicationRule one, ReplicationRule other) => one with { Tags = [] } == other with { Tags = [] }
+        && one.Tags.SequenceEqual(other.Tags);
 }
 
 /// <summary>Selects the versions that <see cref="QueueVersions"/> queues.</summary>
@@ -141,5 +146,31 @@ internal sealed record QueueVersions : MetadataCommand<int>
             version.LastModified < Time ? version.LastModified : Time,
             before is not null && Mode.HasFlag(QueueMode.Data) ? before with { IsDelivered = false, RemoteVersionId = null } : before,
             mayExist: true);
+    }
+}
+
+/// <summary>
+/// Changes the state of a destination that is still in its bucket's rules. Returns the previous state, or null if there was none.
+/// </summary>
+/// <param name="Change">A pure function from the stored state, which a restored bucket lacks, to the new one.</param>
+internal sealed record UpdateReplicationProgress(string Bucket, ReplicationQueue Queue, Func<ReplicationProgress?, ReplicationProgress?> Change)
+    : MetadataCommand<ReplicationProgress?>
+{
+    public override bool FreesSpace => true;
+
+    public override ReplicationProgress? Apply(IMetadataTransaction transaction)
+    {
+        if (transaction.FindBucket(Bucket, Queue.BucketId) is not { } bucket || ReplicationPlan.Of(bucket)?.Find(Queue.DestinationId) is null)
+        {
+            return null;
+        }
+
+        var before = transaction.FindProgress(Queue);
+        if (Change(before)?.Format() is { } after && after != before?.Format())
+        {
+            transaction.PutProperty(Queue.Progress, after);
+        }
+
+        return before;
     }
 }

@@ -39,7 +39,7 @@ internal sealed record SettleReplicationTask(ReplicationQueue Queue, Replication
         transaction.DiscardProperty(Queue.NameOf(Task));
         if (Retry is not null)
         {
-            transaction.AddTask(Queue, Retry);
+            transaction.AddTask(Queue, Retry.Kind == ReplicationTaskKind.Recheck && RecheckAt > Retry.DueAt ? Retry with { DueAt = RecheckAt } : Retry);
         }
 
         if (Copy is { } copy)
@@ -47,7 +47,8 @@ internal sealed record SettleReplicationTask(ReplicationQueue Queue, Replication
             transaction.TryChange(Queue.BucketId, Task.Key, Task.Order, version => Update(version, copy));
         }
 
-        if (RecheckAt is { } dueAt)
+        // A recheck that must be retried is already in the queue.
+        if (RecheckAt is { } dueAt && Retry is not { Kind: ReplicationTaskKind.Recheck })
         {
             var recheck = new ReplicationTask(ReplicationTaskKind.Recheck, Task.Sequence, Task.Time, Task.Key, Task.Order, Task.VersionId)
             {

@@ -17,6 +17,9 @@ internal sealed record ReplicationRule(string Id, string Prefix, ImmutableArray<
     /// <summary>Whether the rule selects versions that are encrypted with SSE-KMS.</summary>
     public bool ReplicatesKms { get; init; }
 
+    /// <summary>Whether storing the rule starts a backfill.</summary>
+    public bool ReplicatesExisting { get; init; }
+
     /// <summary>The storage class of the replicas, or null to keep the source's.</summary>
     public string? StorageClass { get; init; }
 

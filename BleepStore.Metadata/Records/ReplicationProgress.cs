@@ -6,11 +6,19 @@ namespace BleepStore.Metadata.Records;
 
 /// <summary>A scan that adds a bucket's existing versions to a replication queue.</summary>
 /// <param name="Id">Distinguishes this scan from an earlier one that it replaced.</param>
-/// <param name="IsBackfill">True to queue the selected versions that were never queued.</param>
-/// <param name="IsRecovery">True to queue pending and failed versions, whose tasks a restore may have lost.</param>
 /// <param name="AfterKey">The last key whose versions have all been examined.</param>
 /// <param name="Scanned">The number of versions examined.</param>
-internal sealed record ReplicationScan(long Id, bool IsBackfill, bool IsRecovery, string? AfterKey = null, long Scanned = 0);
+internal sealed record ReplicationScan(long Id, string? AfterKey = null, long Scanned = 0)
+{
+    /// <summary>True to queue the selected versions that were never queued.</summary>
+    public bool IsBackfill { get; init; }
+
+    /// <summary>True to backfill the rules that have <see cref="ReplicationRule.ReplicatesExisting"/>.</summary>
+    public bool FollowsRules { get; init; }
+
+    /// <summary>True to queue pending and failed versions, whose tasks a restore may have lost.</summary>
+    public bool IsRecovery { get; init; }
+}
 
 /// <summary>The number of versions that were left out for one reason.</summary>
 internal sealed record LeftOutVersions(string Reason, long Count, string LastKey);
@@ -54,6 +62,10 @@ internal sealed record ReplicationProgress(string Bucket, string Home)
 
     public static ReplicationProgress? Parse(string? text)
         => text is null ? null : JsonSerializer.Deserialize(text, RecordJsonContext.Default.ReplicationProgress);
+
+    /// <summary>Starts a scan from the first key. It also does the work of the scan that it replaces.</summary>
+    public ReplicationProgress WithScan(Func<ReplicationScan, ReplicationScan> extend)
+        => this with { Generation = Generation + 1, Scan = extend(Scan ?? new(Id: 0)) with { Id = Generation + 1, AfterKey = null, Scanned = 0 } };
 
     public ReplicationProgress WithLeftOut(string reason, string key)
     {

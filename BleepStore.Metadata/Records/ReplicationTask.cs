@@ -77,6 +77,9 @@ internal readonly record struct ReplicationQueue(long BucketId, string Destinati
     public const string TaskRoot = "replication/queue/";
     public const string ProgressRoot = "replication/progress/";
 
+    /// <summary>A name under <see cref="Tasks"/> that sorts after the new tasks, and before the parked tasks and rechecks.</summary>
+    public const string AfterNew = "o";
+
     /// <summary>The queue's name under <see cref="TaskRoot"/> and <see cref="ProgressRoot"/>.</summary>
     public string Name => string.Create(CultureInfo.InvariantCulture, $"{BucketId:x}-{DestinationId}");
 

@@ -22,8 +22,6 @@ internal static class KnownOperations
     /// <summary>The operations, in the order in which the support table lists them.</summary>
     public static readonly ImmutableArray<KnownOperation> All =
     [
-        new("PutBucketReplication", "PUT", Bucket, "replication"),
-        new("DeleteBucketReplication", "DELETE", Bucket, "replication"),
         new("GetBucketAbac", "GET", Bucket, "abac"),
         new("PutBucketAbac", "PUT", Bucket, "abac"),
         new("PutBucketAnalyticsConfiguration", "PUT", Bucket, "analytics", "id"),

@@ -48,6 +48,8 @@ internal static class S3Operations
         S3Route.To<GetBucketLogging>(),
         S3Route.To<PutBucketLogging>(),
         S3Route.To<GetBucketReplication>(),
+        S3Route.To<PutBucketReplication>(),
+        S3Route.To<DeleteBucketReplication>(),
         S3Route.To<ListBucketAnalyticsConfigurations>(),
         S3Route.To<GetBucketAnalyticsConfiguration>(),
         S3Route.To<ListBucketIntelligentTieringConfigurations>(),

@@ -6,6 +6,10 @@ namespace BleepStore.S3.Requests;
 /// <summary>Maps the outcomes of metadata writes to S3 errors.</summary>
 internal static class OutcomeErrors
 {
+    private static readonly S3Error VersioningReplicated = S3Errors.InvalidBucketState.WithMessage(
+        "A replication configuration is present on this bucket, so you cannot change the versioning state. "
+        + "To change the versioning state, first delete the replication configuration.");
+
     /// <summary>Returns the error for a status, or null on success.</summary>
     public static S3Error? Map(WriteStatus status, string name) => status switch
     {
@@ -35,7 +39,7 @@ internal static class OutcomeErrors
 
     /// <summary>Returns an error that includes the request's key or bucket, or null on success.</summary>
     public static S3Error? Map(WriteOutcome outcome, S3Request request)
-        => Map(
+        => outcome.Status == WriteStatus.VersioningLocked && !request.Bucket.ObjectLockEnabled ? VersioningReplicated : Map(
             outcome.Status,
             outcome.Status is WriteStatus.KeyMissing or WriteStatus.VersionMissing or WriteStatus.ChangedDuringUpload
                 ? request.Key

@@ -74,7 +74,7 @@ internal sealed record S3OperationDefinition(string Name, string Method, S3Resou
     public S3Body ResponseBody { get; init; } = S3Body.None;
 
     /// <summary>
-    /// The normal response status. It is 404 for operations such as GetBucketReplication, which read a configuration that the server does
+    /// The normal response status. It is 404 for operations such as GetBucketMetricsConfiguration, which read a configuration that the server does
     /// not support and therefore never finds.
     /// </summary>
     public int SuccessStatus { get; init; } = 200;

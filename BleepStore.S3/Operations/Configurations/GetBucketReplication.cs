@@ -1,4 +1,6 @@
+using BleepStore.Metadata.Records;
 using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Replication;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Operations.Configurations;
@@ -8,15 +10,16 @@ internal sealed class GetBucketReplication : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("GetBucketReplication", "GET", S3Resource.Bucket)
     {
-        Summary = "Returns ReplicationConfigurationNotFoundError because bucket replication is not supported.",
-        Limitation = "always returns 404",
+        Summary = "Returns a bucket's replication configuration.",
         Query = ["replication"],
         OptionalHeaders = ["x-amz-expected-bucket-owner"],
-        SuccessStatus = 404,
+        ResponseBody = S3Body.Xml(ReplicationConfiguration.Root),
         Errors = [S3Errors.NoSuchBucket, S3Errors.ReplicationConfigurationNotFoundError],
         Requirements = request => [AccessRequirement.OnBucket("s3:GetReplicationConfiguration", permission: null, request)],
     };
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
-        => ValueTask.FromResult<S3Response>(S3Errors.ReplicationConfigurationNotFoundError.With("BucketName", request.Bucket.Name));
+        => ValueTask.FromResult(ReplicationPlan.Of(request.Bucket) is { } plan
+            ? ReplicationConfiguration.CreateResponse(plan)
+            : S3Errors.ReplicationConfigurationNotFoundError.With("BucketName", request.Bucket.Name));
 }

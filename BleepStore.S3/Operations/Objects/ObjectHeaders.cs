@@ -106,6 +106,7 @@ internal static class ObjectHeaders
             .With("Content-Disposition", HeaderText.ReadQuery(request, "response-content-disposition") ?? record.Headers.ContentDisposition)
             .WithCaching(request, record)
             .With(WebsiteRedirectLocation.Header, record.WebsiteRedirect)
+            .With("x-amz-replication-status", ReplicationConfiguration.FindStatus(request.Bucket, record))
             .With("x-amz-storage-class", record.StorageClass == "STANDARD" ? null : record.StorageClass);
         foreach (var (name, value) in record.UserMetadata)
         {

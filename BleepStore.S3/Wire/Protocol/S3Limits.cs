@@ -17,6 +17,8 @@ internal static class S3Limits
     public const int MaxTagKeyLength = 128;
     public const int MaxTagValueLength = 256;
     public const int MaxGrants = 100;
+    public const int MaxReplicationRules = 1000;
+    public const int MaxReplicationDestinations = 28;
     public const long MaxDeleteXmlBytes = 2L << 20;
     public const long MaxCompleteXmlBytes = 2L << 20;
     public const long MaxXmlBytes = 64L << 10;

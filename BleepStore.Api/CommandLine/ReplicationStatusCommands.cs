@@ -1,0 +1,158 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using BleepStore.Api.Admin;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Disks;
+using BleepStore.Api.Startup;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.Transfer.Replication;
+using View = BleepStore.Api.Admin.ReplicationRoutes.ReplicationView;
+
+namespace BleepStore.Api.CommandLine;
+
+/// <summary>The <c>replication</c> commands that show and control the progress of a bucket's rules.</summary>
+internal sealed class ReplicationStatusCommands(CommandBuilder cli)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
+
+    private readonly Argument<string?> _bucket = new("BUCKET") { Description = "Source bucket" };
+    private readonly Argument<string?> _anyBucket = new("BUCKET")
+    {
+        Description = "Source bucket (default: every bucket with replication rules)",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+
+    private readonly Option<string?> _destination = new("--destination") { Description = "Only the destination with this ARN", HelpName = "ARN" };
+    private readonly Option<bool> _json = new("--json") { Description = "Print JSON" };
+    private readonly Option<bool> _wait = new("--wait") { Description = "Wait until everything that was written before the command has arrived" };
+    private readonly Option<string?> _timeout = new("--timeout")
+    {
+        Description = "With --wait, exit with code 1 after this time, such as 10m (default: no limit)",
+        HelpName = "DURATION",
+    };
+
+    public IEnumerable<Command> All =>
+    [
+        Create("status", "Show the recovery point, backlog and failures of each destination.", _anyBucket, canWait: true),
+        cli.CreateAdmin("failures", "List every failed change with its reason.", [_bucket, _destination], async (parsed, client, token)
+            => await cli.PrintAsync(await client.ListAsync(PathOf(parsed, _bucket, "/failures"), "failures", "next_after", token))),
+        Create("pause", "Stop sending. Changes are still queued.", _anyBucket, canWait: false),
+        Create("resume", "Continue after a pause or a restore, and retry failed changes now.", _anyBucket, canWait: true),
+        Create("backfill", "Replicate the versions that existed before their rule.", _bucket, canWait: true),
+    ];
+
+    private Command Create(string name, string description, Argument<string?> bucket, bool canWait)
+        => cli.CreateAdmin(name, description, canWait ? [bucket, _destination, _wait, _timeout, _json] : [bucket, _destination, _json], RunAsync(name, bucket));
+
+    private Func<ParseResult, AdminClient, CancellationToken, Task<int>> RunAsync(string name, Argument<string?> bucket) => async (parsed, client, token) =>
+    {
+        var waits = parsed.GetValue(_wait);
+        var timeout = ClusterStatusCommand.ParseTimeout(parsed.GetValue(_timeout), waits);
+        var json = name == "status"
+            ? await client.SendAsync(HttpMethods.Get, PathOf(parsed, bucket, ""), body: null, token)
+            : await client.SendAsync(HttpMethods.Post, PathOf(parsed, bucket, "/" + name), body: null, token);
+        var first = Parse(json);
+        json = waits ? await WaitAsync(client, PathOf(parsed, bucket, ""), json, timeout, token) : json;
+        var last = Parse(json);
+        await cli.PrintAsync(parsed.GetValue(_json) ? json : Format(last));
+        return !waits ? ExitCodes.Success
+            : first.Destinations.Length == 0 ? throw new StartException(ExitCodes.Failure, "Nothing will arrive, because no bucket has replication rules.")
+            : FindWaiting(first, last) is { } waiting ? throw new StartException(ExitCodes.Failure, $"Timed out waiting for {waiting}")
+            : ExitCodes.Success;
+    };
+
+    private string PathOf(ParseResult parsed, Argument<string?> bucket, string action)
+        => (parsed.GetValue(bucket) is { } name ? $"/admin/buckets/{Uri.EscapeDataString(name)}/replication" : "/admin/replication") + action
+            + (parsed.GetValue(_destination) is { } arn ? "?destination=" + Uri.EscapeDataString(arn) : "");
+
+    /// <summary>Polls until the writes that preceded the first response have arrived, or the time is up. Survives a restart of the server.</summary>
+    private async Task<string> WaitAsync(AdminClient client, string path, string json, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(timeout);
+        var (first, reportedAt, problem) = (Parse(json), TimeProvider.System.GetTimestamp(), default(string));
+        while (FindWaiting(first, Parse(json)) is { } waiting && !limit.IsCancellationRequested)
+        {
+            if (TimeProvider.System.GetElapsedTime(reportedAt) >= ReportInterval)
+            {
+                reportedAt = TimeProvider.System.GetTimestamp();
+                await cli.Errors.WriteLineAsync(problem ?? $"Waiting for {waiting}");
+            }
+
+            try
+            {
+                await Task.Delay(PollInterval, limit.Token);
+                (json, problem) = (await client.SendAsync(HttpMethods.Get, path, body: null, limit.Token), null);
+            }
+            catch (StartException e) when (e.InnerException is HttpRequestException { StatusCode: null or >= System.Net.HttpStatusCode.InternalServerError })
+            {
+                problem = e.Message;
+            }
+            catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+            {
+                // The caller reports what had not arrived.
+            }
+        }
+
+        return json;
+    }
+
+    // The sequence number covers writes through a server whose clock is ahead, and the time covers versions that a scan queues later.
+    private static string? FindWaiting(View first, View last)
+    {
+        foreach (var wanted in first.Destinations)
+        {
+            var status = Array.Find(last.Destinations, each => (each.Bucket, each.Destination) == (wanted.Bucket, wanted.Destination))
+                ?? throw new StartException(ExitCodes.Failure, $"The destination {wanted.Destination} was removed from the rules of {wanted.Bucket}.");
+            if (!(status.RecoveryPoint >= first.Time) || status.OldestSequence <= first.Sequence)
+            {
+                return $"{status.Bucket} -> {status.Destination}: {DescribeBacklog(status)}. {Escape(status.Reason)}".TrimEnd();
+            }
+        }
+
+        return null;
+    }
+
+    private static View Parse(string json) => JsonSerializer.Deserialize(json, ReplicationClientJson.Default.ReplicationView)!;
+
+    private static string Format(View view)
+    {
+        var text = new StringBuilder(view.Destinations.Length == 0 ? "No bucket has replication rules." : "");
+        foreach (var status in view.Destinations)
+        {
+            text.Append(status.Bucket).Append(" -> ").Append(status.Destination).Append('\n');
+            Add("State", status.Reason is null ? status.State : $"{status.State}: {status.Reason}");
+            Add("Recovery point", status.RecoveryPoint is { } point
+                ? string.Create(CultureInfo.InvariantCulture, $"{point:u} ({Math.Max(0, (view.Time - point).TotalSeconds):N0} s ago)")
+                : "unknown");
+            Add("Backlog", DescribeBacklog(status));
+            Add("Scanned", status.Scanned is { } scanned ? RedundancyText.Count(scanned, "version") : null);
+            Add("Failed", RedundancyText.Count(status.Failed, "change") + (status.Failed > status.Failures.Length ? "; see 'replication failures'" : ""));
+            Array.ForEach(status.Failures, failure => Add("", $"{failure.Key} (version {failure.VersionId}): {failure.Reason}"));
+            Add("Left out", RedundancyText.Count(status.LeftOut, "version"));
+            Array.ForEach(status.LeftOutReasons, entry => Add("", $"{RedundancyText.Count(entry.Count, "version")}, last {entry.LastKey}: {entry.Reason}"));
+            Add("Duplicates", status.Duplicates > 0 ? RedundancyText.Count(status.Duplicates, "version") : null);
+            Array.ForEach(status.Limitations, limitation => Add("Limitation", limitation));
+            text.Append('\n');
+        }
+
+        return text.ToString();
+
+        void Add(string label, string? value) => text.Append(value is null ? "" : $"  {label,-16}{Escape(value)}\n");
+    }
+
+    private static string DescribeBacklog(DestinationStatus status)
+        => $"{(status.IsCounted ? "" : "at least ")}{RedundancyText.Count(status.Pending, "change")} ({ByteSizes.Describe(status.PendingBytes)})"
+            + (status.Rechecks > 0 ? $" and {RedundancyText.Count(status.Rechecks, "recheck")}" : "");
+
+    private static string Escape(string? text) => LogText.EscapeControls(text ?? "");
+}
+
+/// <summary>Reads the replication status, ignoring fields that a newer server adds.</summary>
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
+[JsonSerializable(typeof(View))]
+internal sealed partial class ReplicationClientJson : JsonSerializerContext;

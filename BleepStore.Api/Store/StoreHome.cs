@@ -1,0 +1,33 @@
+using BleepStore.Common;
+using BleepStore.Maintenance.Ownership;
+using BleepStore.S3.Rules.Replication;
+
+namespace BleepStore.Api.Store;
+
+/// <summary>Tells a metadata database from its copies, so that a copy does not replicate to the original's destinations.</summary>
+internal static class StoreHome
+{
+    // These file systems keep inode numbers across mounts. Others may not, and would pause replication at every start.
+    private static readonly string[] StableFileSystems = ["ext2", "ext3", "ext4", "xfs", "btrfs", "zfs", "tmpfs"];
+
+    /// <summary>
+    /// An embedded database is identified by its path and, where possible, by the inode of its directory. The inode reveals a copy that is
+    /// mounted at the same path, as in a container.
+    /// </summary>
+    public static ReplicationHome Of(DatabaseIdentity database)
+        => new(database.Path is not { } path ? database.Id ?? "memory" : $"{database.Id} {path} {FindInode(Path.GetDirectoryName(path)!)}");
+
+    private static ulong? FindInode(string directory)
+    {
+        try
+        {
+            return OperatingSystem.IsLinux() && StableFileSystems.Contains(new DriveInfo(directory).DriveFormat, StringComparer.Ordinal)
+                ? LinuxCalls.Identify(directory)?.Inode
+                : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+}

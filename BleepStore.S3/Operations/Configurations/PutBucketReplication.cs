@@ -1,0 +1,105 @@
+using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.Objects;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Replication;
+using BleepStore.S3.Wire.Protocol;
+using Commands = BleepStore.Metadata.Commands;
+
+namespace BleepStore.S3.Operations.Configurations;
+
+/// <summary>PutBucketReplication: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketReplication.html</summary>
+internal sealed class PutBucketReplication(
+    IMetadataStore metadata, RuleAuthors authors, ReplicationHome home, ReplicationChanges changes, TimeProvider time, IDestinationValidator? validator = null)
+    : IS3Operation
+{
+    private static readonly S3Error VersioningRequired
+        = S3Errors.InvalidRequest.WithMessage("Versioning must be 'Enabled' on the bucket to apply a replication configuration");
+
+    public static S3OperationDefinition Definition { get; } = new("PutBucketReplication", "PUT", S3Resource.Bucket)
+    {
+        Summary = "Replaces a bucket's replication configuration.",
+        Limitation = "Role is stored, but replication uses the caller's permissions",
+        Query = ["replication"],
+        OptionalHeaders = ["x-amz-expected-bucket-owner", "x-amz-bucket-object-lock-token", .. ObjectHeaders.Integrity],
+        RequestBody = S3Body.Xml(ReplicationConfiguration.Root),
+        Errors =
+        [
+            S3Errors.InvalidArgument, S3Errors.InvalidRequest, S3Errors.InvalidTag, S3Errors.MalformedXML, S3Errors.MissingRequestBodyError,
+            S3Errors.NoSuchBucket,
+        ],
+        Requirements = request => [AccessRequirement.OnBucket("s3:PutReplicationConfiguration", permission: null, request)],
+    };
+
+    public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
+    {
+        if (request.Verified.Caller is not Caller.Account author)
+        {
+            return S3Errors.AccessDenied.WithMessage("Replication uses the permissions of the caller, so the request must be signed.");
+        }
+
+        // AWS requires a checksum, but MinIO's clients send none.
+        var body = await BucketConfigurations.ReadBodyAsync(request, requireChecksum: false, cancellationToken);
+        var plan = ReplicationConfiguration.Parse(body, RuleAuthors.Describe(author));
+        if (await FindErrorAsync(request.Bucket, plan, cancellationToken) is { } rejection)
+        {
+            return rejection;
+        }
+
+        var outcome = await metadata.ExecuteAsync(
+            new Commands.SetBucketReplication
+            {
+                Time = time.GetUtcNow(),
+                Bucket = request.Bucket.Name,
+                BucketId = request.Bucket.BucketId,
+                Plan = plan,
+                Home = home.Value,
+            },
+            cancellationToken);
+        changes.Notify();
+        return outcome.Status == Commands.WriteStatus.VersioningRequired ? VersioningRequired
+            : OutcomeErrors.Map(outcome, request) is { } error ? error
+            : S3Response.Ok();
+    }
+
+    private async ValueTask<S3Error?> FindErrorAsync(BucketRecord bucket, ReplicationPlan plan, CancellationToken cancellationToken)
+    {
+        if (bucket.Versioning != VersioningState.Enabled)
+        {
+            return VersioningRequired;
+        }
+
+        if (await ServerFeatures.FindReplicationProblemAsync(metadata, cancellationToken) is { } outdated)
+        {
+            return S3Errors.InvalidRequest.WithMessage(outdated);
+        }
+
+        // Check the author as deliveries will see it, without this request's address and headers.
+        var author = await authors.FindAsync(plan.Author, cancellationToken);
+        foreach (var rule in plan.Destinations.SelectMany(destination => destination.Rules))
+        {
+            if (author is null || !await authors.MayReadAsync(author, bucket, rule, cancellationToken))
+            {
+                return S3Errors.AccessDenied.WithMessage(
+                    $"Replication uses your permissions, so you need {ReplicationSourceAccess.Action} on the objects of rule {LogText.Escape(rule.Id)}.");
+            }
+        }
+
+        // One check for each destination bounds the requests to remote servers. Every delivery is authorized again.
+        foreach (var destination in plan.Destinations.Where(destination => !destination.Rules.IsEmpty))
+        {
+            var problem = validator is null
+                ? "This server has no replication destinations."
+                : await validator.FindProblemAsync(destination.Arn, bucket, destination.Rules[0].Prefix, author!, cancellationToken);
+            if (problem is not null)
+            {
+                return S3Errors.InvalidRequest.WithMessage(problem);
+            }
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,21 @@
+namespace BleepStore.S3.Rules.Replication;
+
+/// <summary>Identifies the metadata database that this server opened. A copy of the database has a different value.</summary>
+internal sealed record ReplicationHome(string Value);
+
+/// <summary>Tells the replication worker that the rules or the state of a destination have changed. Thread-safe.</summary>
+internal sealed class ReplicationChanges
+{
+    private long _count;
+
+    /// <summary>The number of changes that were made through this server.</summary>
+    public long Count => Interlocked.Read(ref _count);
+
+    public Action? OnChanged { get; set; }
+
+    public void Notify()
+    {
+        Interlocked.Increment(ref _count);
+        OnChanged?.Invoke();
+    }
+}

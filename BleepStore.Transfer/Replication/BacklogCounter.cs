@@ -1,0 +1,107 @@
+using System.Collections.Concurrent;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Transfer.Replication;
+
+/// <summary>The totals of a replication queue.</summary>
+/// <param name="RecoveryPoint">The earliest time of any task, or else the start of the count. Null unless the whole queue was read.</param>
+internal sealed record Backlog(
+    DateTimeOffset? RecoveryPoint, long? OldestSequence, long Pending, long Bytes, long Rechecks, long Failed, ReplicationTask[] Failures);
+
+/// <summary>
+/// Counts replication queues from their rows, so the result does not depend on the worker being alive. A change that was committed before a
+/// count started has either arrived or has a row that the count sees. An older count is therefore still true. A long queue is counted in the
+/// background, for at most a tenth of the time. Thread-safe.
+/// </summary>
+internal sealed class BacklogCounter(IMetadataStore metadata, TimeProvider time) : IDisposable
+{
+    private const int DirectLimit = 2000;
+    private const int MaxFailures = 10;
+
+    private readonly ConcurrentDictionary<ReplicationQueue, LongCount> _long = new();
+    private readonly CancellationTokenSource _stop = new();
+
+    /// <summary>Returns a queue's totals.</summary>
+    /// <param name="progress">The destination's state. A count from before or during a scan is not used after it.</param>
+    /// <param name="timeout">How long to wait for the first count of a long queue.</param>
+    public async Task<Backlog> CountAsync(ReplicationQueue queue, ReplicationProgress? progress, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var head = await ReadAsync(queue, DirectLimit, cancellationToken);
+        if (head.RecoveryPoint is not null)
+        {
+            _long.TryRemove(queue, out _);
+            return head;
+        }
+
+        var count = _long.GetOrAdd(queue, _ => new LongCount());
+        var running = count.RefreshAsync((progress?.Generation, progress?.Scan is null), () => ReadAsync(queue, long.MaxValue, _stop.Token));
+        await running.WaitAsync(timeout, TimeProvider.System, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return count.Result ?? head;
+    }
+
+    public void Dispose()
+    {
+        _stop.Cancel();
+        _stop.Dispose();
+    }
+
+    private async Task<Backlog> ReadAsync(ReplicationQueue queue, long limit, CancellationToken cancellationToken)
+    {
+        var (point, oldest, failures) = (time.GetUtcNow(), long.MaxValue, new List<ReplicationTask>());
+        var (pending, bytes, rechecks, failed) = (0L, 0L, 0L, 0L);
+        await foreach (var (_, task) in metadata.EnumerateTasksAsync(queue, after: null, cancellationToken))
+        {
+            (point, oldest) = (task.Time < point ? task.Time : point, Math.Min(oldest, task.Sequence));
+            (pending, rechecks) = task.Kind == ReplicationTaskKind.Recheck ? (pending, rechecks + 1) : (pending + 1, rechecks);
+            bytes += task.Size;
+            if (task.Failure is not null && failed++ < MaxFailures)
+            {
+                failures.Add(task);
+            }
+
+            if (pending + rechecks >= limit)
+            {
+                return new Backlog(RecoveryPoint: null, oldest, pending, bytes, rechecks, failed, [.. failures]);
+            }
+        }
+
+        return new Backlog(point, oldest == long.MaxValue ? null : oldest, pending, bytes, rechecks, failed, [.. failures]);
+    }
+
+    private sealed class LongCount
+    {
+        private readonly Lock _lock = new();
+        private Task _running = Task.CompletedTask;
+        private (long?, bool) _state;
+        private long _finishedAt;
+        private TimeSpan _duration;
+
+        public Backlog? Result { get; private set; }
+
+        public Task RefreshAsync((long?, bool) state, Func<Task<Backlog>> read)
+        {
+            lock (_lock)
+            {
+                (Result, _state) = (state == _state ? Result : null, state);
+                if (_running.IsCompleted && (Result is null || TimeProvider.System.GetElapsedTime(_finishedAt) > 10 * _duration))
+                {
+                    _running = Task.Run(() => RunAsync(state, read));
+                }
+
+                return _running;
+            }
+        }
+
+        private async Task RunAsync((long?, bool) state, Func<Task<Backlog>> read)
+        {
+            var started = TimeProvider.System.GetTimestamp();
+            var result = await read();
+            lock (_lock)
+            {
+                Result = state == _state ? result : null;
+                (_finishedAt, _duration) = (TimeProvider.System.GetTimestamp(), TimeProvider.System.GetElapsedTime(started));
+            }
+        }
+    }
+}

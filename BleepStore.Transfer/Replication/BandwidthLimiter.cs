@@ -1,0 +1,32 @@
+using BleepStore.Common;
+
+namespace BleepStore.Transfer.Replication;
+
+/// <summary>Limits the combined rate of concurrent transfers. Callers proceed in the order in which they asked. Thread-safe.</summary>
+internal sealed class BandwidthLimiter(long bytesPerSecond, TimeProvider time)
+{
+    // Timers are too coarse for shorter delays. The debt is paid by a later call.
+    private static readonly TimeSpan MinDelay = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan MaxBurst = TimeSpan.FromMilliseconds(100);
+
+    private readonly Lock _lock = new();
+    private readonly long _start = time.GetTimestamp();
+    private TimeSpan _paidUntil;
+
+    /// <summary>Waits until the given number of bytes may be sent.</summary>
+    public async ValueTask WaitAsync(int bytes, CancellationToken cancellationToken)
+    {
+        TimeSpan delay;
+        lock (_lock)
+        {
+            var now = time.GetElapsedTime(_start);
+            _paidUntil = (_paidUntil > now - MaxBurst ? _paidUntil : now - MaxBurst) + TimeSpan.FromSeconds((double)bytes / bytesPerSecond);
+            delay = _paidUntil - now;
+        }
+
+        if (delay >= MinDelay)
+        {
+            await time.DelayAsync(delay, cancellationToken);
+        }
+    }
+}

@@ -1,0 +1,99 @@
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.Transfer.Replication.Destinations;
+
+namespace BleepStore.Transfer.Replication;
+
+/// <summary>The <c>replication</c> settings.</summary>
+/// <param name="BytesPerSecond">The limit on the object data that all destinations receive together, or 0 for none.</param>
+internal sealed record ReplicationSettings(long BytesPerSecond = 0);
+
+/// <summary>Opens the destination that an ARN names for a source bucket.</summary>
+internal delegate ValueTask<IReplicaDestination> DestinationOpener(string arn, BucketRecord source, CancellationToken cancellationToken);
+
+/// <summary>A destination and its rules as they are now.</summary>
+/// <param name="Author">The author of the rules, or null if it was deleted or disabled.</param>
+internal sealed record ReplicationRoute(BucketRecord Source, ReplicationDestination Rules, Caller.Account? Author, IReplicaDestination Destination);
+
+/// <summary>The services and limits that the runners of all replication queues share.</summary>
+[System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "The semaphore never allocates a wait handle.")]
+internal sealed partial class ReplicationContext(
+    IMetadataStore metadata, RuleAuthors authors, DestinationOpener open, ReplicationSettings settings, TimeProvider time, ILogger<ReplicationWorker> logger)
+{
+    // Each request holds at most one 256 KiB buffer.
+    private const int MaxRequests = 256;
+
+    private static readonly TimeSpan ErrorDelay = TimeSpan.FromSeconds(1);
+
+    private long _warnedMinute;
+
+    public IMetadataStore Metadata => metadata;
+
+    public RuleAuthors Authors => authors;
+
+    public TimeProvider Time => time;
+
+    public ILogger Logger => logger;
+
+    public SemaphoreSlim Requests { get; } = new(MaxRequests);
+
+    public BandwidthLimiter? Bandwidth { get; } = settings.BytesPerSecond > 0 ? new(settings.BytesPerSecond, time) : null;
+
+    /// <summary>Reads the rules, their author and the destination again, so that a revocation applies to the next delivery.</summary>
+    /// <exception cref="IOException">The bucket no longer has the destination, or this server's cached record does not have it yet.</exception>
+    public async ValueTask<ReplicationRoute> GetRouteAsync(string bucket, ReplicationQueue queue, CancellationToken cancellationToken)
+    {
+        var source = await metadata.FindBucketAsync(bucket, cancellationToken);
+        if (source?.BucketId != queue.BucketId || ReplicationPlan.Of(source) is not { } plan || plan.Find(queue.DestinationId) is not { } rules)
+        {
+            throw new RulesChangedException();
+        }
+
+        return new ReplicationRoute(source, rules, await authors.FindAsync(plan.Author, cancellationToken), await open(rules.Arn, source, cancellationToken));
+    }
+
+    /// <summary>Changes a destination's state, if it has one, and returns the previous state.</summary>
+    public Task<ReplicationProgress?> UpdateAsync(
+        string bucket, ReplicationQueue queue, Func<ReplicationProgress, ReplicationProgress> change, CancellationToken cancellationToken)
+        => ExecuteAsync(
+            new UpdateReplicationProgress(bucket, queue, progress => progress is null ? null : change(progress)) { Time = time.GetUtcNow() },
+            cancellationToken);
+
+    /// <summary>Executes an idempotent command, and retries until it commits.</summary>
+    public Task<T> ExecuteAsync<T>(MetadataCommand<T> command, CancellationToken cancellationToken)
+        => RetryAsync(async () => await metadata.ExecuteAsync(command, cancellationToken), cancellationToken);
+
+    /// <summary>Repeats an operation until it succeeds. Throws only on cancellation, so that no error can drop a task or change their order.</summary>
+    public async Task<T> RetryAsync<T>(Func<Task<T>> operation, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            try
+            {
+                return await operation();
+            }
+            catch (Exception e)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                var minute = time.GetUtcNow().UtcTicks / TimeSpan.TicksPerMinute;
+                if (e is not RulesChangedException && Interlocked.Exchange(ref _warnedMinute, minute) != minute)
+                {
+                    Log.Retrying(logger, e.Message, e is IOException ? null : e);
+                }
+            }
+
+            await Task.Delay(ErrorDelay, TimeProvider.System, cancellationToken);
+        }
+    }
+
+    private sealed class RulesChangedException() : IOException("The bucket's replication rules have changed.");
+
+    private static partial class Log
+    {
+        [LoggerMessage(6800, LogLevel.Warning, "Replication failed to use the metadata and keeps trying: {Reason}")]
+        public static partial void Retrying(ILogger logger, string reason, Exception? exception);
+    }
+}

@@ -1,0 +1,43 @@
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Replication;
+
+namespace BleepStore.Transfer.Replication;
+
+/// <summary>Pauses, resumes and backfills a destination. The state is stored, so it survives restarts and applies to every server.</summary>
+internal sealed class ReplicationControl(IMetadataStore metadata, ReplicationHome home, ReplicationChanges changes, TimeProvider time)
+{
+    public Task PauseAsync(BucketRecord bucket, ReplicationDestination destination, CancellationToken cancellationToken)
+        => UpdateAsync(bucket, destination, progress => progress with { IsPaused = true }, cancellationToken);
+
+    /// <summary>Also retries failed tasks at once. In a restored or cloned store, first finds the pending versions whose tasks were lost.</summary>
+    public Task ResumeAsync(BucketRecord bucket, ReplicationDestination destination, CancellationToken cancellationToken)
+        => UpdateAsync(
+            bucket,
+            destination,
+            progress => (progress.Home == home.Value ? progress : progress.WithScan(scan => scan with { IsRecovery = true })) with
+            {
+                Home = home.Value,
+                IsPaused = false,
+                Generation = progress.Generation + 1,
+            },
+            cancellationToken);
+
+    /// <summary>Queues every version that a rule selects and that was never queued.</summary>
+    public Task BackfillAsync(BucketRecord bucket, ReplicationDestination destination, CancellationToken cancellationToken)
+        => UpdateAsync(bucket, destination, progress => progress.WithScan(scan => scan with { IsBackfill = true }), cancellationToken);
+
+    private async Task UpdateAsync(
+        BucketRecord bucket, ReplicationDestination destination, Func<ReplicationProgress, ReplicationProgress> change, CancellationToken cancellationToken)
+    {
+        var restored = new ReplicationProgress(bucket.Name, Home: "");
+        await metadata.ExecuteAsync(
+            new UpdateReplicationProgress(bucket.Name, new ReplicationQueue(bucket.BucketId, destination.Id), progress => change(progress ?? restored))
+            {
+                Time = time.GetUtcNow(),
+            },
+            cancellationToken);
+        changes.Notify();
+    }
+}

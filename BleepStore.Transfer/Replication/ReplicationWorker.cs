@@ -1,0 +1,175 @@
+using BleepStore.Events.Delivery;
+using BleepStore.Maintenance.Ownership;
+using BleepStore.Maintenance.Presence;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Replication;
+
+namespace BleepStore.Transfer.Replication;
+
+/// <summary>
+/// Runs a <see cref="QueueRunner"/> for each active destination, on the maintenance leader. A store without replication rules costs one
+/// query at startup. Polling uses the system's timers, because only retries and rechecks depend on the server's clock.
+/// </summary>
+internal sealed class ReplicationWorker(
+    ReplicationContext context, Heartbeat heartbeat, ReaderRegistry readers, ReplicationChanges changes, ReplicationHome home, StorageOwnership ownership)
+    : BackgroundService
+{
+    private const int PageSize = 500;
+
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
+
+    private readonly WorkSignal _changed = new();
+    private readonly Dictionary<ReplicationQueue, Running> _runners = [];
+    private bool _hasLeftovers;
+    private bool _isOutdatedCopy = ownership.Mismatch is not null;
+
+    private IMetadataStore Metadata => context.Metadata;
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        heartbeat.GetReplicationChanges = () => changes.Count;
+        changes.OnChanged = () =>
+        {
+            _changed.Set();
+            heartbeat.SendNow();
+        };
+        await heartbeat.RunWhileLeaderAsync(LeadAsync, stoppingToken);
+    }
+
+    private async Task LeadAsync(CancellationToken cancellationToken)
+    {
+        await SuperviseAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_runners.Keys.ToList().Select(StopAsync));
+    }
+
+    private async Task SuperviseAsync(CancellationToken cancellationToken)
+    {
+        var (notices, refreshedAt, activity, hasDestinations) = (default(int?), 0L, -1L, false);
+        while (!cancellationToken.IsCancellationRequested)
+        {
+            var current = CombineNotices();
+            if (current != notices || _hasLeftovers || (hasDestinations && TimeProvider.System.GetElapsedTime(refreshedAt) > RefreshInterval))
+            {
+                (notices, refreshedAt, _hasLeftovers) = (current, TimeProvider.System.GetTimestamp(), false);
+                hasDestinations = await context.RetryAsync(() => RefreshAsync(cancellationToken), cancellationToken);
+            }
+
+            var before = activity;
+            activity = _runners.Count == 0 ? -1 : await context.RetryAsync(() => WakeAsync(before, cancellationToken), cancellationToken);
+            await _changed.WaitAsync(GetPollInterval(hasDestinations, isBusy: activity != before), TimeProvider.System, cancellationToken);
+        }
+    }
+
+    // Other servers report their changes in heartbeats. A server that has come or gone may have made a change that it never reported.
+    private int CombineNotices()
+        => (readers.Elsewhere?.Servers ?? [])
+            .Aggregate(changes.Count.GetHashCode(), (hash, peer) => HashCode.Combine(hash, peer.Boot, peer.ReplicationChanges));
+
+    private TimeSpan GetPollInterval(bool hasDestinations, bool isBusy)
+        => _hasLeftovers ? TimeSpan.FromMilliseconds(25)
+            : !hasDestinations && !Metadata.IsShared ? Timeout.InfiniteTimeSpan
+            : _runners.Count == 0 || Metadata.Engine is "dynamodb" or "firestore" or "cosmos" ? TimeSpan.FromSeconds(1)
+            : TimeSpan.FromMilliseconds((isBusy ? 25 : 100) * (Metadata.IsShared ? 3 : 1));
+
+    /// <summary>Starts and stops runners to match the stored states. Returns whether the store has any destination.</summary>
+    private async Task<bool> RefreshAsync(CancellationToken cancellationToken)
+    {
+        var hasDestinations = false;
+        await foreach (var (queue, stored) in Metadata.EnumerateProgressAsync(cancellationToken))
+        {
+            hasDestinations = true;
+            var progress = stored;
+            if (_isOutdatedCopy && progress.Home == home.Value)
+            {
+                // The metadata is older than the storage, so it was restored in place.
+                await context.UpdateAsync(progress.Bucket, queue, current => current with { Home = "" }, cancellationToken);
+                progress = progress with { Home = "" };
+            }
+
+            if (progress.IsRemoved || progress.IsPaused || progress.Home != home.Value)
+            {
+                await StopAsync(queue);
+            }
+            else if (_runners.TryGetValue(queue, out var running))
+            {
+                running.Runner.Update(progress);
+            }
+            else
+            {
+                _runners[queue] = new Running(new QueueRunner(context, queue, progress), cancellationToken);
+            }
+
+            if (progress.IsRemoved)
+            {
+                await DiscardAsync(queue, cancellationToken);
+            }
+        }
+
+        _isOutdatedCopy = false;
+        return hasDestinations;
+    }
+
+    /// <summary>Wakes the runners whose queue is not empty, if anything was committed. Returns the store's change counter.</summary>
+    private async Task<long> WakeAsync(long before, CancellationToken cancellationToken)
+    {
+        var activity = Metadata.IsShared ? (await Metadata.ReadActivityAsync(cancellationToken)).Changes : Metadata.PublishedSequence;
+
+        // Skip from queue to queue, so that idle destinations cost nothing.
+        string? after = null;
+        while (activity != before && await Metadata.ListPropertiesAsync(ReplicationQueue.TaskRoot, after, limit: 1, cancellationToken) is [var first])
+        {
+            var queue = ReplicationQueue.Parse(first.Key);
+            _runners.GetValueOrDefault(queue)?.Runner.Wake();
+            after = queue.Name + "/~";
+        }
+
+        return activity;
+    }
+
+    private async Task StopAsync(ReplicationQueue queue)
+    {
+        if (_runners.Remove(queue, out var running))
+        {
+            await running.DisposeAsync();
+        }
+    }
+
+    // Deletes one page at a time, so that a long backlog does not hold up the other destinations.
+    private async Task DiscardAsync(ReplicationQueue queue, CancellationToken cancellationToken)
+    {
+        var (now, rows) = (context.Time.GetUtcNow(), await Metadata.ListPropertiesAsync(queue.Tasks, after: null, PageSize, cancellationToken));
+        if (rows.IsEmpty)
+        {
+            var tombstone = await Metadata.FindPropertyAsync(queue.Progress, cancellationToken);
+            await Metadata.ExecuteAsync(new UpdateProperty { Time = now, Name = queue.Progress, Expected = tombstone, Value = null }, cancellationToken);
+            return;
+        }
+
+        await Metadata.ExecuteAsync(new DiscardReplicationTasks(queue, [.. rows.Select(row => row.Key)]) { Time = now }, cancellationToken);
+        _hasLeftovers = true;
+    }
+
+    private sealed class Running : IAsyncDisposable
+    {
+        private readonly CancellationTokenSource _stop;
+        private readonly Task _task;
+
+        public Running(QueueRunner runner, CancellationToken cancellationToken)
+        {
+            Runner = runner;
+            _stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            _task = Task.Run(() => runner.RunAsync(_stop.Token), CancellationToken.None);
+        }
+
+        public QueueRunner Runner { get; }
+
+        public async ValueTask DisposeAsync()
+        {
+            await _stop.CancelAsync();
+            await _task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _stop.Dispose();
+        }
+    }
+}

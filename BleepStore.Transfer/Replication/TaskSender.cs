@@ -1,0 +1,215 @@
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.Transfer.Replication.Destinations;
+
+namespace BleepStore.Transfer.Replication;
+
+/// <summary>Carries out the tasks of one destination. It authorizes each attempt, and waits out outages. Thread-safe.</summary>
+[System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "The semaphores never allocate a wait handle.")]
+internal sealed partial class TaskSender(ReplicationContext context, string bucket, ReplicationQueue queue, OutageGate gate)
+{
+    public const string DeletedReason = "Deleted before it was sent.";
+
+    // Small objects need many requests at once to hide the latency. A few large objects fill the link, and must not keep small ones waiting.
+    private const int MaxSmallRequests = 64;
+    private const int MaxLargeRequests = 8;
+    private const long LargeBytes = 1 << 20;
+
+    // The attempts for a task that fails like an outage although the destination passes its probe.
+    private const int MaxQuickAttempts = 3;
+    private const int MaxReasonLength = 500;
+
+    private static readonly TimeSpan QuickRetryDelay = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxOutageDelay = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxRejectionDelay = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan DefaultRecheckDelay = TimeSpan.FromMinutes(1);
+
+    private readonly SemaphoreSlim _small = new(MaxSmallRequests);
+    private readonly SemaphoreSlim _large = new(MaxLargeRequests);
+    private long _warnedMinute;
+
+    /// <summary>The destination's current <see cref="ReplicationProgress.Generation"/>.</summary>
+    public long Generation { get; set; }
+
+    /// <summary>Returns whether a parked task or a recheck may run now.</summary>
+    public bool IsDue(ReplicationTask task)
+        => task.DueAt is null || task.DueAt <= context.Time.GetUtcNow() || (task.Failure is not null && task.Generation != Generation);
+
+    /// <summary>Runs a task until it succeeds or fails for a reason of its own, and returns the command that records the result.</summary>
+    /// <param name="isInherited">True if an earlier worker may have had the task in flight when it stopped.</param>
+    /// <param name="onSending">Called before each request to the destination.</param>
+    public async Task<SettleReplicationTask> RunAsync(ReplicationTask task, bool isInherited, Action onSending, CancellationToken cancellationToken)
+    {
+        var (generation, mayExist) = (Generation, isInherited || task.IsRepeat || task.MayExist || task.Attempts > 0);
+        DateTimeOffset? recheckAt = null;
+        for (var quickAttempts = 1; ; mayExist = true)
+        {
+            var (result, copy) = await context.RetryAsync(() => AttemptAsync(task, mayExist, onSending, cancellationToken), cancellationToken);
+            recheckAt = context.Time.GetUtcNow() + (result.RecheckAfter ?? (isInherited ? FindInheritedDelay(task) : null)) ?? recheckAt;
+            isInherited = false;
+            if (result.Outcome == DeliveryOutcome.Outage && !await gate.ProbeAsync(cancellationToken))
+            {
+                continue;
+            }
+
+            if (result.Outcome != DeliveryOutcome.Outage || quickAttempts == MaxQuickAttempts)
+            {
+                return Settle(task, result, copy, generation, recheckAt);
+            }
+
+            await Task.Delay(quickAttempts++ * QuickRetryDelay, TimeProvider.System, cancellationToken);
+        }
+    }
+
+    // Where versions keep their identity, a late copy of a new version changes nothing unless that version is deleted there afterward.
+    private TimeSpan? FindInheritedDelay(ReplicationTask task)
+        => gate.Capabilities is not { } destination ? DefaultRecheckDelay
+            : destination.RecheckAfter > TimeSpan.Zero && (!destination.KeepsIdentity || task.IsRepeat || task.Kind == ReplicationTaskKind.Delete)
+                ? destination.RecheckAfter
+                : null;
+
+    private async Task<(DeliveryResult Result, ReplicaCopy? Copy)> AttemptAsync(
+        ReplicationTask task, bool mayExist, Action onSending, CancellationToken cancellationToken)
+    {
+        var slots = task.Size > LargeBytes ? _large : _small;
+        await slots.WaitAsync(cancellationToken);
+        try
+        {
+            await gate.WaitAsync(cancellationToken);
+            await context.Requests.WaitAsync(cancellationToken);
+            try
+            {
+                return await SendAsync(task, mayExist, onSending, cancellationToken);
+            }
+            finally
+            {
+                context.Requests.Release();
+            }
+        }
+        finally
+        {
+            slots.Release();
+        }
+    }
+
+    private async Task<(DeliveryResult Result, ReplicaCopy? Copy)> SendAsync(
+        ReplicationTask task, bool mayExist, Action onSending, CancellationToken cancellationToken)
+    {
+        var route = await context.GetRouteAsync(bucket, queue, cancellationToken);
+        var stored = task.Kind == ReplicationTaskKind.Delete
+            ? null
+            : await context.Metadata.FindVersionAsync(queue.BucketId, task.Key, task.Order, cancellationToken);
+        var copy = stored?.Replication?.Find(queue.DestinationId);
+        if (task.Kind == ReplicationTaskKind.Version && copy?.Status is not (ReplicationStatus.Pending or ReplicationStatus.Failed))
+        {
+            // The version is gone, or an earlier task has already sent its present state.
+            return (stored is null ? new DeliveryResult(DeliveryOutcome.Vanished) : DeliveryResult.Done, null);
+        }
+
+        var version = stored ?? new ObjectRecord
+        {
+            Key = task.Key,
+            Order = task.Order,
+            VersionId = task.VersionId,
+            IsNull = task.VersionId == ObjectRecord.NullVersion,
+            IsDeleteMarker = task.IsDeleteMarker,
+            Acl = new AccessControlList(route.Source.OwnerId, []),
+        };
+        var settled = task.Kind == ReplicationTaskKind.Version ? copy : null;
+        if (await FindDenialAsync(route, stored, cancellationToken) is { } denial)
+        {
+            return (new DeliveryResult(DeliveryOutcome.Rejected, denial), settled);
+        }
+
+        onSending();
+        return (await CallAsync(route.Destination, task.Kind, CreateJob(route, version, copy ?? task.Copy, mayExist), cancellationToken), settled);
+    }
+
+    private async ValueTask<string?> FindDenialAsync(ReplicationRoute route, ObjectRecord? version, CancellationToken cancellationToken)
+        => route.Author is not { } author ? "The author of the replication rules was deleted or disabled. Store the rules again as another principal."
+            : version is not null && !await context.Authors.MayReadAsync(author, route.Source, version, cancellationToken)
+                ? $"The author of the replication rules, {author.Arn}, lacks {ReplicationSourceAccess.Action} on the version."
+                : null;
+
+    private ReplicaJob CreateJob(ReplicationRoute route, ObjectRecord version, ReplicaCopy? copy, bool mayExist)
+    {
+        var rule = route.Rules.Match(version) ?? route.Rules.FindByKey(version.Key);
+        return new ReplicaJob(route.Source, version, route.Author!)
+        {
+            MayExist = mayExist || copy is { IsDelivered: true },
+            Receipt = copy?.RemoteVersionId,
+            IsDelivered = other => other.Replication?.Find(queue.DestinationId) is { IsDelivered: true },
+            StorageClass = rule?.StorageClass,
+            KmsKeyId = rule?.KmsKeyId,
+            ReplicatesDeletes = rule is { ReplicatesDeletes: true },
+            Throttle = context.Bandwidth is { } bandwidth ? bandwidth.WaitAsync : null,
+        };
+    }
+
+    private static async Task<DeliveryResult> CallAsync(
+        IReplicaDestination destination, ReplicationTaskKind kind, ReplicaJob job, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await (kind switch
+            {
+                ReplicationTaskKind.Version => destination.SendAsync(job, cancellationToken),
+                ReplicationTaskKind.Delete => destination.DeleteAsync(job, cancellationToken),
+                _ => destination.RecheckAsync(job, cancellationToken),
+            });
+        }
+        catch (Exception e) when (!cancellationToken.IsCancellationRequested)
+        {
+            // An unexpected error must be visible in the status, and may have interrupted a request.
+            return new DeliveryResult(DeliveryOutcome.Rejected, $"{e.GetType().Name}: {e.Message}") { RecheckAfter = DefaultRecheckDelay };
+        }
+    }
+
+    private SettleReplicationTask Settle(ReplicationTask task, DeliveryResult result, ReplicaCopy? copy, long generation, DateTimeOffset? recheckAt)
+    {
+        var now = context.Time.GetUtcNow();
+        var reason = LogText.Escape(result.Reason ?? "The destination gave no reason.", MaxReasonLength);
+        var command = new SettleReplicationTask(queue, task) { Time = now, RecheckAt = recheckAt, Duplicates = result.Duplicates };
+        var isFirstCopy = task is { Kind: ReplicationTaskKind.Version, IsRepeat: false };
+        switch (result.Outcome)
+        {
+            case DeliveryOutcome.Done:
+                return copy is null ? command : command with
+                {
+                    Copy = copy with { Status = ReplicationStatus.Completed, IsDelivered = true, RemoteVersionId = result.Receipt ?? copy.RemoteVersionId },
+                };
+            case DeliveryOutcome.Vanished:
+                return command with { LeftOut = isFirstCopy ? DeletedReason : null };
+            case DeliveryOutcome.NotReplicable:
+                return command with { LeftOut = copy is null ? null : reason, Copy = copy is null ? null : copy with { Status = ReplicationStatus.LeftOut } };
+        }
+
+        Warn(task, reason, now);
+        var isRejected = result.Outcome == DeliveryOutcome.Rejected;
+        var delay = Math.Min(FirstRetryDelay.Ticks << Math.Min(task.Attempts, 20), (isRejected ? MaxRejectionDelay : MaxOutageDelay).Ticks);
+        return command with
+        {
+            Retry = task with { IsParked = true, Attempts = task.Attempts + 1, Failure = reason, DueAt = now.AddTicks(delay), Generation = generation },
+            Copy = copy is null ? null : copy with { Status = isRejected ? ReplicationStatus.Failed : ReplicationStatus.Pending },
+        };
+    }
+
+    private void Warn(ReplicationTask task, string reason, DateTimeOffset now)
+    {
+        var minute = now.UtcTicks / TimeSpan.TicksPerMinute;
+        if (task.Attempts == 0 && Interlocked.Exchange(ref _warnedMinute, minute) != minute)
+        {
+            Log.Failed(context.Logger, bucket, LogText.Escape(task.Key), task.VersionId, reason);
+        }
+    }
+
+    private static partial class Log
+    {
+        [LoggerMessage(6803, LogLevel.Warning,
+            "Failed to replicate {Bucket}/{Key} (version {VersionId}): {Reason} Run 'bleepstore replication failures' to list all failures")]
+        public static partial void Failed(ILogger logger, string bucket, string key, string versionId, string reason);
+    }
+}
