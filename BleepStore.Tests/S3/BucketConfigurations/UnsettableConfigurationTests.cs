@@ -3,7 +3,7 @@ using BleepStore.Tests.Support.Servers;
 namespace BleepStore.Tests.S3.BucketConfigurations;
 
 /// <summary>
-/// Bucket configurations that cannot be set can still be queried: GetBucketReplication, GetBucketAnalyticsConfiguration, ListBucketAnalyticsConfigurations,
+/// Bucket configurations that cannot be set can still be queried: GetBucketAnalyticsConfiguration, ListBucketAnalyticsConfigurations,
 /// GetBucketIntelligentTieringConfiguration, ListBucketIntelligentTieringConfigurations, GetBucketInventoryConfiguration,
 /// ListBucketInventoryConfigurations, GetBucketMetricsConfiguration and ListBucketMetricsConfigurations say that there is none.
 /// </summary>
@@ -23,15 +23,5 @@ public sealed class UnsettableConfigurationTests(MemoryApiHost fixture) : IClass
         (await bucket.SendAsync("GET", null, subresource + "&id=a", null)).ShouldRefuse(404, "NoSuchConfiguration");
         (await bucket.SendAsync("PUT", null, subresource + "&id=a", [])).ShouldRefuse(501, "NotImplemented");
         (await TestBucket.Unmade(fixture.Host).SendAsync("GET", null, subresource, null)).ShouldRefuse(404, "NoSuchBucket");
-    }
-
-    [Fact]
-    public async Task There_is_no_replication_and_none_can_be_set()
-    {
-        var bucket = await TestBucket.CreateAsync(fixture.Host);
-        var asked = await bucket.SendAsync("GET", null, "replication", null);
-        asked.ShouldRefuse(404, "ReplicationConfigurationNotFoundError");
-        asked.Element("BucketName").ShouldBe(bucket.Name);
-        (await bucket.SendAsync("PUT", null, "replication", [])).ShouldRefuse(501, "NotImplemented");
     }
 }

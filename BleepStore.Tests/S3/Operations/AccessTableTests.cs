@@ -41,7 +41,7 @@ public sealed class AccessTableTests : IAsyncLifetime
         "PutBucketEncryption", "DeleteBucketEncryption", "GetBucketRequestPayment", "PutBucketRequestPayment",
         "GetBucketAccelerateConfiguration", "PutBucketAccelerateConfiguration", "GetBucketNotificationConfiguration", "PutBucketNotificationConfiguration",
         "GetBucketLifecycleConfiguration", "PutBucketLifecycleConfiguration", "DeleteBucketLifecycle", "GetBucketWebsite",
-        "PutBucketWebsite", "DeleteBucketWebsite", "GetBucketLogging", "PutBucketLogging", "GetBucketReplication",
+        "PutBucketWebsite", "DeleteBucketWebsite", "GetBucketLogging", "PutBucketLogging", "GetBucketReplication", "PutBucketReplication", "DeleteBucketReplication",
         "ListBucketAnalyticsConfigurations", "GetBucketAnalyticsConfiguration", "ListBucketIntelligentTieringConfigurations",
         "GetBucketIntelligentTieringConfiguration", "ListBucketInventoryConfigurations", "GetBucketInventoryConfiguration",
         "ListBucketMetricsConfigurations", "GetBucketMetricsConfiguration",

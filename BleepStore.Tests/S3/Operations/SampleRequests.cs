@@ -21,7 +21,7 @@ internal sealed record SampleRequests(string Bucket, string Key, string UploadId
     private static readonly string[] AbsentUntilPut =
     [
         "PutBucketTagging", "PutBucketCors", "PutBucketEncryption", "PutBucketLifecycleConfiguration", "PutBucketWebsite",
-        "PutBucketPolicy", "PutPublicAccessBlock", "PutBucketOwnershipControls",
+        "PutBucketPolicy", "PutPublicAccessBlock", "PutBucketOwnershipControls", "PutBucketReplication",
     ];
 
     /// <summary>The names of all operations with signed requests. Forms carry their signature in the body and have separate attack tests.</summary>
@@ -97,8 +97,9 @@ internal sealed record SampleRequests(string Bucket, string Key, string UploadId
         return request;
     }
 
+    // Replication needs versioning, which the locked bucket has.
     private static bool IsOfLock(S3OperationDefinition definition)
-        => definition.Query is ["object-lock"] or ["retention"] or ["legal-hold"];
+        => definition.Query is ["object-lock"] or ["retention"] or ["legal-hold"] or ["replication"];
 
     private string Body(S3OperationDefinition definition) => definition.RequestBody.Kind switch
     {
@@ -122,6 +123,8 @@ internal sealed record SampleRequests(string Bucket, string Key, string UploadId
                 + "</ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>",
             "LifecycleConfiguration" => "<LifecycleConfiguration><Rule><ID>a</ID><Prefix>old/</Prefix><Status>Enabled</Status><Expiration><Days>9</Days></Expiration></Rule></LifecycleConfiguration>",
             "WebsiteConfiguration" => "<WebsiteConfiguration><IndexDocument><Suffix>index.html</Suffix></IndexDocument></WebsiteConfiguration>",
+            "ReplicationConfiguration" => "<ReplicationConfiguration><Role/><Rule><ID>a</ID><Prefix/><Status>Disabled</Status>"
+                + "<Destination><Bucket>arn:aws:s3:::copy</Bucket></Destination></Rule></ReplicationConfiguration>",
             "RequestPaymentConfiguration" => "<RequestPaymentConfiguration><Payer>BucketOwner</Payer></RequestPaymentConfiguration>",
             "AccelerateConfiguration" => "<AccelerateConfiguration><Status>Suspended</Status></AccelerateConfiguration>",
             "CompleteMultipartUpload"

@@ -267,8 +267,7 @@ def refusals():
     thief = boto3.client("s3", endpoint_url=ENDPOINT, aws_secret_access_key="x", aws_access_key_id=os.environ["AWS_ACCESS_KEY_ID"],
                          verify=CA_FILE or None)
     refused("SignatureDoesNotMatch", thief.list_buckets)
-    refused("NotImplemented", s3.put_bucket_replication, Bucket=BUCKET, ReplicationConfiguration={
-        "Role": "r", "Rules": [{"Status": "Enabled", "Destination": {"Bucket": "b"}}]})
+    refused("NotImplemented", s3.delete_bucket_metrics_configuration, Bucket=BUCKET, Id="all")
 
 
 def remove():

@@ -1,0 +1,65 @@
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Tests.Metadata;
+
+/// <summary>The engine contract for the replication queue, which every change to a version writes in its own transaction.</summary>
+public abstract partial class MetadataStoreContract<TEngine>
+{
+    [Fact]
+    public async Task Every_change_to_a_replicated_version_queues_a_task_in_commit_order()
+    {
+        const string Key = "a/\u0001ü";
+        var queue = await ReplicateAsync();
+        var written = await ExecuteAsync(Put(Key));
+        await ExecuteAsync(new SetObjectTags { Time = Now(), Bucket = Bucket, BucketId = BucketId, Key = Key, Tags = [new("a", "b")] });
+        await ExecuteAsync(new SetObjectAcl { Time = Now(), Bucket = Bucket, BucketId = BucketId, Key = Key, Acl = PrivateAcl("owner") });
+        await ExecuteAsync(new ReassignVersion(Bucket, BucketId, Key, written.Order, new OwnerChange("owner", "heir")) { Time = Now() });
+        var marker = (await ExecuteAsync(Delete(Key)))[0];
+        var imported = Put(Key).Object with { VersionId = "imported", IsNull = false, Order = 1 };
+        await ExecuteAsync(new AddImportedVersion { Time = Now(), Bucket = Bucket, BucketId = BucketId, Version = imported });
+        var replica = Put(Key).Object with { VersionId = "replica", IsNull = false, Order = 2, Replication = ReplicationState.Replica };
+        await ExecuteAsync(new AddImportedVersion { Time = Now(), Bucket = Bucket, BucketId = BucketId, Version = replica });
+        await ExecuteAsync(Put("not selected"));
+        await ExecuteAsync(Delete() with { Keys = [new(Key, VersionId: "replica"), new(Key, VersionId: "imported")] });
+
+        var tasks = await TasksAsync(queue);
+        tasks.Select(task => task.VersionId).ShouldBe([.. Enumerable.Repeat(written.VersionId, 4), marker.VersionId, "imported", "imported"]);
+        (tasks[0].Key, tasks[^1].Kind).ShouldBe((Key, ReplicationTaskKind.Delete));
+        var stored = await Store.FindVersionAsync(BucketId, Key, written.Order, Cancellation);
+        stored!.Replication!.Copies.ShouldBe([new ReplicaCopy(queue.DestinationId, ReplicationStatus.Pending, tasks[3].Sequence)]);
+    }
+
+    [Fact]
+    public async Task Lifecycle_keeps_a_version_until_it_has_been_replicated()
+    {
+        var queue = await ReplicateAsync();
+        await ExecuteAsync(new SetBucketConfiguration { Time = Now(), Bucket = Bucket, BucketId = BucketId, Name = ExpireObjects.Configuration, Document = "rules" });
+        await ExecuteAsync(Put("a/key"));
+        var (version, task) = ((await FindAsync("a/key"))!, (await TasksAsync(queue)).Single());
+        var expire = new ExpireObjects { Time = Now(), Bucket = Bucket, BucketId = BucketId, Rules = "rules", Expirations = [new(ExpirationKind.Current, version)] };
+        var copy = version.Replication!.Copies[0];
+        var parked = task with { IsParked = true, Failure = "Denied." };
+
+        (await ExecuteAsync(expire))[0].Status.ShouldBe(WriteStatus.PreconditionFailed);
+        await ExecuteAsync(new SettleReplicationTask(queue, task) { Time = Now(), Retry = parked, Copy = copy with { Status = ReplicationStatus.Failed } });
+        (await ExecuteAsync(expire))[0].Status.ShouldBe(WriteStatus.PreconditionFailed);
+        (await TasksAsync(queue)).ShouldBe([parked]);
+        await ExecuteAsync(new SettleReplicationTask(queue, parked) { Time = Now(), Copy = copy with { Status = ReplicationStatus.Completed } });
+
+        (await ExecuteAsync(expire))[0].IsDeleteMarker.ShouldBeTrue();
+        (await TasksAsync(queue)).ShouldBeEmpty("lifecycle actions are not replicated");
+    }
+
+    private async Task<ReplicationQueue> ReplicateAsync()
+    {
+        var rule = new ReplicationRule("rule", "a/", []) { ReplicatesMarkers = true, ReplicatesDeletes = true };
+        var plan = new ReplicationPlan("<document/>", "author", [new ReplicationDestination(Id: "", "arn:aws:s3:::copy", [rule])]);
+        await ExecuteAsync(new SetBucketVersioning { Time = Now(), Bucket = Bucket, BucketId = BucketId, IsEnabled = true });
+        await ExecuteAsync(new SetBucketReplication { Time = Now(), Bucket = Bucket, BucketId = BucketId, Plan = plan, Home = "home" });
+        return new ReplicationQueue(BucketId, ReplicationPlan.Of((await Store.FindBucketAsync(Bucket, Cancellation))!)!.Destinations[0].Id);
+    }
+
+    private async Task<List<ReplicationTask>> TasksAsync(ReplicationQueue queue)
+        => [.. (await Store.ListPropertiesAsync(queue.Tasks, after: null, limit: 100, Cancellation)).Select(row => ReplicationTask.Parse(row.Value))];
+}
