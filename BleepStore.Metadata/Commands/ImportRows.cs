@@ -127,6 +127,6 @@ public sealed record ImportRows : MetadataCommand<int>
         return ReplicationPlan.Of(bucket) is { } plan && !plan.Destinations.Any(
             destination => transaction.FindProgress(new ReplicationQueue(bucket.BucketId, destination.Id)) is not null)
             ? version
-            : transaction.ReplicateNew(bucket, version, Time);
+            : transaction.ReplicateNew(bucket, version, Time, mayExist: true);
     }
 }

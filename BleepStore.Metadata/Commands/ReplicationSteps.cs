@@ -9,14 +9,16 @@ namespace BleepStore.Metadata.Commands;
 internal static class ReplicationSteps
 {
     /// <summary>Queues a version that is new to the bucket. Discards any state that it had elsewhere, except for the replica mark.</summary>
-    public static ObjectRecord ReplicateNew(this IMetadataTransaction transaction, BucketRecord bucket, ObjectRecord version, DateTimeOffset time)
+    /// <param name="mayExist">True for an imported or restored version, which may have been replicated before.</param>
+    public static ObjectRecord ReplicateNew(
+        this IMetadataTransaction transaction, BucketRecord bucket, ObjectRecord version, DateTimeOffset time, bool mayExist = false)
     {
         version = version.Replication is { IsReplica: false } ? version with { Replication = null } : version;
         foreach (var destination in ReplicationPlan.Of(bucket)?.Destinations ?? [])
         {
             if (destination.Select(version) is not null)
             {
-                version = transaction.Queue(new ReplicationQueue(bucket.BucketId, destination.Id), version, time, before: null);
+                version = transaction.Queue(new ReplicationQueue(bucket.BucketId, destination.Id), version, time, before: null, mayExist);
             }
         }
 

@@ -131,7 +131,7 @@ internal sealed record RestoreVersion : MetadataCommand<WriteOutcome>
         }
 
         transaction.AddToCounters(Bucket.BucketId, objects, Version.Size);
-        return Put(transaction, transaction.ReplicateNew(bucket, Version, Time), isCurrent);
+        return Put(transaction, transaction.ReplicateNew(bucket, Version, Time, mayExist: true), isCurrent);
     }
 
     private ObjectRecord Repair(IMetadataTransaction transaction, ObjectRecord existing, bool isCurrent)

@@ -103,6 +103,12 @@ internal sealed class QueueRunner
             // Above the watermark, another server can still commit a task that sorts before the ones found here.
             var watermark = metadata.PublishedSequence;
             var page = await ListAsync(_queue.New, position, PageSize, cancellationToken);
+            if (page.Count > 0 && await IsPausedAsync(cancellationToken))
+            {
+                await Task.Delay(MinSweepInterval, TimeProvider.System, cancellationToken);
+                continue;
+            }
+
             foreach (var (name, task) in page.TakeWhile(row => row.Task.Sequence <= watermark))
             {
                 await _keys.AddAsync(task, cancellationToken);
@@ -121,6 +127,11 @@ internal sealed class QueueRunner
             }
         }
     }
+
+    // A pause reaches the worker with a delay, but must apply to every write that follows it.
+    private Task<bool> IsPausedAsync(CancellationToken cancellationToken) => _context.RetryAsync(
+        async () => ReplicationProgress.Parse(await _context.Metadata.FindPropertyAsync(_queue.Progress, cancellationToken)) is { IsPaused: true },
+        cancellationToken);
 
     private async Task SweepAsync(CancellationToken cancellationToken)
     {

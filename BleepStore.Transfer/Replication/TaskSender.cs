@@ -30,6 +30,7 @@ internal sealed partial class TaskSender(ReplicationContext context, string buck
     private readonly SemaphoreSlim _small = new(MaxSmallRequests);
     private readonly SemaphoreSlim _large = new(MaxLargeRequests);
     private long _warnedMinute;
+    private volatile bool _replicatesDeletes;
 
     /// <summary>The destination's current <see cref="ReplicationProgress.Generation"/>.</summary>
     public long Generation { get; set; }
@@ -67,7 +68,7 @@ internal sealed partial class TaskSender(ReplicationContext context, string buck
     // Where versions keep their identity, a late copy of a new version changes nothing unless that version is deleted there afterward.
     private TimeSpan? FindInheritedDelay(ReplicationTask task)
         => gate.Capabilities is not { } destination ? DefaultRecheckDelay
-            : destination.RecheckAfter > TimeSpan.Zero && (!destination.KeepsIdentity || task.IsRepeat || task.Kind == ReplicationTaskKind.Delete)
+            : destination.RecheckAfter > TimeSpan.Zero && (!destination.KeepsIdentity || task.IsRepeat || _replicatesDeletes)
                 ? destination.RecheckAfter
                 : null;
 
@@ -99,6 +100,7 @@ internal sealed partial class TaskSender(ReplicationContext context, string buck
         ReplicationTask task, bool mayExist, Action onSending, CancellationToken cancellationToken)
     {
         var route = await context.GetRouteAsync(bucket, queue, cancellationToken);
+        _replicatesDeletes = route.Rules.Rules.Any(rule => rule.ReplicatesDeletes);
         var stored = task.Kind == ReplicationTaskKind.Delete
             ? null
             : await context.Metadata.FindVersionAsync(queue.BucketId, task.Key, task.Order, cancellationToken);
