@@ -25,6 +25,7 @@ using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Rules.Notifications;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Rules.Quotas;
+using BleepStore.S3.Rules.Replication;
 using BleepStore.S3.Wire.Protocol;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 

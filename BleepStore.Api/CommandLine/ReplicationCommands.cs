@@ -8,11 +8,10 @@ internal sealed class ReplicationCommands(CommandBuilder cli)
     public Command Create()
     {
         var verify = new ReplicationVerifyCommands(cli);
-        return new Command("replication", "Manage bucket replication.")
-        {
-            verify.CreateVerify(),
-            verify.CreateResync(),
-            new ReplicationTargetCommands(cli).Create(),
-        };
+        var parent = new Command("replication", "Manage bucket replication.");
+        Command[] commands =
+            [.. new ReplicationStatusCommands(cli).All, verify.CreateVerify(), verify.CreateResync(), new ReplicationTargetCommands(cli).Create()];
+        Array.ForEach(commands, parent.Subcommands.Add);
+        return parent;
     }
 }

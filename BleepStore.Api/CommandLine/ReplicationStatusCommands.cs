@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using BleepStore.Api.Admin;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Disks;
 using BleepStore.Api.Startup;
@@ -46,9 +45,9 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
     ];
 
     private Command Create(string name, string description, Argument<string?> bucket, bool canWait)
-        => cli.CreateAdmin(name, description, canWait ? [bucket, _destination, _wait, _timeout, _json] : [bucket, _destination, _json], RunAsync(name, bucket));
+        => cli.CreateAdmin(name, description, canWait ? [bucket, _destination, _wait, _timeout, _json] : [bucket, _destination, _json], Run(name, bucket));
 
-    private Func<ParseResult, AdminClient, CancellationToken, Task<int>> RunAsync(string name, Argument<string?> bucket) => async (parsed, client, token) =>
+    private Func<ParseResult, AdminClient, CancellationToken, Task<int>> Run(string name, Argument<string?> bucket) => async (parsed, client, token) =>
     {
         var waits = parsed.GetValue(_wait);
         var timeout = ClusterStatusCommand.ParseTimeout(parsed.GetValue(_timeout), waits);

@@ -142,8 +142,9 @@ internal sealed class QueueRunner
             var hasWaiting = await _keys.ScanWaitingAsync(async () => (reading = await SweepOnceAsync(cancellationToken)) is not null);
 
             // However many tasks have failed, looking for the due ones takes at most a tenth of the time.
+            var interval = 10 * reading.GetValueOrDefault();
             await (hasWaiting
-                ? Task.Delay(10 * reading > MinSweepInterval ? 10 * reading.Value : MinSweepInterval, TimeProvider.System, cancellationToken)
+                ? Task.Delay(interval > MinSweepInterval ? interval : MinSweepInterval, TimeProvider.System, cancellationToken)
                 : _waiting.WaitAsync(Timeout.InfiniteTimeSpan, TimeProvider.System, cancellationToken));
         }
     }

@@ -5,6 +5,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Expiration;
 using BleepStore.S3.Rules.Locks;
+using BleepStore.S3.Rules.Replication;
 using BleepStore.S3.Wire.Checksums;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.S3.Wire.Xml;

@@ -56,7 +56,7 @@ internal sealed record ParsedReplicationRule(ReplicationRule Rule, string Arn, b
         var arn = destination.RequiredText("Bucket");
         return ReplicaArn.Parse(arn) is null
             ? throw new S3Exception(S3Errors.InvalidArgument.WithMessage(
-                "Invalid bucket ARN. Use arn:aws:s3:::BUCKET for this server, or arn:aws:s3::TARGET:BUCKET for a remote target."))
+                "Invalid bucket ARN. Use arn:aws:s3:::BUCKET for this server, or arn:aws:s3:::TARGET/BUCKET for a remote target."))
             : new ParsedReplicationRule(rule, arn, isEnabled, priority ?? 0, isLegacy);
     }
 

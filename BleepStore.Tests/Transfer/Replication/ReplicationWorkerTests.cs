@@ -2,7 +2,6 @@ using BleepStore.Metadata.Records;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Transfer.Replication;
 using BleepStore.Transfer.Replication.Destinations;
-using Microsoft.Extensions.Time.Testing;
 using static BleepStore.Tests.Transfer.Replication.ReplicationSource;
 
 namespace BleepStore.Tests.Transfer.Replication;
@@ -273,6 +272,6 @@ public sealed class ReplicationWorkerTests
     private Task<ReplicationSource> StartAsync(string? directory = null) => ReplicationSource.StartAsync(options =>
     {
         (options.Time, options.DataDirectory) = (_time, directory);
-        options.ConfigureServices = _destination.Register;
+        options.Set("observability.metrics_public", "true").ConfigureServices = _destination.Register;
     });
 }
