@@ -13,6 +13,7 @@ public sealed class RunningImageTests(ReleaseBuild release, PodmanHost host) : I
     private const string ComposeContainer = "bleepstore-bleepstore-1";
 
     // Sends an upload slowly until the server has received SIGTERM and stopped reporting ready, and then sends the rest.
+    // After podman kill, the restart policy would start the container again.
     private const string UploadDuringShutdown = """
         container=$1 && shift
         {
@@ -21,10 +22,12 @@ public sealed class RunningImageTests(ReleaseBuild release, PodmanHost host) : I
             printf "%$((3000000 - sent))s"
         } | "$@" --verbose --upload-file - -H 'Content-Length: 3000000' -H 'Transfer-Encoding:' --expect100-timeout 100 2> upload.log &
         until grep -qs '^< HTTP/1.1' upload.log; do sleep 0.1; done
-        podman kill --signal TERM "$container"
+        upload=$!
+        podman stop --time 100 "$container" &
         while curl --silent --fail http://127.0.0.1:9000/readyz; do sleep 0.1; done
         touch stopping
-        wait $! || { cat upload.log && exit 1; }
+        wait $upload || { cat upload.log && exit 1; }
+        wait $!
         """;
 
     // Too large to be stored in the metadata or in a pack file.
@@ -58,7 +61,7 @@ public sealed class RunningImageTests(ReleaseBuild release, PodmanHost host) : I
         (await host.RunAsync([.. Curl(ComposeCredentials, Published + "/photos/late"), "--head"])).ShouldContain("Content-Length: 3000000");
 
         await PutAsync(ComposeCredentials, Published + "/photos/b");
-        await host.RunAsync([.. compose, "kill"]);
+        await host.RunAsync([.. compose, "stop", "--timeout", "0"]);
         (await host.RunAsync("podman", "wait", ComposeContainer)).ShouldBe("137");
         await UpAsync(compose, ComposeContainer);
         await ShouldReadAsync(ComposeCredentials, Published + "/photos/a");
