@@ -41,7 +41,7 @@ public sealed class BucketSettingsTests(ConsoleFixture bed) : ConsoleTest(bed)
         await Dialog.GetByLabel("Maximum size").FillAsync("1.5");
         await Dialog.GetByLabel("Maximum number of files").FillAsync("1");
         await SaveAsync();
-        await Page.GetByText("of 1.5 GB and 1 of 1 file").WaitForAsync();
+        await Page.GetByText("of 1.5 GiB and 1 of 1 file").WaitForAsync();
         (await Should.ThrowAsync<AmazonS3Exception>(() => PutAsync("b.txt"))).ErrorCode.ShouldBe("QuotaExceeded");
 
         await Button("Change: Quota").ClickAsync();

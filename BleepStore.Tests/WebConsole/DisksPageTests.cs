@@ -32,15 +32,18 @@ public sealed class DisksPageTests(ConsoleFixture fixture) : ConsoleTest(fixture
         await Page.GetByRole(AriaRole.Region, new() { Name = "Rebalancing" }).GetByText("Balanced", new() { Exact = true }).WaitForAsync();
 
         await Button($"Drain: {store.Disks[0]}").ClickAsync();
-        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Drain" }).ClickAsync();
         await Dialog.GetByText("Add a disk first").WaitForAsync();
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Cancel" }).ClickAsync();
 
         var added = store.CreateDirectory("<b>new");
         await Button("Add disk").ClickAsync();
         await Dialog.GetByLabel("Path").FillAsync(added);
+        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Continue" }).ClickAsync();
+        await Dialog.GetByText("Code 1+1 survives the loss of 1 disk").WaitForAsync();
+        Directory.EnumerateFileSystemEntries(added).ShouldBeEmpty();
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Add" }).ClickAsync();
         await Button($"Drain: {added}").ClickAsync();
+        await Dialog.GetByText("of it free").WaitForAsync();
         await Dialog.GetByRole(AriaRole.Button, new() { Name = "Drain" }).ClickAsync();
         await Dialog.WaitForAsync(new() { State = WaitForSelectorState.Detached });
         store.Unmount(store.Disks[1]);

@@ -1,6 +1,7 @@
 // The failures that the store survives, the capacity of each disk, and the repair queue.
 import { ask, askText } from '../lib/dialogs.js';
-import { button, h } from '../lib/dom.js';
+import { button, fill, h } from '../lib/dom.js';
+import { explain } from '../lib/errors.js';
 import { bytes, count, date, duration, number } from '../lib/format.js';
 import { attempt, fail } from '../lib/notices.js';
 import { badge, group } from '../panels/panels.js';
@@ -54,11 +55,19 @@ function code(text) {
   return ['Erasure code', [text, shards], data === 1 ? count(data + parity, 'replica') : `${data} data and ${count(parity, 'parity shard')}`];
 }
 
+/** Renders the result of a dry run. Each line of the summary is "Name: text". */
+const plan = ({ plan: planned }) => h('div', { class: 'stack plan' }, planned
+  ? [sentences(planned.summary.map(line => line.split(/:\s+(.*)/, 2))), planned.warnings.map(text => h('p', { class: 'fault' }, text))]
+  : h('p', {}, 'No object data has to move.'));
+
 function list({ disks: status, server }, send, act) {
-  const add = () => askText({
-    title: 'Add a disk', label: 'Path', action: 'Add', send: path => send('', { path: path.trim() }),
-    hint: 'An empty directory on the server that serves this console, usually a mount point.',
-  });
+  const add = async () => {
+    const planned = await askText({
+      title: 'Add a disk', label: 'Path', action: 'Continue', send: path => send('', { path: path.trim(), dry_run: true }),
+      hint: 'An empty directory on the server that serves this console, usually a mount point.',
+    });
+    return planned && ask({ title: `Add ${planned.path}?`, action: 'Add', send: () => send('', { path: planned.path }) }, plan(planned));
+  };
   return group(
     'Disks',
     status.disks.map((disk, i) => [
@@ -105,11 +114,17 @@ function actions(disk, send, act) {
     return changed;
   };
   const confirmed = (label, action, text) => act(label, location, () => ask({ title: `${label} ${location}?`, text, action: label, send: change(action) }));
+  const drain = () => {
+    const box = h('div', { role: 'status' }, h('p', { class: 'soft' }, 'Planning…'));
+    send('/drain', { disk: disk.id ?? location, dry_run: true }).then(planned => fill(box, plan(planned)), e => fill(box, h('p', { class: 'fault' }, explain(e))));
+    const text = 'Its data moves to the other disks. Keep the disk attached until it is safe to remove.';
+    return ask({ title: `Drain ${location}?`, text, action: 'Drain', send: change('/drain') }, box);
+  };
   const isMember = disk.state === 'active' || disk.state === 'failed';
   return [
     !disk.online && (isMember || !disk.id) && confirmed('Replace', '/replace', 'Mount the new, empty drive at the same path first. The data of the old disk is then rebuilt.'),
     !disk.online && disk.state === 'active' && confirmed('Fail', '/fail', 'Its data is rebuilt on the other disks now. The disk is used again if it returns.'),
-    isMember && confirmed('Drain', '/drain', 'Its data moves to the other disks. Keep the disk attached until it is safe to remove.'),
+    isMember && act('Drain', location, drain),
     disk.online && !isMember && disk.id && act(disk.state === 'draining' ? 'Cancel drain' : 'Use again', location, change('/activate')),
   ];
 }

@@ -9,7 +9,7 @@ import { badge, entries, line } from '../panels/panels.js';
 import { read, wholeDocument, write } from './place.js';
 
 const number = value => (value === undefined ? undefined : +value),
-  MEGABYTE = 1024 * 1024;
+  MEBIBYTE = 1024 * 1024;
 
 const ruleOf = node => ({
   id: text(node, 'ID'),
@@ -82,9 +82,9 @@ function askRule(rule, save, free) {
     prefix = input({ value: old.prefix, placeholder: 'All files' });
   const tag = input({ value: old.tags[0]?.[0] }),
     value = input({ value: old.tags[0]?.[1] }),
-    size = (label, n) => numeral(label, n && n / MEGABYTE, { required: false, min: 0, step: 'any' });
-  const larger = size('Larger than, in MB', old.larger),
-    smaller = size('Smaller than, in MB', old.smaller);
+    size = (label, n) => numeral(label, n && n / MEBIBYTE, { required: false, min: 0, step: 'any' });
+  const larger = size('Larger than, in MiB', old.larger),
+    smaller = size('Smaller than, in MiB', old.smaller);
   const days = numeral('Days until files are deleted', old.days ?? 30),
     oldDays = numeral('Days until noncurrent versions are removed', old.oldDays ?? 30),
     uploadDays = numeral('Days until uploads are aborted', old.uploadDays ?? 7);
@@ -104,7 +104,7 @@ function askRule(rule, save, free) {
           throw new Error('A rule that deletes files already removes expired delete markers. Select only one of these actions.');
         if ((tag.value || larger.value || smaller.value) && (aborts.isOn || clears.isOn))
           throw new Error('Tag and size filters do not apply to incomplete uploads or delete markers. Create a separate rule for those actions.');
-        const size = control => (control.value === '' ? undefined : Math.round(control.value * MEGABYTE));
+        const size = control => (control.value === '' ? undefined : Math.round(control.value * MEBIBYTE));
         return save({
           id: name.value || free,
           isOn: isOn.checked,
@@ -131,7 +131,7 @@ function askRule(rule, save, free) {
         'div',
         { class: 'stack' },
         h('div', { class: 'pair' }, field('Tag key', tag), field('Tag value', value)),
-        h('div', { class: 'pair' }, field('Larger than (MB)', larger), field('Smaller than (MB)', smaller)),
+        h('div', { class: 'pair' }, field('Larger than (MiB)', larger), field('Smaller than (MiB)', smaller)),
       ),
     ),
     h(

@@ -5,11 +5,11 @@ import { bytes, count, number } from '../lib/format.js';
 import { badge, line } from '../panels/panels.js';
 
 // Powers of 1024, labeled as everywhere else in the console.
-const UNITS = ['B', 'KB', 'MB', 'GB', 'TB'];
-const GB = 3;
+const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+const GIB = 3;
 
 /** Returns the index of the largest unit that divides the size evenly, so that saving the form unchanged keeps the limit. */
-const unitOf = size => (size ? UNITS.findLastIndex((_, power) => size % 1024 ** power === 0) : GB);
+const unitOf = size => (size ? UNITS.findLastIndex((_, power) => size % 1024 ** power === 0) : GIB);
 
 function change({ admin }, bucket, { max_bytes: maxBytes, max_objects: maxObjects }) {
   const power = unitOf(maxBytes),

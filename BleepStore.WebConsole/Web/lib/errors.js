@@ -12,7 +12,7 @@ const words = {
   InvalidClientTokenId: 'Unknown access key. Check it for typos.',
   InvalidTag: 'A tag is too long or contains an invalid character.',
   KeyTooLongError: 'That name is too long.',
-  MetadataTooLarge: 'Metadata must not exceed 2 KB in total.',
+  MetadataTooLarge: 'Metadata must not exceed 2 KiB in total.',
   NoSuchBucket: 'Bucket not found. It may have been deleted.',
   NoSuchKey: 'File not found. It may have been deleted or moved.',
   NoSuchVersion: 'That version no longer exists.',

@@ -1,7 +1,8 @@
 // Formats sizes, dates and counts for the user's locale.
 const languages = navigator.languages;
-const units = ['B', 'KB', 'MB', 'GB', 'TB', 'PB'];
+const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 const dates = new Intl.DateTimeFormat(languages, { dateStyle: 'medium', timeStyle: 'short' });
+const moments = new Intl.DateTimeFormat(languages, { dateStyle: 'medium', timeStyle: 'long' });
 const days = new Intl.DateTimeFormat(languages, { dateStyle: 'medium' });
 const numbers = new Intl.NumberFormat(languages);
 
@@ -16,6 +17,9 @@ export function bytes(n) {
 
 export const date = value => value ? dates.format(new Date(value)) : '';
 export const day = value => value ? days.format(new Date(value)) : '';
+
+/** Formats a time with its seconds and time zone. */
+export const moment = value => moments.format(value);
 
 export function duration(seconds) {
   const [value, unit] = seconds < 60 ? [seconds, 'second'] : seconds < 3600 ? [seconds / 60, 'minute'] : seconds < 172800 ? [seconds / 3600, 'hour'] : [seconds / 86400, 'day'];
