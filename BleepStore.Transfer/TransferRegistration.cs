@@ -10,6 +10,7 @@ using BleepStore.Transfer.Backups.Buckets;
 using BleepStore.Transfer.Backups.Targets;
 using BleepStore.Transfer.Replication;
 using BleepStore.Transfer.Replication.Destinations;
+using BleepStore.Transfer.Rewind;
 
 namespace BleepStore.Transfer;
 
@@ -19,7 +20,7 @@ namespace BleepStore.Transfer;
 /// <param name="IsWritable">False on a read-only server, which takes no scheduled backups.</param>
 internal sealed record TransferSettings(BackupOptions Backup, string Location, Func<IBackupTarget> OpenTarget, bool IsWritable);
 
-/// <summary>Registers backups and bucket restores.</summary>
+/// <summary>Registers backups, bucket restores and rewinds.</summary>
 internal static class TransferRegistration
 {
     /// <summary>The caller must also add the S3 pipeline and the background work.</summary>
@@ -50,6 +51,8 @@ internal static class TransferRegistration
         services.AddSingleton<ReplicationVerifier>();
         services.AddSingleton<ReplicaDestinations>();
         services.AddSingleton<IDestinationValidator>(provider => provider.GetRequiredService<ReplicaDestinations>());
+        services.AddSingleton<RewindWriter>();
+        services.AddSingleton<BucketRewind>();
         if (settings.IsWritable)
         {
             services.AddHostedService<BackupSchedule>();

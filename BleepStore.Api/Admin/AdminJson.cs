@@ -56,6 +56,7 @@ namespace BleepStore.Api.Admin;
 [JsonSerializable(typeof(ReplicationRoutes.ReplicationView))]
 [JsonSerializable(typeof(RestoreRequest))]
 [JsonSerializable(typeof(RestoreRoutes.RestoreView))]
+[JsonSerializable(typeof(RewindRequest))]
 [JsonSerializable(typeof(RootKeyRoutes.RootKeyView))]
 [JsonSerializable(typeof(ServerRoutes.ServerStatus))]
 [JsonSerializable(typeof(SettingsView))]

@@ -166,7 +166,10 @@ internal sealed partial class AdminPipeline(
     private static async Task WriteLinesAsync(
         HttpContext context, IAsyncEnumerable<ReadOnlyMemory<byte>> documents, Recheck recheck, CancellationToken cancellationToken)
     {
+        // A stream can execute commands, and the handler's guard has ended.
+        using var guard = AccessGuard.Enter(recheck);
         context.Response.ContentType = "application/x-ndjson";
+        context.Response.Headers["X-Accel-Buffering"] = "no";
 
         // Send the headers now, because the first document may take a long time.
         await context.Response.BodyWriter.FlushAsync(cancellationToken);

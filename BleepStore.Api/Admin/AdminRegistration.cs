@@ -14,6 +14,7 @@ internal static class AdminRegistration
         services.AddSingleton<AdminPipeline>();
         services.AddSingleton<CredentialStore>();
         services.AddSingleton<IAdminRoutes, RestoreRoutes>();
+        services.AddSingleton<IAdminRoutes, RewindRoutes>();
         services.AddSingleton<IAdminRoutes, DiskRoutes>();
         services.AddSingleton<IAdminRoutes, ServerRoutes>();
         services.AddSingleton<IAdminRoutes, OverviewRoutes>();

@@ -72,9 +72,9 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
     /// <param name="pathAndQuery">The path and query string, already percent-encoded.</param>
     /// <exception cref="StartException">The server returned an error or was unreachable.</exception>
     public async IAsyncEnumerable<string> ReadLinesAsync(
-        string pathAndQuery, [EnumeratorCancellation] CancellationToken cancellationToken, string method = "GET")
+        string pathAndQuery, [EnumeratorCancellation] CancellationToken cancellationToken, string method = "GET", string? body = null)
     {
-        using var response = await OpenAsync(method, pathAndQuery, body: null, cancellationToken);
+        using var response = await OpenAsync(method, pathAndQuery, body, cancellationToken);
         using var reader = new StreamReader(await response.Content.ReadAsStreamAsync(cancellationToken));
         while (await reader.ReadLineAsync(cancellationToken) is { } line)
         {

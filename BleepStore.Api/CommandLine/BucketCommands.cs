@@ -45,6 +45,7 @@ internal sealed class BucketCommands(CommandBuilder cli)
                 return null;
             }),
             Reassign(),
+            new RewindCommand(cli).Create(),
             new QuotaCommands(cli).Create(),
         };
     }

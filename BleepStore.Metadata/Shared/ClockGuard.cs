@@ -40,6 +40,11 @@ internal sealed class ClockGuard(IReferenceClock reference, TimeProvider time, T
     /// <summary>Corrects the timestamp of a command that starts or ends a retention or expiration period.</summary>
     public async ValueTask<MetadataCommand<TResult>> CorrectAsync<TResult>(MetadataCommand<TResult> command, CancellationToken cancellationToken)
     {
+        if (command is WriteIfLatest<TResult> conditional)
+        {
+            return conditional with { Write = await CorrectAsync(conditional.Write, cancellationToken) };
+        }
+
         var corrected = command.Time;
         if (ChecksRetention(command))
         {

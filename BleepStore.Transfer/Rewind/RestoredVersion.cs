@@ -1,0 +1,56 @@
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Acl;
+using BleepStore.S3.Rules.Policies;
+
+namespace BleepStore.Transfer.Rewind;
+
+/// <summary>Defines which attributes a rewind restores.</summary>
+internal static class RestoredVersion
+{
+    /// <summary>
+    /// Returns the record of a new version, without its data. As with CopyObject, the source keeps its Object Lock settings, and the new version
+    /// gets the bucket's default retention.
+    /// </summary>
+    public static ObjectRecord Of(BucketRecord bucket, ObjectRecord source) => new()
+    {
+        Key = source.Key,
+        Size = source.Size,
+        ETag = source.ETag,
+        HasForeignETag = source.HasForeignETag,
+        Checksum = source.Checksum,
+        Headers = source.Headers,
+        UserMetadata = source.UserMetadata,
+        Tags = source.Tags,
+        StorageClass = source.StorageClass,
+        WebsiteRedirect = source.WebsiteRedirect,
+        Encryption = source.Encryption,
+        Acl = AclOf(bucket, source),
+    };
+
+    /// <summary>Returns whether a key already has the state that a rewind would give it. This makes a repeated rewind write nothing twice.</summary>
+    public static bool IsCurrent(BucketRecord bucket, KeyHistory key)
+    {
+        var (latest, target) = (key.Latest, key.Target);
+        if (target is null or { IsDeleteMarker: true } || latest.IsDeleteMarker)
+        {
+            return latest.IsDeleteMarker && target is null or { IsDeleteMarker: true };
+        }
+
+        return latest.Order == target.Order
+            || ((latest.Size, latest.ETag, latest.Checksum, latest.Headers, latest.StorageClass, latest.WebsiteRedirect)
+                    == (target.Size, target.ETag, target.Checksum, target.Headers, target.StorageClass, target.WebsiteRedirect)
+                && (latest.Encryption?.Mode, latest.Encryption?.KeyId, latest.Encryption?.Context)
+                    == (target.Encryption?.Mode, target.Encryption?.KeyId, target.Encryption?.Context)
+                && latest.UserMetadata.SequenceEqual(target.UserMetadata)
+                && latest.Tags.SequenceEqual(target.Tags)
+                && ImportedVersionSteps.AreEqual(AclRestrictions.GetEffectiveAcl(bucket, latest.Acl), AclOf(bucket, target)));
+    }
+
+    // A rewind must not publish an object in a bucket that now rejects public ACLs.
+    private static AccessControlList AclOf(BucketRecord bucket, ObjectRecord source)
+    {
+        var isBlocked = BucketAccess.ForBucket(bucket).Block.BlockPublicAcls && AclRules.IsPublic(source.Acl);
+        return AclRestrictions.GetEffectiveAcl(bucket, isBlocked ? CannedAcl.Private(source.Acl.OwnerId) : source.Acl);
+    }
+}

@@ -1,0 +1,22 @@
+using System.Globalization;
+
+namespace BleepStore.Transfer.Rewind;
+
+/// <summary>Options for a bucket rewind.</summary>
+/// <param name="To">The time whose state is restored.</param>
+internal sealed record RewindSettings(string Bucket, string Prefix, DateTimeOffset To)
+{
+    public bool IsDryRun { get; init; }
+
+    /// <summary>If set, keys that were written after this time are skipped, like keys that are written during the rewind.</summary>
+    public DateTimeOffset? KeepAfter { get; init; }
+
+    /// <summary>True to add a delete marker even if the key's history may be incomplete.</summary>
+    public bool DeletesUncertain { get; init; }
+
+    /// <summary>Formats a time in UTC without losing precision.</summary>
+    public static string Format(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture);
+}
+
+/// <summary>A rewind cannot start or continue. The message is for the operator.</summary>
+internal sealed class RewindException(string message) : Exception(message);

@@ -1,0 +1,214 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Text;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Listing;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Operations.Uploads;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Notifications;
+
+namespace BleepStore.Transfer.Rewind;
+
+/// <summary>
+/// Adds the versions and delete markers of a rewind with the commands that clients' writes use. Each write returns
+/// <see cref="WriteStatus.ObjectChanged"/>, and changes nothing, if the key has changed since its history was read.
+/// </summary>
+internal sealed class RewindWriter(
+    IMetadataStore metadata, ReaderRegistry readers, ObjectReader reader, ContentWriter blobs, ObjectKeys keys, EventIntents events, TimeProvider time)
+{
+    private const int UploadsPerPage = 1000;
+    private const string CopyEvent = "s3:ObjectCreated:Copy";
+
+    // Ends the IDs of the uploads that stage multipart objects, so that a later rewind recognizes an upload that a crash left behind.
+    private static readonly string UploadSuffix = Convert.ToHexStringLower("rewind"u8);
+
+    private static readonly WriteOutcome Changed = new(WriteStatus.ObjectChanged);
+
+    /// <summary>Adds a delete marker.</summary>
+    public async Task<WriteOutcome> DeleteAsync(BucketRecord bucket, ObjectRecord latest, CancellationToken cancellationToken)
+    {
+        var delete = new DeleteObjects
+        {
+            Event = events.ForServer(EventTypes.ObjectDeleted, "s3:ObjectRemoved", bucket),
+            Time = time.GetUtcNow(),
+            Bucket = bucket.Name,
+            BucketId = bucket.BucketId,
+            Keys = [new ObjectToDelete(latest.Key)],
+            OwnerId = bucket.OwnerId,
+            VersionSalt = ObjectVersions.NewSalt(bucket),
+            AddsMarkers = true,
+        };
+        var outcomes = await metadata.ExecuteAsync(IfLatest(bucket, latest, delete, [Changed]), cancellationToken);
+        events.OnCommitted(delete.Event);
+        return outcomes[0];
+    }
+
+    /// <summary>Returns the key that decrypts a version, or null if the version is unencrypted.</summary>
+    /// <exception cref="InvalidDataException">The server cannot decrypt the version.</exception>
+    public async ValueTask<DataKey?> FindKeyAsync(ObjectRecord version, CancellationToken cancellationToken) => version.Encryption switch
+    {
+        null => null,
+        { Mode: EncryptionMode.SseC } => throw new InvalidDataException("it is encrypted with SSE-C, so copy it with a client that has the key"),
+        var encryption => await keys.FindServerManagedAsync(encryption, cancellationToken)
+            ?? throw new InvalidDataException($"its encryption key {encryption.KeyId} is unavailable"),
+    };
+
+    /// <summary>Copies an earlier version to a new current version. The copy has the same parts, ETag, checksum and data key.</summary>
+    /// <param name="onCopied">Receives the size of each piece of data that has been copied.</param>
+    /// <exception cref="InvalidDataException">The server cannot decrypt the version.</exception>
+    public async Task<WriteOutcome> RestoreAsync(
+        BucketRecord bucket, ObjectRecord latest, long sourceOrder, Action<long> onCopied, CancellationToken cancellationToken)
+    {
+        // Read the version again after registering, because garbage collection keeps only data that was still in use at registration.
+        using var registration = readers.Enter(metadata.PublishedSequence);
+        if (await metadata.FindVersionAsync(bucket.BucketId, latest.Key, sourceOrder, cancellationToken) is not { } source)
+        {
+            return new WriteOutcome(WriteStatus.VersionMissing);
+        }
+
+        registration.KeepOnly(HeldContent.Of(source));
+        var copy = new Copy(bucket, latest, source, await FindKeyAsync(source, cancellationToken), onCopied);
+        return source.UploadId is null ? await PutAsync(copy, cancellationToken) : await UploadAsync(copy, cancellationToken);
+    }
+
+    private static WriteIfLatest<T> IfLatest<T>(BucketRecord bucket, ObjectRecord latest, MetadataCommand<T> write, T rejection)
+        => new() { Time = write.Time, Bucket = bucket, Key = latest.Key, LatestOrder = latest.Order, Write = write, Rejection = rejection };
+
+    private async Task<WriteOutcome> PutAsync(Copy copy, CancellationToken cancellationToken)
+    {
+        var (bucket, source) = (copy.Bucket, copy.Source);
+        var intent = events.ForServer(EventTypes.ObjectCreated, CopyEvent, bucket);
+        var content = await CopyAsync(copy, source.Segments, offset: 0, source.Size, cancellationToken);
+        var put = new PutObject
+        {
+            Event = intent,
+            Time = time.GetUtcNow(),
+            Bucket = bucket.Name,
+            BucketId = bucket.BucketId,
+            Object = RestoredVersion.Of(bucket, source) with { Segments = content.Segments },
+            InlineBody = content.InlineBody,
+            VersionSalt = ObjectVersions.NewSalt(bucket),
+        };
+        var outcome = await blobs.CommitAsync(metadata, IfLatest(bucket, copy.Latest, put, Changed), content, cancellationToken);
+        events.OnCommitted(intent);
+        return outcome;
+    }
+
+    private async Task<WriteOutcome> UploadAsync(Copy copy, CancellationToken cancellationToken)
+    {
+        var (bucket, key, record) = (copy.Bucket, copy.Source.Key, RestoredVersion.Of(copy.Bucket, copy.Source));
+        var open = await metadata.ListUploadsAsync(
+            bucket.BucketId, new UploadListQuery(key, Delimiter: "", KeyMarker: null, UploadIdMarker: null, UploadsPerPage), cancellationToken);
+        foreach (var abandoned in open.Uploads.Where(other => other.Key == key && other.UploadId.EndsWith(UploadSuffix, StringComparison.Ordinal)))
+        {
+            await AbortAsync(bucket, abandoned, cancellationToken);
+        }
+
+        var upload = new UploadRecord
+        {
+            UploadId = CreateMultipartUpload.NewUploadId(time.GetUtcNow())[..^UploadSuffix.Length] + UploadSuffix,
+            BucketId = bucket.BucketId,
+            Key = key,
+            InitiatorId = bucket.OwnerId,
+            Acl = record.Acl,
+            Encryption = record.Encryption,
+        };
+        var outcome = await metadata.ExecuteAsync(new CreateUpload { Time = time.GetUtcNow(), Bucket = bucket.Name, Upload = upload }, cancellationToken);
+        if (!outcome.IsDone)
+        {
+            return outcome;
+        }
+
+        var isCompleted = false;
+        try
+        {
+            outcome = await CopyPartsAsync(copy, upload.UploadId, record, cancellationToken);
+            isCompleted = outcome.IsDone;
+            return outcome;
+        }
+        finally
+        {
+            if (!isCompleted)
+            {
+                await AbortAsync(bucket, upload, CancellationToken.None);
+            }
+        }
+    }
+
+    private async Task<WriteOutcome> CopyPartsAsync(Copy copy, string uploadId, ObjectRecord record, CancellationToken cancellationToken)
+    {
+        var (bucket, offset, parts) = (copy.Bucket, 0L, new List<PartRecord>());
+        foreach (var part in await new PartReader(metadata).ListAsync(copy.Source.UploadId!, after: 0, copy.Source.PartCount, cancellationToken))
+        {
+            var content = await CopyAsync(copy, part.Segments, offset, part.Size, cancellationToken);
+            var put = new PutPart
+            {
+                Time = time.GetUtcNow(),
+                Bucket = bucket.Name,
+                BucketId = bucket.BucketId,
+                Key = record.Key,
+                Part = part with { UploadId = uploadId, Segments = content.Segments, Encryption = record.Encryption },
+                InlineBody = content.InlineBody,
+            };
+            if (await blobs.CommitAsync(metadata, put, content, cancellationToken) is { IsDone: false } rejected)
+            {
+                return rejected;
+            }
+
+            parts.Add(put.Part);
+            offset += part.Size;
+        }
+
+        if (offset != record.Size)
+        {
+            throw new InvalidDataException("some of its parts are missing, so run 'bleepstore fsck'");
+        }
+
+        var complete = new CompleteUpload
+        {
+            Event = events.ForServer(EventTypes.ObjectCreated, CopyEvent, bucket),
+            Time = time.GetUtcNow(),
+            Bucket = bucket.Name,
+            BucketId = bucket.BucketId,
+            UploadId = uploadId,
+            Object = record,
+            Parts = [.. parts.Select(part => new ManifestPart(part.PartNumber, part.Size))],
+            PartsDigest = CompleteUpload.DigestParts(parts),
+            PartListDigest = SHA256.HashData(Encoding.UTF8.GetBytes(uploadId)),
+            VersionSalt = ObjectVersions.NewSalt(bucket),
+        };
+        var outcome = await metadata.ExecuteAsync(IfLatest(bucket, copy.Latest, complete, Changed), cancellationToken);
+        events.OnCommitted(complete.Event);
+        return outcome;
+    }
+
+    private async Task<WrittenContent> CopyAsync(Copy copy, ImmutableArray<Segment> segments, long offset, long length, CancellationToken cancellationToken)
+    {
+        var (bucket, key, isPart) = (copy.Bucket.Name, copy.Source.Key, copy.Source.UploadId is not null);
+        WrittenContent written;
+        if (copy.Key is null && segments is [var only] && blobs.CanCopy(only, length))
+        {
+            written = await blobs.CopyAsync(bucket, key, only, offset: 0, length, isPart, cancellationToken);
+        }
+        else
+        {
+            await using var content = await reader.OpenAsync(copy.Source, offset, length, copy.Key, cancellationToken);
+            written = await blobs.WriteAsync(bucket, key, content, length, isPart, copy.Key, cancellationToken);
+        }
+
+        copy.OnCopied(length);
+        return written;
+    }
+
+    private ValueTask<WriteOutcome> AbortAsync(BucketRecord bucket, UploadRecord upload, CancellationToken cancellationToken)
+        => metadata.ExecuteAsync(
+            new AbortUpload { Time = time.GetUtcNow(), Bucket = bucket.Name, BucketId = bucket.BucketId, Key = upload.Key, UploadId = upload.UploadId },
+            cancellationToken);
+
+    private sealed record Copy(BucketRecord Bucket, ObjectRecord Latest, ObjectRecord Source, DataKey? Key, Action<long> OnCopied);
+}
