@@ -20,6 +20,9 @@ internal sealed record ArchiveForm(string Name, string Prefix, IReadOnlyList<str
     private const int BytesPerFolder = 256;
     private const int BytesPerCharacter = 10;
 
+    /// <summary>The version ID of each of the <see cref="Keys"/>, or null to download the current objects.</summary>
+    public IReadOnlyList<string>? Versions { get; private init; }
+
     /// <summary>Parses a URL-encoded form. Overwrites <paramref name="body"/>, to avoid a copy.</summary>
     /// <exception cref="S3Exception">The form is malformed or lists too many files.</exception>
     public static ArchiveForm Parse(Span<byte> body)
@@ -29,7 +32,7 @@ internal sealed record ArchiveForm(string Name, string Prefix, IReadOnlyList<str
             throw Invalid("The form has too many fields. Send name, prefix and keys.");
         }
 
-        var (name, prefix, keys) = ("", "", (List<string>?)null);
+        var (name, prefix, keys, versions) = ("", "", (List<string>?)null, (List<string>?)null);
         while (!body.IsEmpty)
         {
             var field = body[..(body.IndexOf((byte)'&') is >= 0 and var end ? end : body.Length)];
@@ -37,16 +40,18 @@ internal sealed record ArchiveForm(string Name, string Prefix, IReadOnlyList<str
             var value = Decode(field[(field.IndexOf((byte)'=') + 1)..]);
             name = field.StartsWith("name="u8) ? ToText(value, "name") : name;
             prefix = field.StartsWith("prefix="u8) ? ToText(value, "prefix") : prefix;
-            keys = field.StartsWith("keys="u8) ? ParseKeys(value) : keys;
+            keys = field.StartsWith("keys="u8) ? ParseList(value, isDistinct: true) : keys;
+            versions = field.StartsWith("versions="u8) ? ParseList(value, isDistinct: false) : versions;
         }
 
-        return new(name, prefix, keys ?? throw InvalidKeys());
+        var form = new ArchiveForm(name, prefix, keys ?? throw InvalidKeys()) { Versions = versions };
+        return versions is null || versions.Count == keys.Count ? form : throw Invalid("versions must have one version ID for each distinct key.");
     }
 
     /// <summary>Estimates the memory that the list of entries needs when the archive is complete.</summary>
     public long EstimateBytes()
     {
-        var (bytes, previous) = (0L, "");
+        var (bytes, previous) = (Versions?.Sum(id => (sizeof(char) * id.Length) + 32L) ?? 0, "");
         foreach (var key in Keys)
         {
             // Only the folders that a key does not share with the previous key can be new.
@@ -82,7 +87,7 @@ internal sealed record ArchiveForm(string Name, string Prefix, IReadOnlyList<str
     private static string ToText(ReadOnlySpan<byte> value, string field)
         => value.Length <= S3Limits.MaxKeyBytes + 4 ? Encoding.UTF8.GetString(value) : throw Invalid($"{field} is too long.");
 
-    private static List<string> ParseKeys(ReadOnlySpan<byte> json)
+    private static List<string> ParseList(ReadOnlySpan<byte> json, bool isDistinct)
     {
         var (keys, seen) = (new List<string>(), new HashSet<string>(StringComparer.Ordinal));
         var reader = new Utf8JsonReader(json);
@@ -101,7 +106,7 @@ internal sealed record ArchiveForm(string Name, string Prefix, IReadOnlyList<str
                     throw InvalidKeys();
                 }
 
-                if (seen.Add(key))
+                if (!isDistinct || seen.Add(key))
                 {
                     keys.Add(key);
                 }

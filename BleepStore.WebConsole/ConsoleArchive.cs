@@ -79,7 +79,7 @@ internal sealed class ConsoleArchive(
 
         // Archives have their own share, because the caller may have no permissions and must not hold up the account's other requests.
         var tenant = new Tenant(Tenant.Of(request.Caller, bucket: null).AccountId + "/archives");
-        var keyBytes = form.Keys.Sum(key => (sizeof(char) * key.Length) + 32L);
+        var keyBytes = form.Keys.Concat(form.Versions ?? []).Sum(key => (sizeof(char) * key.Length) + 32L);
         var demand = new MemoryDemand(listBytes + CompressorBytes + buffers.ForDownload(long.MaxValue).Bytes, keyBytes + BufferSizes.ExemptBytes, MemoryShare);
         return await budget.ReserveAsync(tenant, demand, cancellationToken) ?? throw new S3Exception(RequestAdmission.NoMemory);
     }
@@ -113,9 +113,10 @@ internal sealed class ConsoleArchive(
 
         // Add the objects whose keys are valid ZIP entry names first, so that they keep their names. The other objects are renamed, and a
         // new name could match a valid key: for example, "a:b" becomes "a_b".
-        foreach (var key in form.Keys.OrderBy(key => !ArchiveNames.IsSafe(PathOf(key))))
+        foreach (var (index, key) in form.Keys.Index().OrderBy(entry => !ArchiveNames.IsSafe(PathOf(entry.Item))))
         {
-            var read = VerifiedRequest.Verifier.ForObject(request, bucket, key);
+            var query = form.Versions is null ? null : new S3Query([new QueryParameter(ObjectVersions.Parameter, form.Versions[index], HasValue: true)]);
+            var read = VerifiedRequest.Verifier.ForObject(request, bucket, key, query);
             for (var attempt = 1; ; attempt++)
             {
                 var error = await pipeline.ReadObjectAsync(

@@ -9,7 +9,7 @@ export function open({ title, look = '', closed, tools }, ...children) {
     class: look, 'aria-labelledby': 'dialog-title',
     onclose: () => { dialog.remove(); closed?.(); },
     onclick: e => { if (e.target === dialog && look === 'sheet') dialog.close(); },
-  }, h('header', {}, heading, tools, tool('Close', 'close', () => dialog.close())), h('div', { class: 'body' }, ...children));
+  }, h('header', { role: 'none' }, heading, tools, tool('Close', 'close', () => dialog.close())), h('div', { class: 'body' }, ...children));
   document.body.append(dialog);
   dialog.showModal();
   (dialog.querySelector('[autofocus]') ?? heading).focus();

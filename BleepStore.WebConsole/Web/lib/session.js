@@ -1,7 +1,7 @@
 // The sign-in session. The user's access key is exchanged for temporary credentials, which survive a page reload. The long-term secret stays in memory
 // only. It renews the session and signs IAM requests, admin requests and long-lived share links.
 // An OpenID Connect sign-in has no long-term secret. Its role session signs everything and ends when it expires.
-import { request } from './http.js';
+import { request, RequestError } from './http.js';
 import { clock, signed } from './sign.js';
 import { text } from './xml.js';
 
@@ -26,6 +26,25 @@ export async function adminRequest(keys, method, path, { query, body, signal } =
   const headers = text === undefined ? {} : { 'content-type': 'application/json' };
   const send = signed(keys, { method, endpoint: home, path, query, body: text ?? '', headers });
   return (await request({ method, ...send, body: text, signal })).json;
+}
+
+/** Posts to a streaming admin route and yields its JSON lines. */
+export async function* adminLines(keys, path, value, signal) {
+  const body = JSON.stringify(value), { url, headers } = signed(keys, { method: 'POST', endpoint: home, path, body, headers: { 'content-type': 'application/json' } });
+  const unreachable = e => { throw signal.aborted ? e : new RequestError(0, 'Unreachable'); };
+  const response = await fetch(url, { method: 'POST', headers, body, signal }).catch(unreachable);
+  if (!response.ok) {
+    const { code, message } = await response.json().catch(() => ({}));
+    throw new RequestError(response.status, code, message);
+  }
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  for (let rest = ''; ;) {
+    const { value: text, done } = await reader.read().catch(unreachable);
+    if (done) return;
+    const lines = (rest + text).split('\n');
+    rest = lines.pop();
+    yield* lines.map(line => JSON.parse(line));
+  }
 }
 
 const succeeds = async promise => { try { await promise; return true; } catch { return false; } };

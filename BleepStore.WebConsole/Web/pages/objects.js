@@ -3,12 +3,13 @@ import { setVersions } from '../buckets/protection.js';
 import { askFolder, copyOrMove, nameOf, remove, rename, restore } from '../objects/actions.js';
 import { saveAll } from '../objects/archive.js';
 import { openFile, save } from '../objects/file.js';
+import { askTime, listAsOf, rewind } from '../objects/history.js';
 import { kindOf } from '../objects/preview.js';
 import { searchLoader } from '../objects/search.js';
 import { share } from '../objects/share.js';
 import { chosenFiles, discard, droppedFiles, interrupted, upload } from '../objects/uploads.js';
 import { button, fill, h, icon, menu, tool } from '../lib/dom.js';
-import { bytes, count, date } from '../lib/format.js';
+import { bytes, count, date, moment } from '../lib/format.js';
 import { Grid } from '../lib/grid.js';
 import { attempt } from '../lib/notices.js';
 import { heading } from '../lib/page.js';
@@ -16,8 +17,8 @@ import { href } from '../lib/router.js';
 
 const route = 'buckets/:bucket/objects/*prefix';
 
-// Keep the deleted files view active while the user navigates within this bucket.
-let deletedIn;
+// Keep the deleted files view, or the view of an earlier time, active while the user navigates within this bucket.
+let deletedIn, earlier;
 
 export const page = {
   route,
@@ -31,10 +32,14 @@ export const page = {
       s3.send('GET', { bucket, query: { 'object-lock': '' }, signal }).then(() => true, () => false),
     ]);
     const isVersioned = versioning === undefined ? undefined : versioning === 'Enabled', changed = () => { if (!signal.aborted) grid.reload(); };
-    const mayWrite = may('PutObject'), mayDelete = may('DeleteObject'), mayRead = may('GetObject');
+    const asOf = earlier?.bucket === bucket ? earlier.time : undefined;
+    const mayWrite = !asOf && may('PutObject'), mayDelete = !asOf && may('DeleteObject'), mayRead = may('GetObject');
     const place = { s3, bucket, prefix, isVersioned, hasLock, may, changed }, to = folder => href(route, { bucket, prefix: folder });
-    let showsDeleted = deletedIn === bucket, filter = '';
-    signal.addEventListener('abort', () => { if (!location.hash.startsWith(to(''))) deletedIn = undefined; });
+    let showsDeleted = !asOf && deletedIn === bucket, filter = '';
+    signal.addEventListener('abort', () => { if (!location.hash.startsWith(to(''))) deletedIn = earlier = undefined; });
+    const showTime = time => { earlier = time && { bucket, time }; deletedIn = undefined; refresh(); };
+    const chooseTime = async () => { const time = await askTime(asOf); if (time) showTime(time); };
+    const download = items => (items.length === 1 && !items[0].isFolder ? save(s3, bucket, items[0]) : saveAll(s3, bucket, prefix, items, asOf));
 
     const send = files => {
       if (!files.length) return;
@@ -53,10 +58,10 @@ export const page = {
       const [item] = items, isOne = items.length === 1;
       menu(anchor, [
         isOne && ['Open', item.isFolder ? 'folder' : 'eye', () => open(item)],
-        mayRead && ['Download', 'download', () => (isOne && !item.isFolder ? save(s3, bucket, item) : saveAll(s3, bucket, prefix, items))],
+        mayRead && ['Download', 'download', () => download(items)],
         mayRead && isOne && !item.isFolder && ['Share', 'link', () => share(s3, bucket, item)],
         mayWrite && mayDelete && isOne && ['Rename', 'edit', () => rename(s3, bucket, item, place)],
-        mayRead && ['Copy to…', 'copy', () => copyOrMove(s3, bucket, prefix, items, false, place)],
+        mayRead && !asOf && ['Copy to…', 'copy', () => copyOrMove(s3, bucket, prefix, items, false, place)],
         mayRead && mayDelete && ['Move to…', 'move', () => copyOrMove(s3, bucket, prefix, items, true, place)],
         mayDelete && ['Delete', 'trash', () => remove(s3, bucket, items, place), 'danger'],
       ]);
@@ -77,7 +82,7 @@ export const page = {
     };
     const list = async (from, options) => {
       if (showsDeleted && versioning === '') return { rows: [] };
-      const page = await (showsDeleted ? s3.listVersions : s3.browse).call(s3, bucket, from, { ...options, signal });
+      const page = await (asOf ? listAsOf(s3, bucket, from, asOf, { ...options, signal }) : (showsDeleted ? s3.listVersions : s3.browse).call(s3, bucket, from, { ...options, signal }));
       return { next: page.next, rows: page.rows.filter(r => r.key !== prefix && (!showsDeleted || r.isFolder || r.isMarker && r.isLatest)) };
     };
     let find;
@@ -93,6 +98,7 @@ export const page = {
         : showsDeleted && versioning === '' ? [icon('trash'), h('h2', {}, 'Versioning is off'), h('p', {}, 'Deleted files cannot be restored without versioning.'),
             may('PutBucketVersioning') && h('div', { class: 'buttons' }, button('Enable versioning', attempt(async () => { await setVersions({ s3, bucket }, 'Enabled'); refresh(); }), { look: 'main' }))]
         : showsDeleted ? [icon('trash'), h('h2', {}, 'No deleted files')]
+        : asOf ? [icon('history'), h('h2', {}, 'No files at that time')]
         : !mayWrite ? [icon('folder'), h('h2', {}, 'Nothing here yet')]
         : [icon('upload'), h('h2', {}, 'Drop files here'), h('p', {}, 'You can also drop folders.'), h('div', { class: 'buttons' }, button('Choose files', () => files.click()))],
       changed: () => draw(),
@@ -110,11 +116,12 @@ export const page = {
       grid.reload();
     }, { icon: 'trash', 'aria-pressed': String(showsDeleted) });
     grid.element.classList.toggle('deleted', showsDeleted);
-    const plain = [h('div', { class: 'search' }, icon('search'), search), h('span', { class: 'soft total' }), may('ListObjectVersions') && deleted,
+    const plain = [h('div', { class: 'search' }, icon('search'), search), h('span', { class: 'soft total' }), !asOf && may('ListObjectVersions') && deleted,
+      !asOf && versioning !== '' && may('ListObjectVersions') && button('Earlier time', chooseTime, { icon: 'history' }),
       mayWrite && button('New folder', create, { icon: 'plus' }), mayWrite && button('Upload a folder', () => folder.click(), { icon: 'folder', look: 'wide' })];
     const chosen = h('strong', { 'aria-live': 'polite' }), one = (label, iconName, act, look) => button(label, () => act([...grid.selected]), { icon: iconName, look, title: label });
-    const onSelection = [chosen, mayRead && one('Download', 'download', items => (items.length === 1 && !items[0].isFolder ? save(s3, bucket, items[0]) : saveAll(s3, bucket, prefix, items))),
-      mayRead && one('Copy to…', 'copy', items => copyOrMove(s3, bucket, prefix, items, false, place)),
+    const onSelection = [chosen, mayRead && one('Download', 'download', download),
+      mayRead && !asOf && one('Copy to…', 'copy', items => copyOrMove(s3, bucket, prefix, items, false, place)),
       mayRead && mayDelete && one('Move to…', 'move', items => copyOrMove(s3, bucket, prefix, items, true, place)),
       mayDelete && one('Delete', 'trash', items => remove(s3, bucket, items, place)), tool('Clear selection', 'close', () => grid.selectAll(false))];
     const onDeleted = [chosen, one('Restore', 'history', items => restore(s3, bucket, items, place)), onSelection.at(-1)];
@@ -130,17 +137,23 @@ export const page = {
 
     const interruptedUploads = h('div', { class: 'stack', hidden: true });
     const showInterrupted = attempt(async () => {
-      const found = signal.aborted ? [] : await interrupted(s3, bucket, prefix);
+      const found = signal.aborted || asOf ? [] : await interrupted(s3, bucket, prefix);
       interruptedUploads.hidden = !found.length;
       fill(interruptedUploads, found.map(u => h('div', { class: 'banner' }, icon('upload'), h('p', {}, `The upload of ${u.key.slice(prefix.length)} was interrupted. Choose the file again to resume.`),
         button('Choose the file', () => files.click()), button('Discard upload', async () => { await discard(s3, u); showInterrupted(); }))));
     });
     showInterrupted();
 
+    const rewound = () => { if (!signal.aborted) showTime(undefined); };
+    const timeBanner = asOf && h('div', { class: 'banner' }, icon('history'),
+      h('p', {}, 'Files as of ', h('strong', {}, moment(asOf)), '. Permanently deleted and expired versions are not shown.'),
+      button('Change time', chooseTime), button('Back to now', () => showTime(undefined)),
+      isVersioned && session.has('server') && button(prefix ? 'Rewind folder' : 'Rewind bucket', () => rewind({ session, bucket, prefix, time: asOf, done: rewound }), { look: 'main' }));
+
     const steps = prefix.split('/').slice(0, -1), crumbs = [['Buckets', href('buckets')], [bucket, to('')], ...steps.map((s, i) => [s || '/', to(steps.slice(0, i + 1).join('/') + '/')])];
     const browser = h('div', {
       class: 'browser', onkeydown: e => { if (e.key === '/' && !e.target.closest('input')) { e.preventDefault(); search.focus(); } },
-    }, heading({ crumbs, tabs: tabs(may), actions: [mayWrite && button('Upload', () => files.click(), { look: 'main', icon: 'upload' })] }), interruptedUploads, bar, grid.element, files, folder);
+    }, heading({ crumbs, tabs: tabs(may), actions: [mayWrite && button('Upload', () => files.click(), { look: 'main', icon: 'upload' })] }), timeBanner, interruptedUploads, bar, grid.element, files, folder);
 
     // The whole page is a drop target.
     let depth = 0;
