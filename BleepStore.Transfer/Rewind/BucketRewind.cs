@@ -90,7 +90,7 @@ internal sealed partial class BucketRewind(
 
         if (!settings.IsDryRun)
         {
-            var (counts, prefix) = (report.Counts, LogText.Escape(settings.Prefix));
+            var (counts, prefix) = (report.Counts, LogText.EscapeControls(settings.Prefix));
             var result = last.Summary is null ? "stopped" : last.Summary.Complete ? "complete" : "incomplete";
             Log.Ended(logger, bucket.Name, prefix, settings.To, result, counts.Restored, counts.Deleted, counts.Skipped);
         }
@@ -106,7 +106,7 @@ internal sealed partial class BucketRewind(
         var start = new RewindStart(RewindSettings.Format(settings.To), RewindSettings.Format(now), settings.IsDryRun);
         if (!settings.IsDryRun)
         {
-            var prefix = LogText.Escape(settings.Prefix);
+            var prefix = LogText.EscapeControls(settings.Prefix);
             Log.Started(logger, bucket.Name, prefix, start.To, start.StartedAt);
         }
 
