@@ -51,7 +51,7 @@ internal sealed class ClusterNode : IAsyncDisposable
     {
         (_settings, _certificates, _server, _detector, _etcd, _membership) = (settings, certificates, server, detector, etcd, membership);
         (_loggers, _logger) = (loggers, loggers.CreateLogger<ClusterNode>());
-        _peerReplicas = new PeerReplicas(PeerRegistry.GetPeers(settings), certificates, time);
+        _peerReplicas = new PeerReplicas(settings.Self, PeerRegistry.GetPeers(settings), certificates, time);
         Health = new HealthExchange(settings.Self, server, certificates, time);
         detector.FindStoreId = () => _replica?.FindStoreId();
         detector.Start();
@@ -71,6 +71,9 @@ internal sealed class ClusterNode : IAsyncDisposable
 
     /// <inheritdoc cref="MetadataReplica.ChecksumProblem"/>
     public string? ChecksumProblem => _replica?.ChecksumProblem;
+
+    /// <summary>Null until the metadata is open.</summary>
+    public ReadIndex? ReadIndex => _rows?.ReadIndex;
 
     private MemberChanges Changes => new(_settings.Self, _membership, _peerReplicas, Pool, _replica);
 
@@ -104,8 +107,9 @@ internal sealed class ClusterNode : IAsyncDisposable
         if (settings.Etcd is null)
         {
             EtcdProcess StartEtcd() => new(settings, certificates, detector, hasBlobs, time, logger, fatal);
-            using (var none = new PeerReplicas([], certificates, time))
+            using (var none = new PeerReplicas(settings.Self, [], certificates, time))
             {
+                none.Positions.SetMembers([settings.Self]);
                 ReplicatedRowStore OpenOwnRows()
                     => OpenRows(settings with { Others = [] }, certificates, detector.OwnGeneration, none, maxCommits: null, time, logger);
                 await ClusterRecovery.DiscardEtcdAsync(settings, StartEtcd, OpenOwnRows, time, cancellationToken);
@@ -159,14 +163,10 @@ internal sealed class ClusterNode : IAsyncDisposable
     public static IRowStore OpenRowsForCommand(ClusterSettings settings, TimeProvider time)
     {
         var certificates = ClusterCertificates.Create(settings.Secret, settings.Self.Host, time.GetUtcNow());
-        return OpenRows(
-            settings,
-            certificates,
-            new EtcdGeneration(settings),
-            new PeerReplicas(PeerRegistry.GetPeers(settings), certificates, time),
-            maxCommits: null,
-            time,
-            NullLogger.Instance);
+        var peers = IsNew(settings)
+            ? new PeerReplicas(self: null, [settings.Self, .. PeerRegistry.GetPeers(settings)], certificates, time)
+            : new PeerReplicas(settings.Self, PeerRegistry.GetPeers(settings), certificates, time);
+        return OpenRows(settings, certificates, new EtcdGeneration(settings), peers, maxCommits: null, time, NullLogger.Instance);
     }
 
     /// <summary>
@@ -183,6 +183,7 @@ internal sealed class ClusterNode : IAsyncDisposable
         var rows = OpenRows(_settings, _certificates, _detector.OwnGeneration, _peerReplicas, _settings.SnapshotThreshold, time, _logger);
         (_rows, _replica) = (rows, rows.Replica);
         _server.MapRows(new ReplicaEndpoint(rows.Replica).HandleAsync);
+        _server.MapPosition(context => PositionProtocol.ServeAsync(context, _settings.Self, () => _rows.ReadIndex.GetVisiblePosition()));
         return rows;
     }
 
@@ -258,7 +259,11 @@ internal sealed class ClusterNode : IAsyncDisposable
     }
 
     /// <inheritdoc cref="MemberChanges.AddAsync"/>
-    public Task AddAsync(string host, int port, CancellationToken cancellationToken) => Changes.AddAsync(host, port, cancellationToken);
+    public async Task AddAsync(string host, int port, CancellationToken cancellationToken)
+    {
+        await Changes.AddAsync(host, port, cancellationToken);
+        await RefreshMembershipAsync(cancellationToken);
+    }
 
     /// <inheritdoc cref="MemberChanges.RemoveAsync"/>
     public async Task<ClusterRemoval> RemoveAsync(string name, bool isForced, CancellationToken cancellationToken)
@@ -359,6 +364,7 @@ internal sealed class ClusterNode : IAsyncDisposable
             ImmutableArray<ClusterMember> otherMembers =
                 [.. members.Where(member => member.Peer.Id.Length > 0 && member.Peer.EtcdPeer != _settings.Self.EtcdPeer)];
             _peerReplicas.SetPeers(otherMembers);
+            _peerReplicas.Positions.SetMembers([.. members.Select(member => member.Peer)]);
             _detector.ExpectedNodes = [.. members.Select(member => member.Peer).Where(peer => peer.Id.Length == 0 && peer.EtcdPeer != _settings.Self.EtcdPeer)];
             foreach (var learner in otherMembers.Where(member => member is { HasStarted: true, IsLearner: true }))
             {
@@ -379,6 +385,8 @@ internal sealed class ClusterNode : IAsyncDisposable
             {
                 // The disk is full or failed. The next refresh retries.
             }
+
+            await (_rows?.UpdateRosterAsync(cancellationToken) ?? Task.CompletedTask);
         }
     }
 }

@@ -15,7 +15,7 @@ internal sealed class ClusterGauges : IGaugeSet
 {
     private readonly Meter _meter;
 
-    public ClusterGauges(StoreInstruments instruments, ClusterMonitor monitor, IntegrityChecks checks, NodeReplicas? replicas = null)
+    public ClusterGauges(StoreInstruments instruments, ClusterNode cluster, ClusterMonitor monitor, IntegrityChecks checks, NodeReplicas? replicas = null)
     {
         _meter = instruments.Meter;
         Add("bleepstore_cluster_members", "Cluster members.", () => monitor.Latest?.Nodes.Length);
@@ -35,6 +35,10 @@ internal sealed class ClusterGauges : IGaugeSet
             "bleepstore_cluster_metadata_lag",
             "Number of commit log positions by which this node's metadata lags behind the quorum.",
             () => Self()?.Health?.MetadataLag);
+        _meter.CreateObservableCounter<long>(
+            "bleepstore_cluster_reads_total",
+            () => cluster.ReadIndex is { } index ? [Reads("peers", index.PeerReads), Reads("etcd", index.LogReads)] : [],
+            description: "Batches of linearizable metadata reads, by the source that confirmed the latest commit.");
         if (replicas is null)
         {
             return;
@@ -61,6 +65,8 @@ internal sealed class ClusterGauges : IGaugeSet
 
         ClusterNodeStatus? Self() => monitor.Latest is { } status ? status.Nodes.FirstOrDefault(node => node.Id == status.NodeId) : null;
     }
+
+    private static Measurement<long> Reads(string source, long count) => new(count, new KeyValuePair<string, object?>("source", source));
 
     private static Measurement<long> Repairs(string reason, long count) => new(count, new KeyValuePair<string, object?>("reason", reason));
 

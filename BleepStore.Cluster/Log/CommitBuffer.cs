@@ -20,12 +20,14 @@ internal sealed class CommitBuffer
     private TaskCompletionSource _signal = NewSignal();
     private ReplicaPosition _taken;
     private ReplicaPosition _latest;
+    private Roster _roster;
     private long _bytes;
     private long _firstBufferedAt;
     private long _requestedPosition;
 
     /// <summary>Creates an empty buffer that continues from the replica's current position.</summary>
-    public CommitBuffer(ReplicaPosition initialPosition, TimeProvider time) => (_taken, _latest, _time) = (initialPosition, initialPosition, time);
+    public CommitBuffer(ReplicaPosition initialPosition, Roster roster, TimeProvider time)
+        => (_taken, _latest, _roster, _time) = (initialPosition, initialPosition, roster, time);
 
     /// <summary>The position of the last commit received.</summary>
     public long Position => Latest.Position;
@@ -38,6 +40,18 @@ internal sealed class CommitBuffer
             lock (_gate)
             {
                 return _latest;
+            }
+        }
+    }
+
+    /// <summary>The roster as of the last commit received, or null if the log's current epoch has none.</summary>
+    public Roster? Roster
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _roster.Epoch != 0 && _roster.Epoch == _latest.Epoch ? _roster : null;
             }
         }
     }
@@ -117,6 +131,7 @@ internal sealed class CommitBuffer
                 foreach (var (key, change) in record.Changes)
                 {
                     _changes[key] = change.Value;
+                    _roster = key.Equals(Roster.Key) ? new Roster(change.Value) : _roster;
                 }
             }
 

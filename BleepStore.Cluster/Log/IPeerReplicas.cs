@@ -12,6 +12,9 @@ internal readonly record struct ReplicaProgress(long Synced, bool IsVoter);
 /// <summary>Provides access to the metadata replicas on other nodes.</summary>
 internal interface IPeerReplicas
 {
+    /// <summary>The source of the peers' log positions, or null if every read must query the log.</summary>
+    PeerPositions? Positions => null;
+
     /// <summary>Queries the replication progress of every peer.</summary>
     Task<ImmutableArray<ReplicaProgress>> GetProgressAsync(CancellationToken cancellationToken);
 

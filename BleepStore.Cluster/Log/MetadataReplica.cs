@@ -21,6 +21,7 @@ internal sealed class MetadataReplica : IAsyncDisposable
     private readonly ICommitLog _log;
     private readonly SnapshotDownloader _snapshots;
     private readonly LogVerifier _verifier;
+    private readonly PeerPositions? _positions;
     private readonly ReplicaDirectory _directory;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
@@ -44,7 +45,7 @@ internal sealed class MetadataReplica : IAsyncDisposable
     {
         (_log, _directory, _lock, _time, _logger, _lastLoggedAt) = (log, new ReplicaDirectory(directory), directoryLock, time, logger, time.GetTimestamp());
         _snapshots = new SnapshotDownloader(log, others, _directory, logger);
-        _verifier = new LogVerifier(log, _directory, logger);
+        (_verifier, _positions) = (new LogVerifier(log, _directory, logger), others.Positions);
         View = new ReplicaView(time, Reconnect);
         _running = Task.Run(directoryLock is null ? PollServerFileAsync : RunAsync, CancellationToken.None);
     }
@@ -146,7 +147,7 @@ internal sealed class MetadataReplica : IAsyncDisposable
             try
             {
                 await EnsureFileAsync(_shutdown.Token);
-                await FollowAsync(new CommitBuffer(_file!.Applied, _time), stream);
+                await FollowAsync(new CommitBuffer(_file!.Applied, await Roster.ReadAsync(_file, _shutdown.Token), _time), stream);
             }
             catch (OperationCanceledException)
             {
@@ -285,6 +286,7 @@ internal sealed class MetadataReplica : IAsyncDisposable
         {
             foreach (var entry in batch)
             {
+                await (_positions?.WaitForTurnAsync(commits.Roster, entry.Position, cancellationToken) ?? ValueTask.CompletedTask);
                 await commits.AddAsync(entry, _file!, cancellationToken);
             }
 

@@ -20,11 +20,16 @@ internal sealed class PeerReplicas : IPeerReplicas, IReferenceClock, IDisposable
     /// <summary>
     /// Creates a client for each known peer. Until <see cref="SetPeers"/> is called, all peers are assumed to count toward the quorum.
     /// </summary>
-    public PeerReplicas(IEnumerable<ClusterPeer> peers, ClusterCertificates certificates, TimeProvider time)
+    /// <param name="self">This node, or null for a CLI command that does not use a node's data directory.</param>
+    public PeerReplicas(ClusterPeer? self, IReadOnlyList<ClusterPeer> peers, ClusterCertificates certificates, TimeProvider time)
     {
+        Positions = new PeerPositions(self, peers, peer => new PositionLink(peer, certificates, time), time);
         (_certificates, _time) = (certificates, time);
         _peers = [.. peers.Select(peer => new Peer(new PeerClient(peer, certificates, time), IsVoter: true))];
     }
+
+    /// <inheritdoc/>
+    public PeerPositions Positions { get; }
 
     /// <summary>Replaces the set of peers.</summary>
     public void SetPeers(ImmutableArray<ClusterMember> members)
@@ -87,6 +92,7 @@ internal sealed class PeerReplicas : IPeerReplicas, IReferenceClock, IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
+        Positions.Dispose();
         foreach (var client in _peers.Select(peer => peer.Client))
         {
             client.Dispose();

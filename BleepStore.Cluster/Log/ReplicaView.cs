@@ -33,6 +33,9 @@ internal sealed class ReplicaView(TimeProvider time, Action onStalled)
     /// <summary>The last commit received, or null while the replica is not following the log.</summary>
     public ReplicaPosition? Received => _commits?.Latest;
 
+    /// <inheritdoc cref="CommitBuffer.Roster"/>
+    public Roster? Roster => _commits?.Roster;
+
     /// <summary>
     /// The highest log position that has been readable in this process. When a snapshot replaces the replica, the new replica can be behind
     /// this position.

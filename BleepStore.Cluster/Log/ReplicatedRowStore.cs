@@ -28,6 +28,7 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
 
     private readonly ICommitLog _log;
     private readonly IReferenceClock? _clock;
+    private readonly PeerPositions? _positions;
     private readonly LogCompactor? _compactor;
     private readonly ReplicaScrubber? _scrubber;
     private readonly Lock _writing = new();
@@ -36,11 +37,17 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
     private volatile bool _hasActivePeers;
     private bool _isDisposed;
 
-    private ReplicatedRowStore(ICommitLog log, IPeerReplicas peers, MetadataReplica replica, LogCompactor? compactor, ReplicaScrubber? scrubber)
-        => (_log, _clock, Replica, _compactor, _scrubber) = (log, peers as IReferenceClock, replica, compactor, scrubber);
+    private ReplicatedRowStore(
+        ICommitLog log, IPeerReplicas peers, MetadataReplica replica, TimeProvider time, LogCompactor? compactor, ReplicaScrubber? scrubber)
+    {
+        (_log, _clock, _positions, Replica, _compactor, _scrubber) = (log, peers as IReferenceClock, peers.Positions, replica, compactor, scrubber);
+        ReadIndex = new ReadIndex(replica.View, _positions, ReadLogAsync, time);
+    }
 
     /// <summary>The local replica.</summary>
     public MetadataReplica Replica { get; }
+
+    public ReadIndex ReadIndex { get; }
 
     /// <inheritdoc/>
     public string Name => "etcd";
@@ -60,7 +67,7 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
 
     /// <inheritdoc/>
     /// <remarks>
-    /// Reads are batched, and each batch costs one round of Raft messages regardless of its size. Sending two batches at once would only
+    /// Reads are batched, and each batch costs one round of messages regardless of its size. Sending two batches at once would only
     /// split the same reads across two rounds.
     /// </remarks>
     public int ConcurrentReads => 1;
@@ -85,8 +92,8 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
     {
         var replica = MetadataReplica.Start(log, others, directory, isServer: maxCommits is not null, time, logger);
         return maxCommits is { } limit
-            ? new ReplicatedRowStore(log, others, replica, LogCompactor.Start(log, replica, others, limit, time), new ReplicaScrubber(replica.View, time))
-            : new ReplicatedRowStore(log, others, replica, compactor: null, scrubber: null);
+            ? new ReplicatedRowStore(log, others, replica, time, LogCompactor.Start(log, replica, others, limit, time), new ReplicaScrubber(replica.View, time))
+            : new ReplicatedRowStore(log, others, replica, time, compactor: null, scrubber: null);
     }
 
     /// <inheritdoc/>
@@ -102,7 +109,7 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
                 "This node's metadata is corrupt. The node will serve requests again after it has copied the metadata from another node.");
         }
 
-        var head = await FindHeadAsync(cancellationToken);
+        var head = await ReadIndex.ReadHeadAsync(cancellationToken);
         if (Replica.View.Received is { } received && received.Position == head?.Version)
         {
             // Prefer the copy of the head row (the store's ID and format) that arrived with the commit, because that copy has been verified
@@ -117,12 +124,14 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
 
     /// <inheritdoc/>
     public async ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
-        => await FindHeadAsync(cancellationToken) is { } head ? await Replica.View.ReadAsync(keys, head.Version, cancellationToken) : new FoundRow[keys.Count];
+        => await ReadIndex.FindAsync(cancellationToken) is { } position
+            ? await Replica.View.ReadAsync(keys, position, cancellationToken)
+            : new FoundRow[keys.Count];
 
     /// <inheritdoc/>
     public async ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
-        => await FindHeadAsync(cancellationToken) is { } head
-            ? await (await Replica.View.WaitForFileAsync(head.Version, cancellationToken)).ScanAsync(from, to, limit, cancellationToken)
+        => await ReadIndex.FindAsync(cancellationToken) is { } position
+            ? await (await Replica.View.WaitForFileAsync(position, cancellationToken)).ScanAsync(from, to, limit, cancellationToken)
             : new RowPage([], HasMore: false);
 
     /// <inheritdoc/>
@@ -137,8 +146,8 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
     /// <inheritdoc/>
     public async ValueTask<IRowReader> OpenSnapshotAsync(CancellationToken cancellationToken)
     {
-        var head = await FindHeadAsync(cancellationToken) ?? throw new RowStoreException(RowStoreFault.Rejected, "The cluster has no metadata yet.");
-        return await (await Replica.View.WaitForFileAsync(head.Version, cancellationToken)).OpenSnapshotAsync(cancellationToken);
+        var position = await ReadIndex.FindAsync(cancellationToken) ?? throw new RowStoreException(RowStoreFault.Rejected, "The cluster has no metadata yet.");
+        return await (await Replica.View.WaitForFileAsync(position, cancellationToken)).OpenSnapshotAsync(cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -167,10 +176,30 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
         // The log rejected the append. The log may have a new epoch (a random ID that each commit must match), for example after a
         // migration. If the replica reaches a new epoch by following the log, report a conflict so that the caller retries. Otherwise, the
         // log no longer matches this node's metadata.
-        var head = await FindHeadAsync(cancellationToken);
+        var head = await ReadIndex.ReadHeadAsync(cancellationToken);
         return head is null || (await Replica.View.WaitForAsync(head.Version, cancellationToken)).Epoch == known.Epoch
             ? throw new RowStoreException(RowStoreFault.Unavailable, LogChangedMessage)
             : false;
+    }
+
+    /// <summary>Copies the last known member list to the <see cref="Roster"/> if they differ. After a failure, the next call retries.</summary>
+    public async Task UpdateRosterAsync(CancellationToken cancellationToken)
+    {
+        if (_positions?.Members is not { } members
+            || Replica.View is not { File: not null, Received: { Epoch: not 0 } received }
+            || Replica.View.Roster?.Members == members)
+        {
+            return;
+        }
+
+        try
+        {
+            await TryCommitAsync((await Roster.ReadAsync(LocalReplica, cancellationToken)).Replace(received.Epoch, members), cancellationToken);
+        }
+        catch (RowStoreException)
+        {
+            // Reads use etcd while the roster differs from the member list.
+        }
     }
 
     /// <inheritdoc/>
@@ -213,7 +242,7 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
     }
 
     /// <summary>Reads the log's latest position and head row. Fails if the log has lost commits that this node has seen.</summary>
-    private async ValueTask<HeadRow?> FindHeadAsync(CancellationToken cancellationToken)
+    private async ValueTask<HeadRow?> ReadLogAsync(CancellationToken cancellationToken)
     {
         var known = KnownPosition;
         var head = await _log.FindHeadAsync(cancellationToken);

@@ -23,6 +23,7 @@ internal sealed class PeerServer : IAsyncDisposable
     private volatile RequestDelegate _disks = Respond(StatusCodes.Status503ServiceUnavailable);
     private volatile RequestDelegate _rows = Respond(StatusCodes.Status404NotFound);
     private volatile RequestDelegate _health = Respond(StatusCodes.Status503ServiceUnavailable);
+    private volatile RequestDelegate _position = Respond(StatusCodes.Status503ServiceUnavailable);
     private bool _isDisposed;
 
     private PeerServer(ClusterSettings settings, ClusterCertificates certificates, Func<bool> isNew)
@@ -83,6 +84,9 @@ internal sealed class PeerServer : IAsyncDisposable
     /// <summary>Sets the handler for metadata replica requests. Until it is set, peers see an empty replica.</summary>
     public void MapRows(RequestDelegate handler) => _rows = handler;
 
+    /// <summary>Sets the handler for <see cref="PositionProtocol"/> connections.</summary>
+    public void MapPosition(RequestDelegate handler) => _position = handler;
+
     /// <summary>Sets the handler for health requests.</summary>
     public void MapHealth(RequestDelegate handler) => _health = handler;
 
@@ -122,6 +126,7 @@ internal sealed class PeerServer : IAsyncDisposable
         PeerProtocol.State => WriteStateAsync(context),
         PeerProtocol.Rows => _rows(context),
         PeerProtocol.Health => _health(context),
+        PositionProtocol.Path => _position(context),
         { } path when path.StartsWith(DiskProtocol.Root, StringComparison.Ordinal) => _disks(context),
 
         // Do not return 404. An older release would take a 404 as proof that this node has no replica of a blob.

@@ -7,7 +7,7 @@ namespace BleepStore.Tests.Cluster.Log;
 /// <summary>An in-memory log shared by the nodes of a test. It stays available when one node stops.</summary>
 internal sealed class MemoryLog : ICommitLog
 {
-    private const int PositionsPerCommit = 3;
+    public const int PositionsPerCommit = 3;
 
     private readonly Lock _gate = new();
     private readonly List<LogEntry> _entries = [];
@@ -66,6 +66,13 @@ internal sealed class MemoryLog : ICommitLog
             record[^8] ^= 1;
             _entries[index] = _entries[index] with { Record = record };
         }
+    }
+
+    /// <summary>Returns the first commit after a position, or null.</summary>
+    public LogEntry? FindNext(long position)
+    {
+        lock (_gate)
+            return _entries.Find(entry => entry.Position > position) is { Position: > 0 } found ? found : null;
     }
 
     public ValueTask<HeadRow?> FindHeadAsync(CancellationToken cancellationToken)
