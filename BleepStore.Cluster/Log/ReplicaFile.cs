@@ -37,6 +37,7 @@ internal sealed class ReplicaFile : IRowReader
     private readonly SqliteDatabase _checkpointer;
     private readonly ReplicaQueries _rows;
     private readonly SqliteReaders<ReplicaQueries> _readers;
+    private readonly HotRows _hot = new();
     private volatile bool _isCorrupt;
     private volatile bool _isWalLarge;
     private long _unsynced;
@@ -202,8 +203,9 @@ internal sealed class ReplicaFile : IRowReader
     /// <summary>Applies changes atomically.</summary>
     /// <param name="changes">The new values. A null value deletes the row.</param>
     /// <param name="applied">The log position after the changes.</param>
-    public void Apply(IEnumerable<KeyValuePair<RowKey, ReadOnlyMemory<byte>?>> changes, ReplicaPosition applied)
+    public void Apply(IReadOnlyCollection<KeyValuePair<RowKey, ReadOnlyMemory<byte>?>> changes, ReplicaPosition applied)
     {
+        _hot.BeginWrite(changes.Select(static change => change.Key));
         _writer.RunInTransaction(() =>
         {
             foreach (var (key, value) in changes)
@@ -221,6 +223,7 @@ internal sealed class ReplicaFile : IRowReader
 
             _rows.SaveApplied(applied);
         });
+        _hot.EndWrite();
         Applied = applied;
         if (_unsynced > BytesPerSync)
         {
@@ -256,7 +259,12 @@ internal sealed class ReplicaFile : IRowReader
     }
 
     /// <summary>Reloads the log position of a file that another process writes.</summary>
-    public void Refresh() => Applied = _rows.ReadApplied();
+    public void Refresh()
+    {
+        // The other process can change any row at any time, so this write never ends and no row is ever cached.
+        _hot.BeginWrite([]);
+        Applied = _rows.ReadApplied();
+    }
 
     /// <summary>Flushes the file to disk and returns the durable position. One thread may call this concurrently with the writer.</summary>
     public long Sync()
@@ -279,8 +287,17 @@ internal sealed class ReplicaFile : IRowReader
         => ValueTask.FromResult(Applied is { Position: > 0 } applied ? new HeadRow(applied.Position, applied.Head) : null);
 
     /// <inheritdoc/>
-    public ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
-        => ReplicaQueries.ReadAsync(_readers, keys, static (rows, keys) => rows.Rows.Find(keys), _markCorrupt, cancellationToken);
+    public async ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
+    {
+        if (_hot.Find(keys, out var version) is { } cached)
+        {
+            return cached;
+        }
+
+        var found = await ReplicaQueries.ReadAsync(_readers, keys, static (rows, keys) => rows.Rows.Find(keys), _markCorrupt, cancellationToken);
+        _hot.Add(keys, found, version);
+        return found;
+    }
 
     /// <inheritdoc/>
     public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
