@@ -10,7 +10,10 @@ internal static class ReplicationRegistration
     public static IServiceCollection AddReplication(this IServiceCollection services, ReplicationSettings settings, bool isWritable)
     {
         services.AddSingleton(settings);
-        services.AddSingleton<DestinationOpener>(provider => provider.GetRequiredService<ReplicaDestinations>().OpenAsync);
+
+        // Resolve the destinations on first use, so that a server without rules does not load the HTTP client.
+        services.AddSingleton<DestinationOpener>(provider
+            => (arn, source, token) => provider.GetRequiredService<ReplicaDestinations>().OpenAsync(arn, source, token));
         services.AddSingleton<ReplicationContext>();
         services.AddSingleton<ReplicationControl>();
         services.AddSingleton<BacklogCounter>();
