@@ -28,6 +28,7 @@ internal static class MaintenanceRegistration
     /// <summary>The caller must also add the S3 pipeline and event delivery.</summary>
     public static IServiceCollection AddMaintenance(this IServiceCollection services, MaintenanceSettings settings)
     {
+        services.AddSingleton<Rejoiner>();
         services.AddSingleton<Heartbeat>();
         services.AddSingleton<IServerPresence>(provider => provider.GetRequiredService<Heartbeat>());
         services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<Heartbeat>());

@@ -272,7 +272,28 @@ public interface IMetadataTransaction
     {
     }
 
+    /// <summary>Replaces the record of another server.</summary>
+    internal void PutPeer(ServerRecord server)
+    {
+    }
+
     void DeleteServer(uint boot)
+    {
+    }
+
+    /// <summary>
+    /// Throws if this server wrote an unreferenced blob before it was evicted. Other servers may have deleted that blob as an orphan.
+    /// </summary>
+    /// <exception cref="MetadataUnavailableException">The blob must not be referenced.</exception>
+    internal void RequireAttachable(UInt128 blobId)
+    {
+    }
+
+    /// <summary>
+    /// Exempts the current command from <see cref="RequireAttachable"/>. The blobs of queued writes are safe, because the queue is drained
+    /// before any blob is declared an orphan.
+    /// </summary>
+    internal void AcceptQueuedBlobs()
     {
     }
 

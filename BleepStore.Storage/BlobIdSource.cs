@@ -5,14 +5,32 @@ namespace BleepStore.Storage;
 /// <param name="boot">The boot number, which must already be stored durably (see <see cref="Local.StorageRoot.Claim"/>).</param>
 public sealed class BlobIdSource(uint node, uint boot)
 {
-    private ulong _sequence;
+    private volatile Series _series = new(boot, 0);
 
     /// <summary>Creates a source whose sequence numbers start at <paramref name="sequenceBase"/> + 1 instead of 1.</summary>
     internal BlobIdSource(uint node, uint boot, ulong sequenceBase)
-        : this(node, boot) => _sequence = sequenceBase;
+        : this(node, boot) => Restart(boot, sequenceBase);
 
-    internal ulong LastSequence => Interlocked.Read(ref _sequence);
+    internal ulong LastSequence => _series.Last;
 
     /// <summary>Returns an id that this source has not returned before.</summary>
-    public BlobId Next() => new(node, boot, Interlocked.Increment(ref _sequence));
+    public BlobId Next()
+    {
+        var series = _series;
+        return new(node, series.Boot, series.Next());
+    }
+
+    /// <summary>Continues with the ids of a new boot, after this server was evicted from a shared store and has rejoined.</summary>
+    internal void Restart(uint next, ulong sequenceBase) => _series = new(next, sequenceBase);
+
+    private sealed class Series(uint boot, ulong sequenceBase)
+    {
+        private ulong _last = sequenceBase;
+
+        public uint Boot => boot;
+
+        public ulong Last => Interlocked.Read(ref _last);
+
+        public ulong Next() => Interlocked.Increment(ref _last);
+    }
 }

@@ -1,5 +1,6 @@
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Store;
+using BleepStore.Maintenance.Presence;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.ServiceDefaults;
@@ -7,7 +8,8 @@ using BleepStore.ServiceDefaults;
 namespace BleepStore.Api.Admin;
 
 /// <summary>The <c>/admin/status</c> and <c>/admin/config</c> routes.</summary>
-internal sealed class ServerRoutes(OpenedStore store, BleepStoreOptions options, DrainState drain, HealthMonitor health, TimeProvider time) : IAdminRoutes
+internal sealed class ServerRoutes(
+    OpenedStore store, BleepStoreOptions options, DrainState drain, Heartbeat heartbeat, HealthMonitor health, TimeProvider time) : IAdminRoutes
 {
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
     private readonly long _started = time.GetTimestamp();
@@ -31,7 +33,7 @@ internal sealed class ServerRoutes(OpenedStore store, BleepStoreOptions options,
             drain.InFlight,
             options.Server.Region,
             store.StoreId,
-            store.Boot.Boot,
+            heartbeat.Boot,
             new MetadataStatus(store.Metadata.Engine, store.Metadata.IsDurable, store.Metadata.FreeBytes),
             new StorageStatus(store.Storage.Name, store.Storage.IsDurable, store.Storage.FreeBytes),
             counters.Buckets,

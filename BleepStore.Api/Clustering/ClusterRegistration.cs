@@ -1,3 +1,4 @@
+using BleepStore.Api.Observability.Health;
 using BleepStore.Api.Observability.Metrics;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Monitoring;
@@ -16,11 +17,14 @@ internal static class ClusterRegistration
         services.AddHostedService(provider => provider.GetRequiredService<ClusterMonitor>());
         services.AddSingleton<IGaugeSet, ClusterGauges>();
         services.AddSingleton<IHealthCondition, MembersCondition>();
+        services.AddSingleton(provider => new ElectionGrace(() => node.Replicas?.ReachesMajority != false, provider.GetRequiredService<TimeProvider>()));
         if (node is { Pool: { } pool, Replicas: { } replicas })
         {
             services.AddSingleton(replicas);
             services.AddSingleton<IHealthCondition, ReplicasCondition>();
             services.AddSingleton<IHealthCondition>(new LostBlobsCondition(pool));
+            services.AddHostedService<PeerReachCheck>();
+            services.AddHealthChecks().AddCheck<PeerReachCheck>("peers", tags: [HealthMonitor.PassiveTag]);
         }
     }
 }

@@ -97,7 +97,7 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
         {
             { Cluster.Etcd: not null }
                 => "It is stored in the external etcd, which survives the loss of a minority of the etcd members. Every node has a replica.",
-            { Cluster: not null } => RedundancyText.OfQuorum(ListVoterZones()),
+            { Cluster: not null } => RedundancyText.OfQuorum(ListVoters()),
             { Metadata.Engine: MetadataEngine.Memory } => "It is kept in memory and is lost when the server stops.",
             { Metadata.IsOnDisk: false } => $"It is stored in {options.Metadata.Location}, so its durability depends on that database.",
             _ when snapshots is null => $"It has one copy, in {options.Metadata.Location}, and does not survive the loss of that disk without a backup.",
@@ -169,11 +169,18 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
         disk.Status,
         disk.State == DiskState.Drained && (snapshots is null || (snapshots.Latest is { IsComplete: true } latest && latest.Drained.Contains(disk.Id))));
 
-    private string?[] ListVoterZones()
-        => cluster?.Latest is { } status ? [.. status.Nodes.Where(node => node.State != "learner").Select(node => node.Zone)]
+    private (string? Zone, bool IsUp)[] ListVoters()
+    {
+        // The cluster status can be seconds old, so a node also counts as down as soon as its disks are unreachable.
+        var offline = store.Cluster?.Replicas?.Describe().PeersBehind ?? [];
+        return cluster?.Latest is { } status
+            ? [.. status.Nodes.Where(node => node.State is not ("learner" or "expected")).Select(node => (node.Zone, node.IsReachable && IsUp(node.Id)))]
             : store.Pool is { } pool
-                ? [.. pool.Context.DiskSet.Nodes.Select(node => pool.Status.Disks.FirstOrDefault(disk => disk.Status.Node == node)?.Status.Zone)]
-            : [.. options.Cluster!.All.Select(peer => peer.Zone)];
+                ? [.. pool.Context.DiskSet.Nodes.Select(node => (pool.Status.Disks.FirstOrDefault(disk => disk.Status.Node == node)?.Status.Zone, IsUp(node)))]
+                : [.. options.Cluster!.All.Select(peer => (peer.Zone, true))];
+
+        bool IsUp(string node) => !offline.Contains(node, StringComparer.Ordinal);
+    }
 
     private async ValueTask<string?> FindMetadataProblemAsync(CancellationToken cancellationToken)
     {

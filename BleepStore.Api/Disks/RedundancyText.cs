@@ -50,17 +50,24 @@ internal static class RedundancyText
     }
 
     /// <summary>Describes the failures that a cluster's metadata survives.</summary>
-    /// <param name="zones">The zone of each voting member, or null for a member without a zone.</param>
-    public static string OfQuorum(string?[] zones)
+    /// <param name="voters">The zone of each voting member, or null if it has none, and whether the member is running.</param>
+    public static string OfQuorum((string? Zone, bool IsUp)[] voters)
     {
-        var quorum = (zones.Length / 2) + 1;
-        var (spare, lost) = (zones.Length - quorum, 0);
-        var text = $"It is replicated on {Count(zones.Length, "node")} and needs a quorum of {quorum}, so it {Survives(spare, "node")}.";
-        var sizes = zones.Select((zone, index) => zone ?? $" {index}")
+        var (quorum, up) = ((voters.Length / 2) + 1, Array.FindAll(voters, voter => voter.IsUp));
+        var (spare, down, lost) = (up.Length - quorum, voters.Length - up.Length, 0);
+        var text = $"It is replicated on {Count(voters.Length, "node")} and needs a quorum of {quorum}";
+        var outage = $"{Count(down, "node")} {(down == 1 ? "is" : "are")} unreachable";
+        if (spare < 0)
+        {
+            return $"{text}. {outage}, so the cluster has no quorum.";
+        }
+
+        text += down == 0 ? $", so it {Survives(spare, "node")}." : $". {outage}, so it {Survives(spare, "node")} at the moment.";
+        var sizes = up.Select((voter, index) => voter.Zone ?? $" {index}")
             .CountBy(zone => zone, StringComparer.Ordinal)
             .Select(zone => zone.Value)
             .OrderDescending();
-        return Array.TrueForAll(zones, zone => zone is null)
+        return Array.TrueForAll(voters, voter => voter.Zone is null)
             ? text
             : $"{text} It {Survives(sizes.TakeWhile(size => (lost += size) <= spare).Count(), "zone")}.";
     }

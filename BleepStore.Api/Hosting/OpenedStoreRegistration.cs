@@ -7,6 +7,7 @@ using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
 using BleepStore.Api.Store.Snapshots;
 using BleepStore.Maintenance.Integrity;
+using BleepStore.Maintenance.Presence;
 using BleepStore.Metadata;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;
@@ -53,6 +54,7 @@ internal static class OpenedStoreRegistration
         if (store.Metadata.IsShared)
         {
             services.AddHealthChecks().AddCheck<ClockCheck>("clock", failureStatus: HealthStatus.Degraded);
+            services.AddSingleton(new RejoinCheck(token => new SharedKeyGuard(store.Metadata, environment.Time).RequireCurrentAsync(store.RootKey, token)));
         }
 
         if (new MissingChecksumsCondition(store) is var checksums && checksums.FindProblem() is not null)

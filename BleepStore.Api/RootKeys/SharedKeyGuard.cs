@@ -36,6 +36,20 @@ internal sealed class SharedKeyGuard(IMetadataStore metadata, TimeProvider time)
         await UpdateAsync(LocationProperty, known => known is null || known == location ? location : MultipleLocations, cancellationToken);
     }
 
+    /// <summary>
+    /// Throws an <see cref="IOException"/> if the key was rotated while this server was evicted. The server would otherwise encrypt secrets
+    /// with a key that no other server has.
+    /// </summary>
+    public async Task RequireCurrentAsync(RootKey key, CancellationToken cancellationToken)
+    {
+        var next = await metadata.FindPropertyAsync(NextKeyProperty, cancellationToken);
+        var wrapped = await metadata.ListCredentialsAsync(after: null, limit: 1, cancellationToken);
+        if ((next is not null && next != key.Id) || wrapped.Any(credential => !key.Includes(RootKey.IdOf(credential.WrappedSecret.Span))))
+        {
+            throw new IOException("The root key was rotated while this server was evicted. Copy the new key file to this server, and restart it.");
+        }
+    }
+
     /// <summary>Throws <see cref="RootKeyException"/> if another server depends on the current key.</summary>
     /// <param name="force">
     /// True to consider only running servers. False to also throw if another server has used the store in the past.

@@ -94,7 +94,7 @@ internal static class StoreOpener
             var ownership = await pairing.CreateOwnershipAsync(storageFactory, cancellationToken);
             if (storageFactory.StoreId is null)
             {
-                await BeginBootAsync(metadata, storageFactory, metadata.StoreId, registerServer: false, environment.Time, cancellationToken);
+                await BeginBootAsync(metadata, storageFactory, metadata.StoreId, server: null, environment.Time, cancellationToken);
             }
 
             pairing.Protection?.KeepsHistory = keepsHistory;
@@ -225,20 +225,14 @@ internal static class StoreOpener
         return rootKey;
     }
 
+    /// <summary>Allocates a boot number, and records it in the metadata and the storage.</summary>
+    /// <param name="server">The first heartbeat, or null if the process does not serve a shared store.</param>
     public static async Task<NodeBoot> BeginBootAsync(
-        IMetadataStore metadata, StorageFactory storageFactory, string storeId, bool registerServer, TimeProvider time, CancellationToken cancellationToken)
+        IMetadataStore metadata, StorageFactory storageFactory, string storeId, ServerRecord? server, TimeProvider time, CancellationToken cancellationToken)
     {
         var now = time.GetUtcNow();
-        var command = new StartBoot
-        {
-            Time = now,
-            Node = Node,
-            RootHighestBoot = storageFactory.HighestBoot,
-            Server = registerServer
-                ? new ServerRecord { Boot = 0, Name = Environment.MachineName, ProcessId = Environment.ProcessId, StartedAt = now, Beat = 1 }
-                : null,
-        };
-        var boot = NodeBoot.WithRandomBase(Node, await metadata.ExecuteAsync(command, cancellationToken));
+        var command = new StartBoot { Time = now, Node = Node, RootHighestBoot = storageFactory.HighestBoot, Server = server };
+        var boot = NodeBoot.WithRandomBase(Node, await metadata.ExecuteAsync(command, cancellationToken)) with { ClusterNode = server?.Node };
         await boot.SaveAsync(metadata, now, cancellationToken);
         await storageFactory.ClaimAsync(storeId, boot.Boot, cancellationToken);
         return boot;

@@ -10,6 +10,7 @@ using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Engines;
 using BleepStore.Metadata.Files;
+using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
@@ -235,7 +236,17 @@ internal sealed partial class StoreStartup
     {
         // In-memory metadata has no lasting identity, so it adopts the store ID recorded in the storage.
         var storeId = metadata.IsDurable ? metadata.StoreId : storage.StoreId ?? metadata.StoreId;
-        var boot = await StoreOpener.BeginBootAsync(metadata, storage, storeId, registerServer: metadata.IsShared, _environment.Time, cancellationToken);
+        var server = new ServerRecord
+        {
+            Boot = 0,
+            Name = Environment.MachineName,
+            Node = _options.Cluster?.Self.Id,
+            ProcessId = Environment.ProcessId,
+            StartedAt = _environment.Time.GetUtcNow(),
+            Beat = 1,
+            FeatureLevel = ServerFeatures.Current,
+        };
+        var boot = await StoreOpener.BeginBootAsync(metadata, storage, storeId, metadata.IsShared ? server : null, _environment.Time, cancellationToken);
         _storage = await storage.OpenAsync(cancellationToken);
         return new OpenedStore(metadata, _storage, storeId, boot, rootKey)
         {

@@ -12,6 +12,9 @@ internal sealed class NodeReplicas(ClusterDisks disks, PoolObjectStorage pool)
 
     public RepairCounter Repairs => _disks.Repairs;
 
+    /// <summary>True if this node and the peers that it can reach are more than half of the cluster.</summary>
+    public bool ReachesMajority => 2 * _disks.OfflinePeers.Length < _disks.Nodes.Length;
+
     /// <summary>
     /// The free space available for shards on the node's online disks. If several storage directories are on the same device, the device is
     /// counted only once.

@@ -151,7 +151,7 @@ internal sealed class EventDelivery : BackgroundService
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         await Task.Yield();
-        var hasWork = HasTargets || (await _context.Metadata.CountEventsAsync(stoppingToken)).Events > 0;
+        var hasWork = HasTargets || await HasQueuedEventsAsync(stoppingToken);
         var streaming = new LiveEventReader(_live, _context).RunAsync(stoppingToken);
         var sampling = HasTargets && _context.Metadata.IsShared ? _backlog.RunAsync(stoppingToken) : Task.CompletedTask;
         if (hasWork)
@@ -160,6 +160,19 @@ internal sealed class EventDelivery : BackgroundService
         }
 
         await Task.WhenAll(streaming, sampling);
+    }
+
+    private async Task<bool> HasQueuedEventsAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await _context.Metadata.CountEventsAsync(cancellationToken)).Events > 0;
+        }
+        catch (IOException)
+        {
+            // The database is unavailable. The dispatcher checks again.
+            return true;
+        }
     }
 
     private async Task DeliverAsync(CancellationToken cancellationToken)
@@ -171,9 +184,15 @@ internal sealed class EventDelivery : BackgroundService
             })];
         await using var dispatcher = new EventDispatcher(targets, _context) { TryHandOff = _live.TryClaim };
         (_dispatcher, _sinks) = (dispatcher, [.. targets.Select(target => target.Sink).OfType<IConnectedSink>()]);
-        await dispatcher.RunAsync(cancellationToken);
-        (_dispatcher, _sinks) = (null, []);
-        _counts.ClearPauses();
+        try
+        {
+            await dispatcher.RunAsync(cancellationToken);
+        }
+        finally
+        {
+            (_dispatcher, _sinks) = (null, []);
+            _counts.ClearPauses();
+        }
     }
 
     private ServerEventStatus? GetStatus()

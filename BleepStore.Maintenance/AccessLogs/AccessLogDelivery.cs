@@ -36,7 +36,7 @@ internal sealed partial class AccessLogDelivery(
             {
                 delivered += await DeliverAsync(log, cancellationToken) ? 1 : 0;
             }
-            catch (Exception e) when (e is not OperationCanceledException)
+            catch (Exception e) when (e is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
             {
                 Log.Failed(logger, log.Source.Name, log.Target.TargetBucket, e);
             }

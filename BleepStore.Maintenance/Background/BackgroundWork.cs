@@ -1,12 +1,14 @@
 using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Maintenance.Presence;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Maintenance.Background;
 
 /// <summary>
 /// Runs four periodic tasks: cleanup of blobs left by crashes, garbage collection, upload expiration, and lifecycle rules. The tasks run
 /// only on the maintenance leader, the one server chosen for background work. The server does not wait for them before it reports that it
-/// is ready. A task that fails is retried at its next interval.
+/// is ready. A task that fails is retried at its next interval, or sooner if a shared database was unavailable.
 /// </summary>
 internal sealed partial class BackgroundWork(
     BlobSweeper sweeper,
@@ -20,6 +22,7 @@ internal sealed partial class BackgroundWork(
 {
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan ReapInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan OutageRetryDelay = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PauseBetweenBatches = TimeSpan.FromMilliseconds(5);
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.WhenAll(
@@ -44,12 +47,16 @@ internal sealed partial class BackgroundWork(
         await Task.Yield();
         while (!cancellationToken.IsCancellationRequested)
         {
+            var delay = interval;
             try
             {
+                await heartbeat.WaitUntilLeaderAsync(cancellationToken);
                 while (heartbeat.IsLeader && await batch())
                 {
                     await Task.Delay(PauseBetweenBatches, time, cancellationToken);
                 }
+
+                delay = heartbeat.IsLeader ? interval : TimeSpan.Zero;
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
@@ -58,11 +65,12 @@ internal sealed partial class BackgroundWork(
             catch (Exception e)
             {
                 Log.Failed(logger, name, e);
+                delay = e is MetadataUnavailableException { InnerException: RowStoreException } && OutageRetryDelay < interval ? OutageRetryDelay : interval;
             }
 
             try
             {
-                await Task.Delay(interval, time, cancellationToken);
+                await Task.Delay(delay, time, cancellationToken);
             }
             catch (OperationCanceledException)
             {

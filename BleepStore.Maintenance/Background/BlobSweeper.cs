@@ -1,4 +1,5 @@
 using BleepStore.Maintenance.Ownership;
+using BleepStore.Maintenance.Presence;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.S3.Content.Writing;
@@ -20,13 +21,16 @@ internal sealed partial class BlobSweeper(
     DeletionSettings settings,
     TimeProvider time,
     ILogger<BlobSweeper> logger,
-    PoolObjectStorage? pool = null)
+    PoolObjectStorage? pool = null,
+    Heartbeat? heartbeat = null)
 {
     private static readonly TimeSpan AbandonedUploadInterval = TimeSpan.FromDays(1);
     private static readonly TimeSpan MaxClockLead = TimeSpan.FromMinutes(15);
 
-    private readonly OrphanScanner _scanner = new(metadata, storage, boot, ownership, time);
     private (uint OldestBoot, long Timestamp)? _lastUploadCleanup;
+
+    // A server that has rejoined also sweeps its own earlier boots.
+    private NodeBoot Current => boot with { Boot = heartbeat?.Boot ?? boot.Boot };
 
     /// <summary>
     /// Runs one pass and returns the number of blobs deleted. Listing the storage is expensive, so a pass lists it in only two cases: a
@@ -49,7 +53,7 @@ internal sealed partial class BlobSweeper(
             return 0;
         }
 
-        var history = await BootHistory.ReadAsync(metadata, boot, cancellationToken);
+        var history = await BootHistory.ReadAsync(metadata, Current, cancellationToken);
         var now = await metadata.CheckTimeAsync(time.GetUtcNow(), cancellationToken);
         var due = history.Unswept.Where(entry => entry.Value.QuarantinedAt is null || IsExpired(entry.Value, now)).ToDictionary();
         if (time.GetUtcNow() - now.Earliest > MaxClockLead)
@@ -83,7 +87,7 @@ internal sealed partial class BlobSweeper(
         // treat the boot as having orphans, so that a later pass checks its blobs again.
         var unlisted = due.Where(entry => entry.Value.QuarantinedAt is null).Select(entry => entry.Key).ToHashSet();
         var bootsWithOrphans = pool is null ? [] : await PoolListing.FindBootsWithSurplusAsync(pool.Context, unlisted, cancellationToken);
-        await foreach (var orphans in _scanner.ScanAsync(IsDue, cancellationToken))
+        await foreach (var orphans in new OrphanScanner(metadata, storage, Current, ownership, time).ScanAsync(IsDue, cancellationToken))
         {
             if (orphans.Count > 0 && !await ownership.VerifyAsync(cancellationToken))
             {

@@ -1,3 +1,4 @@
+using BleepStore.Maintenance.Presence;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.S3.Content.Writing;
@@ -8,8 +9,8 @@ namespace BleepStore.Maintenance.Background;
 /// Records at shutdown that this server left no unreferenced blobs, so that <see cref="BlobSweeper"/> does not list the storage to look for
 /// them.
 /// </summary>
-internal sealed partial class CleanShutdown(IMetadataStore metadata, PendingBlobs pending, NodeBoot boot, TimeProvider time, ILogger<CleanShutdown> logger)
-    : IHostedService
+internal sealed partial class CleanShutdown(
+    IMetadataStore metadata, PendingBlobs pending, NodeBoot boot, Heartbeat heartbeat, TimeProvider time, ILogger<CleanShutdown> logger) : IHostedService
 {
     private static readonly TimeSpan CommitTimeout = TimeSpan.FromSeconds(2);
 
@@ -24,7 +25,7 @@ internal sealed partial class CleanShutdown(IMetadataStore metadata, PendingBlob
 
         try
         {
-            var command = new MarkBootSwept { Time = time.GetUtcNow(), Node = boot.Node, Boot = boot.Boot };
+            var command = new MarkBootSwept { Time = time.GetUtcNow(), Node = boot.Node, Boot = heartbeat.Boot };
             await metadata.ExecuteAsync(command, cancellationToken).AsTask().WaitAsync(CommitTimeout, time, cancellationToken);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or TimeoutException)

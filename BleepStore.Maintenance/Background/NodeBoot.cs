@@ -21,7 +21,10 @@ internal sealed record NodeBoot(uint Node, uint Boot, ulong SequenceBase = 0)
     private const ulong RangeLength = 1UL << 40;
     private const ulong LowestRandomBase = 1UL << 48;
 
-    private string Property => $"boot/{Boot}";
+    /// <summary>The ID of the cluster node on which this boot runs, or null.</summary>
+    public string? ClusterNode { get; init; }
+
+    private string Property => RejoinServer.BaseProperty(Boot);
 
     public static NodeBoot WithRandomBase(uint node, uint boot)
         => new(node, boot, LowestRandomBase + (BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) >> 1));

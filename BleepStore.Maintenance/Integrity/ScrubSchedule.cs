@@ -30,7 +30,8 @@ internal sealed class ScrubSchedule(IntegrityChecks checks, ScrubOptions options
         while (!stoppingToken.IsCancellationRequested)
         {
             await time.DelayAsync(wait, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!stoppingToken.IsCancellationRequested && (checks.IsScrubPerNode || heartbeat.IsLeader))
+            await (checks.IsScrubPerNode ? Task.CompletedTask : heartbeat.WaitUntilLeaderAsync(stoppingToken));
+            if (!stoppingToken.IsCancellationRequested)
             {
                 _ = checks.TryStartScrub(options.Rate, withChecksums: false, fromStart: false);
             }

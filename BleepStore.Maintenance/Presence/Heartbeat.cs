@@ -4,33 +4,48 @@ using BleepStore.Maintenance.Background;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Shared.Lanes;
 using BleepStore.ServiceDefaults;
-using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Maintenance.Presence;
 
 /// <summary>
 /// Exchanges heartbeats between servers that share a store. A heartbeat also lists the data that its sender is reading, so that garbage
-/// collection does not delete that data. This class also tracks whether this server is the maintenance leader. The leader holds a lease
-/// that allows it to run background work. A server that sends no heartbeat for <see cref="FailureTimeout"/> is evicted and can no longer
-/// commit writes. The lease is shorter than that timeout, so a leader loses its lease before it is evicted. A standalone server is always
-/// the leader and sends no heartbeats.
+/// collection does not delete that data. This class also tracks whether this server is the maintenance leader, which holds a lease that
+/// allows it to run background work. A leader that stays silent for its lease is deposed. A server that stays silent for
+/// <see cref="EvictionFence.Timeout"/> is evicted, and rejoins when it reconnects (ADR 35). A standalone server is always the leader and
+/// sends no heartbeats.
 /// </summary>
-internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry readers, NodeBoot boot, TimeProvider time, ILogger<Heartbeat> logger)
+internal sealed partial class Heartbeat(
+    IMetadataStore metadata, ReaderRegistry readers, NodeBoot boot, Rejoiner rejoiner, TimeProvider time, ILogger<Heartbeat> logger)
     : BackgroundService, IHealthCondition, IServerPresence
 {
-    /// <summary>The time without a heartbeat after which a server is evicted.</summary>
-    public static readonly TimeSpan FailureTimeout = TimeSpan.FromSeconds(30);
+    // Allows for clocks that run at slightly different rates.
+    private const double LeaseMargin = 1.03;
 
-    private static readonly TimeSpan LeaseDuration = TimeSpan.FromSeconds(20);
+    // After its impairments change, a server sends this many heartbeats at the short interval, to learn whether its peers share them.
+    private const int QuickRounds = 6;
+
     private static readonly TimeSpan DeregistrationTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ImpairmentPollInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly Dictionary<uint, (long Beat, long SeenAt)> _peers = [];
+    private readonly PeerSilence _silence = new(2 * IntervalOf(metadata), time);
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
     private long _beat = 1;
     private long _reportedAt;
+    private string? _loggedFailure;
+    private (Impairments Value, long Round) _reported = (Impairments.None, -1);
+    private volatile Impairments _unshared;
+    private volatile uint _boot = boot.Boot;
     private volatile bool _isLeader;
     private volatile TaskCompletionSource _sendNow = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile TaskCompletionSource _renewed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Supplies what this server currently cannot do. Null if the server does not depend on the disks of other servers.</summary>
+    public Func<Impairments>? GetImpairments { get; set; }
+
+    /// <summary>What this server cannot do although another running server can.</summary>
+    public Impairments UnsharedImpairments => _unshared & (GetImpairments?.Invoke() ?? Impairments.None);
 
     /// <summary>Supplies the event delivery state that each heartbeat carries.</summary>
     public Func<ServerEventStatus?>? GetEventStatus { get; set; }
@@ -42,13 +57,19 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
     public Action<ImmutableArray<ServerRecord>>? OnPeersRead { get; set; }
 
     /// <summary>True while this server holds the exclusive maintenance lease.</summary>
-    public bool IsLeader => !metadata.IsShared || (_isLeader && time.GetElapsedTime(Interlocked.Read(ref _reportedAt)) < LeaseDuration);
+    public bool IsLeader => !metadata.IsShared || (_isLeader && LeaseLeft > TimeSpan.Zero);
 
-    // Send half as many heartbeats to databases that charge per request. The leader's lease is still long enough to survive two missed
-    // heartbeats.
-    private TimeSpan Interval => TimeSpan.FromSeconds(metadata.Engine is "dynamodb" or "firestore" or "cosmos" ? 6 : 3);
+    /// <summary>The current boot number, which changes when this server rejoins.</summary>
+    public uint Boot => _boot;
 
-    public uint Boot => boot.Boot;
+    private TimeSpan Interval => IntervalOf(metadata);
+
+    private TimeSpan ShortInterval => Interval / 3;
+
+    // Outlasts a failed heartbeat and its retries.
+    private TimeSpan Lease => (2 * Interval) + ShortInterval;
+
+    private TimeSpan LeaseLeft => Lease - time.GetElapsedTime(Interlocked.Read(ref _reportedAt));
 
     public string Name => "metadata_writes";
 
@@ -63,30 +84,46 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
     /// <summary>Sends the next heartbeat without waiting for the interval.</summary>
     public void SendNow() => _sendNow.TrySetResult();
 
+    /// <summary>Waits until this server is the leader or the token is canceled. Never throws.</summary>
+    public async Task WaitUntilLeaderAsync(CancellationToken cancellationToken)
+    {
+        for (var renewed = _renewed.Task; !IsLeader && !cancellationToken.IsCancellationRequested; renewed = _renewed.Task)
+        {
+            await renewed.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
     /// <summary>Starts the work each time this server becomes the leader, and cancels it when leadership is lost.</summary>
     public async Task RunWhileLeaderAsync(Func<CancellationToken, Task> work, CancellationToken cancellationToken)
     {
+        if (!metadata.IsShared)
+        {
+            await work(cancellationToken);
+            return;
+        }
+
+        await WaitUntilLeaderAsync(cancellationToken);
         while (!cancellationToken.IsCancellationRequested)
         {
-            if (!IsLeader)
-            {
-                await Task.Delay(Interval, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                continue;
-            }
-
             using var lead = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var workTask = work(lead.Token);
             while (IsLeader && !workTask.IsCompleted && !cancellationToken.IsCancellationRequested)
             {
-                await Task.WhenAny(workTask, Task.Delay(metadata.IsShared ? Interval : Timeout.InfiniteTimeSpan, time, lead.Token));
+                await Task.WhenAny(workTask, Task.Delay(Clamp(LeaseLeft), time, lead.Token));
             }
 
             await lead.CancelAsync();
-            await workTask;
-            if (!metadata.IsShared)
+            try
             {
-                return;
+                await workTask;
             }
+            catch (Exception e) when (e is IOException or OperationCanceledException)
+            {
+                // The outage that ends the leadership also fails the work's last requests.
+                await Task.Delay(ShortInterval, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            await WaitUntilLeaderAsync(cancellationToken);
         }
     }
 
@@ -110,7 +147,7 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
             limit.CancelAfter(DeregistrationTimeout);
             try
             {
-                await metadata.ExecuteAsync(new RemoveServer { Time = time.GetUtcNow(), Boot = boot.Boot }, limit.Token);
+                await metadata.ExecuteAsync(new RemoveServer { Time = time.GetUtcNow(), Boot = _boot }, limit.Token);
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {
@@ -121,73 +158,124 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        while (metadata.IsShared && !stoppingToken.IsCancellationRequested)
+        for (var delay = Interval; metadata.IsShared && !stoppingToken.IsCancellationRequested;)
         {
-            await Task.WhenAny(Task.Delay(Interval, time, stoppingToken), _sendNow.Task);
-            _sendNow = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            await WaitAsync(delay, stoppingToken);
             try
             {
-                await SendHeartbeatAsync(stoppingToken);
+                (delay, _loggedFailure) = (await SendHeartbeatAsync(stoppingToken), null);
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {
-                if (!stoppingToken.IsCancellationRequested)
+                delay = ShortInterval;
+                if (!stoppingToken.IsCancellationRequested && e.Message != _loggedFailure)
                 {
+                    _loggedFailure = e.Message;
                     Log.HeartbeatFailed(logger, e.Message);
                 }
             }
         }
     }
 
-    private async Task SendHeartbeatAsync(CancellationToken cancellationToken)
+    // Send half as many heartbeats to databases that charge per request.
+    private static TimeSpan IntervalOf(IMetadataStore store) => TimeSpan.FromSeconds(store.Engine is "dynamodb" or "firestore" or "cosmos" ? 6 : 3);
+
+    private TimeSpan Clamp(TimeSpan delay) => TimeSpan.FromMilliseconds(Math.Clamp(delay.TotalMilliseconds, 10, Interval.TotalMilliseconds));
+
+    private async Task WaitAsync(TimeSpan delay, CancellationToken cancellationToken)
+    {
+        var due = Task.WhenAny(Task.Delay(delay, time, cancellationToken), _sendNow.Task);
+        do
+        {
+            await (GetImpairments is null ? due : Task.WhenAny(due, Task.Delay(ImpairmentPollInterval, time, cancellationToken)));
+        }
+        while (!due.IsCompleted && GetImpairments?.Invoke() == _reported.Value);
+
+        _sendNow = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
+
+    /// <summary>Sends a heartbeat, acts on the reply, and returns the time until the next one.</summary>
+    internal async Task<TimeSpan> SendHeartbeatAsync(CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();
+        var own = Describe();
+        _silence.Begin();
+        var (role, asOf, servers) = await metadata.ExecuteAsync(new ExchangeHeartbeat { Time = time.GetUtcNow(), Server = own }, cancellationToken);
+        if (role == ServerStanding.Removed)
+        {
+            SetLeader(leads: false);
+            _boot = await rejoiner.RejoinAsync(own, cancellationToken);
+            Log.Rejoined(logger, own.Boot, _boot);
+            return await SendHeartbeatAsync(cancellationToken);
+        }
+
+        var peers = PublishPeers(asOf, servers);
+        SetLeader(role == ServerStanding.Leader);
+        Interlocked.Exchange(ref _reportedAt, started);
+        Interlocked.Exchange(ref _renewed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+        _silence.Observe(peers);
+        OnPeersRead?.Invoke(peers);
+        var delay = (CompareImpairments(own.Impairments, peers) ? ShortInterval : Interval) - time.GetElapsedTime(started);
+        delay = delay < ShortInterval ? ShortInterval : delay;
+        foreach (var peer in peers)
+        {
+            var next = await CheckPeerAsync(peer, cancellationToken);
+            delay = next < delay ? next : delay;
+        }
+
+        return delay;
+    }
+
+    private void SetLeader(bool leads)
+    {
+        if (leads != _isLeader)
+        {
+            _isLeader = leads;
+            Log.LeadershipChanged(logger, leads ? "Acquired" : "Lost");
+        }
+    }
+
+    /// <summary>Updates <see cref="UnsharedImpairments"/>. Returns true while the peers may not have reacted to a change yet.</summary>
+    private bool CompareImpairments(Impairments own, ImmutableArray<ServerRecord> peers)
+    {
+        // A peer's heartbeat counts only if it is newer than the change, by a round in which the peer would have noticed a common cause.
+        // A server that has been impaired since it started has no traffic to lose, so it accepts any heartbeat.
+        _reported = own == _reported.Value ? _reported : (own, _silence.Round == 1 ? -1 : _silence.Round);
+        var unshared = Impairments.None;
+        foreach (var peer in peers.Where(peer => _silence.WasHeardAfter(peer, round: 0)))
+        {
+            unshared |= own & ~peer.Impairments & (_silence.WasHeardAfter(peer, _reported.Round + 1) ? own : _unshared);
+        }
+
+        _unshared = unshared;
+        return own != Impairments.None && _silence.Round - _reported.Round <= QuickRounds;
+    }
+
+    private ServerRecord Describe()
+    {
         // A request that reads object data is protected from garbage collection in two stages. First, it pins the current commit sequence
         // number, which protects all data that is deleted after that commit. Later, it pins only the blobs that it needs and releases the
         // sequence number. Collect the pinned sequence numbers before the pinned blobs. In the opposite order, a request that enters the
         // second stage between the two calls would appear in neither result.
         var oldest = readers.OldestHere(metadata.PublishedSequence);
         var (blobs, uploads) = readers.NamedHere(ref oldest);
-        var (role, asOf, servers) = await metadata.ExecuteAsync(
-            new ExchangeHeartbeat
-            {
-                Time = time.GetUtcNow(),
-                Server = new ServerRecord
-                {
-                    Boot = boot.Boot,
-                    Name = Environment.MachineName,
-                    ProcessId = Environment.ProcessId,
-                    StartedAt = _startedAt,
-                    Beat = ++_beat,
-                    OldestSequence = oldest,
-                    HeldBlobs = blobs,
-                    HeldUploads = uploads,
-                    Events = GetEventStatus?.Invoke(),
-                    FeatureLevel = ServerFeatures.Current,
-                    ReplicationChanges = GetReplicationChanges?.Invoke() ?? 0,
-                },
-            },
-            cancellationToken);
-        if (role == ServerStanding.Removed)
+        return new ServerRecord
         {
-            ProcessFatalErrors.Instance.End("This server was evicted after missing heartbeats and must be restarted");
-            return;
-        }
-
-        var peers = PublishPeers(asOf, servers);
-        Interlocked.Exchange(ref _reportedAt, started);
-        var leads = role == ServerStanding.Leader;
-        if (leads != _isLeader)
-        {
-            _isLeader = leads;
-            Log.LeadershipChanged(logger, leads ? "Acquired" : "Lost");
-        }
-
-        OnPeersRead?.Invoke(peers);
-        foreach (var server in peers)
-        {
-            await CheckPeerAsync(server, cancellationToken);
-        }
+            Boot = _boot,
+            Name = Environment.MachineName,
+            Node = boot.ClusterNode,
+            ProcessId = Environment.ProcessId,
+            StartedAt = _startedAt,
+            Beat = ++_beat,
+            Lease = Lease,
+            OldestSequence = oldest,
+            HeldBlobs = blobs,
+            HeldUploads = uploads,
+            Events = GetEventStatus?.Invoke(),
+            FeatureLevel = ServerFeatures.Current,
+            ReplicationChanges = GetReplicationChanges?.Invoke() ?? 0,
+            Impairments = GetImpairments?.Invoke() ?? Impairments.None,
+        };
     }
 
     /// <summary>Loads the other servers' latest heartbeats and tells the garbage collector which data those servers are reading.</summary>
@@ -202,23 +290,38 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
 
     private ImmutableArray<ServerRecord> PublishPeers(long asOf, ImmutableArray<ServerRecord> servers)
     {
-        var peers = servers.RemoveAll(server => server.Boot == boot.Boot);
+        var peers = servers.RemoveAll(server => server.Boot == _boot);
         readers.Elsewhere = new ReadersElsewhere(asOf, peers);
         return peers;
     }
 
-    private async ValueTask CheckPeerAsync(ServerRecord server, CancellationToken cancellationToken)
+    /// <summary>Evicts or deposes a silent peer. Returns the longest time that the next heartbeat may wait.</summary>
+    private async ValueTask<TimeSpan> CheckPeerAsync(ServerRecord peer, CancellationToken cancellationToken)
     {
-        if (!_peers.TryGetValue(server.Boot, out var seen) || seen.Beat != server.Beat)
+        var silence = _silence.Of(peer);
+        if (silence >= EvictionFence.Timeout)
         {
-            _peers[server.Boot] = (server.Beat, time.GetTimestamp());
+            if (await metadata.ExecuteAsync(new RemoveServer { Time = time.GetUtcNow(), Boot = peer.Boot, Beat = peer.Beat }, cancellationToken))
+            {
+                Log.PeerEvicted(logger, peer.Name, peer.ProcessId, peer.StartedAt, peer.Boot, EvictionFence.Timeout.TotalSeconds);
+            }
+
+            return peer.IsLeader ? TimeSpan.Zero : Interval;
         }
-        else if (time.GetElapsedTime(seen.SeenAt) >= FailureTimeout
-            && await metadata.ExecuteAsync(new RemoveServer { Time = time.GetUtcNow(), Boot = server.Boot, Beat = server.Beat }, cancellationToken))
+
+        // A leader of an earlier release does not report its lease, and keeps the leadership until it is evicted.
+        if (!peer.IsLeader || peer.Lease == TimeSpan.Zero)
         {
-            _peers.Remove(server.Boot);
-            Log.PeerEvicted(logger, server.Name, server.ProcessId, server.StartedAt, server.Boot, FailureTimeout.TotalSeconds);
+            return Interval;
         }
+
+        if (silence < peer.Lease * LeaseMargin)
+        {
+            return Clamp((peer.Lease * LeaseMargin) - silence);
+        }
+
+        await metadata.ExecuteAsync(new DeposeLeader { Time = time.GetUtcNow(), Boot = peer.Boot, Beat = peer.Beat }, cancellationToken);
+        return TimeSpan.Zero;
     }
 
     private static partial class Log
@@ -239,5 +342,11 @@ internal sealed partial class Heartbeat(IMetadataStore metadata, ReaderRegistry 
             LogLevel.Information,
             "Failed to remove this server from the list of running servers; it will be evicted when its heartbeat expires: {Reason}")]
         public static partial void DeregistrationFailed(ILogger logger, string reason);
+
+        [LoggerMessage(
+            6600,
+            LogLevel.Warning,
+            "Rejoined the store after an eviction for missing heartbeats (boot {Before} is now boot {After}). Uploads that began earlier will fail")]
+        public static partial void Rejoined(ILogger logger, uint before, uint after);
     }
 }

@@ -14,6 +14,8 @@ internal sealed record ExchangeHeartbeat : MetadataCommand<HeartbeatReply>
 
     public override bool FreesSpace => true;
 
+    internal override bool RunsWhileEvicted => true;
+
     public override HeartbeatReply Apply(IMetadataTransaction transaction)
         => new(new ReportServer { Time = Time, Server = Server }.Apply(transaction), transaction.PublishedSequence, [.. transaction.ListServers()]);
 }

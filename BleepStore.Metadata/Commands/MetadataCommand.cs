@@ -26,6 +26,9 @@ public abstract record MetadataCommand<TResult>
     /// <summary>Whether the command stores object data. It is acknowledged only if it survives the failure of one more drive.</summary>
     internal virtual bool IsUpload => false;
 
+    /// <summary>Whether an evicted server may run the command. True only for the commands with which it rejoins.</summary>
+    internal virtual bool RunsWhileEvicted => false;
+
     /// <summary>The row count at which a command is considered large.</summary>
     protected const int ManyRows = 100;
 

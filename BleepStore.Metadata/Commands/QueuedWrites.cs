@@ -64,6 +64,11 @@ public sealed record EnqueueWrite : MetadataCommand<bool>
         var isUnlimited = transaction.FindBucket(Write.Bucket, Write.BucketId) is not { } bucket || BucketQuota.Of(bucket).IsUnlimited;
         if (transaction.FindOperation(Id) is null)
         {
+            foreach (var segment in Write.Object.Segments.Where(segment => segment.Kind == SegmentKind.Blob))
+            {
+                transaction.RequireAttachable(segment.BlobId);
+            }
+
             var command = QueuedWrites.Encode(Write with { PrecedesQuota = isUnlimited });
             var order = transaction.NextOrder(Time);
             transaction.PutOperation(new RememberedOperation(Id, command, QueuedWrites.FirstOrder + order, new WriteOutcome(WriteStatus.Waiting)));
@@ -114,6 +119,7 @@ public sealed record RunWrites : MetadataCommand<ImmutableArray<WriteOutcome?>>
     /// <inheritdoc/>
     public override ImmutableArray<WriteOutcome?> Apply(IMetadataTransaction transaction)
     {
+        transaction.AcceptQueuedBlobs();
         var waiting = Ids.IsEmpty
             ? (IReadOnlyList<RememberedOperation?>)transaction.ListOperations(QueuedWrites.FirstOrder, MaxWrites)
             : Ids.Select(id => transaction.FindOperation(id)).ToList();

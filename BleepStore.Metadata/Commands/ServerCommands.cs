@@ -5,7 +5,7 @@ namespace BleepStore.Metadata.Commands;
 /// <summary>A server's membership status after a heartbeat.</summary>
 public enum ServerStanding
 {
-    /// <summary>The server was declared dead. Its writes are rejected and it must restart.</summary>
+    /// <summary>The server was declared dead. Its writes are rejected until it registers with a new boot number.</summary>
     Removed,
 
     Member,

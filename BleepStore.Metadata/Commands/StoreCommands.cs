@@ -256,6 +256,12 @@ public sealed record StartBoot : MetadataCommand<uint>
         transaction.PutBoot(new BootRecord(Node, boot, Swept: false));
         if (Server is not null)
         {
+            // An earlier server of the same cluster node has stopped, so its leadership and its readers need not be waited for.
+            foreach (var earlier in Server.Node is null ? [] : transaction.ListServers().Where(server => server.Node == Server.Node))
+            {
+                transaction.DeleteServer(earlier.Boot);
+            }
+
             // Add this server to the list of running servers in the same transaction. Otherwise, another server could see the boot record
             // without a list entry and conclude that this server had stopped. That server could then delete blobs that this server has
             // written but not yet linked to an object.

@@ -25,6 +25,7 @@ internal static class TransactionSteps
             }
             else
             {
+                transaction.RequireAttachable(segment.BlobId);
                 transaction.PutBlobOwner(owner with { BlobId = segment.BlobId, Backend = segment.Backend });
                 if (transaction.NeedsRepair(segment))
                 {

@@ -21,6 +21,11 @@ internal abstract class PendingCommand
 
     public abstract bool IsLarge { get; }
 
+    public virtual bool RunsWhileEvicted => false;
+
+    /// <summary>True if the command is a heartbeat that found its server registered.</summary>
+    public virtual bool ConfirmsRegistration => false;
+
     /// <summary>Declares the rows that the command will read.</summary>
     public abstract void AddPrefetchHints(IPrefetchHints rows);
 
@@ -48,6 +53,10 @@ internal sealed class PendingCommand<TResult>(MetadataCommand<TResult> command, 
     public override bool FreesSpace => command.FreesSpace;
 
     public override bool IsLarge => command.IsLarge;
+
+    public override bool RunsWhileEvicted => command.RunsWhileEvicted;
+
+    public override bool ConfirmsRegistration => _result is HeartbeatReply { Standing: not ServerStanding.Removed };
 
     public override void AddPrefetchHints(IPrefetchHints rows) => command.AddPrefetchHints(rows);
 

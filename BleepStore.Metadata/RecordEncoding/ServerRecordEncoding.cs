@@ -28,6 +28,9 @@ internal static class ServerRecordEncoding
         writer.Number(9, record.ProcessId);
         writer.Number(30, record.FeatureLevel);
         writer.Number(31, record.ReplicationChanges);
+        writer.OptionalText(10, record.Node);
+        writer.Number(11, record.Lease.Ticks);
+        writer.Number(12, (int)record.Impairments);
         ServerEventStatusEncoding.Write(writer, 20, record.Events);
         return writer.Written;
     }
@@ -51,6 +54,9 @@ internal static class ServerRecordEncoding
                 case 7: ContentEncoding.Add(ref blobs, reader.Id()); break;
                 case 8: ContentEncoding.Add(ref uploads, reader.Text()); break;
                 case 9: record = record with { ProcessId = reader.Int32() }; break;
+                case 10: record = record with { Node = reader.Text() }; break;
+                case 11: record = record with { Lease = TimeSpan.FromTicks(reader.Number()) }; break;
+                case 12: record = record with { Impairments = (Impairments)reader.Int32() }; break;
                 case 20: record = record with { Events = ServerEventStatusEncoding.Read(reader.Message()) }; break;
                 case 30: record = record with { FeatureLevel = reader.Int32() }; break;
                 case 31: record = record with { ReplicationChanges = reader.Number() }; break;

@@ -6,7 +6,7 @@ namespace BleepStore.Metadata.Records;
 /// <summary>The latest heartbeat of one of the servers that share a metadata database.</summary>
 public sealed record ServerRecord
 {
-    /// <summary>A number assigned at startup that uniquely identifies the server process.</summary>
+    /// <summary>A number that uniquely identifies the server process. It is assigned at startup, and again after each eviction.</summary>
     public required uint Boot { get; init; }
 
     /// <summary>The host name, for display.</summary>
@@ -45,4 +45,26 @@ public sealed record ServerRecord
 
     /// <summary>Counts the changes to replication rules and states that were made through this server. The leader reloads them when it grows.</summary>
     internal long ReplicationChanges { get; init; }
+
+    /// <summary>The ID of the server's cluster node, or null. A node runs one server at a time.</summary>
+    internal string? Node { get; init; }
+
+    /// <summary>How long after sending this heartbeat the server may act as the leader. Zero if the server's release does not report it.</summary>
+    internal TimeSpan Lease { get; init; }
+
+    /// <summary>What the server cannot do because it cannot reach the disks of other servers.</summary>
+    internal Impairments Impairments { get; init; }
+}
+
+/// <summary>The requests that a server cannot serve.</summary>
+[Flags]
+internal enum Impairments
+{
+    None = 0,
+
+    /// <summary>The server cannot store object data.</summary>
+    Writes = 1,
+
+    /// <summary>The server cannot read some of the objects.</summary>
+    Reads = 2,
 }

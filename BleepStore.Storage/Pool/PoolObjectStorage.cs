@@ -194,11 +194,11 @@ internal sealed class PoolObjectStorage : IObjectStorage
     public ValueTask CheckHealthAsync(CancellationToken cancellationToken)
     {
         var layout = Context.Layout;
-        var online = layout.Disks.Count(disk => disk.Status.IsOnline);
-        return online >= layout.Code.Data
+        var shards = layout.ReachableShards;
+        return shards >= layout.Code.Data
             ? ValueTask.CompletedTask
-            : ValueTask.FromException(
-                new StorageUnavailableException($"Only {online} disks are online, but the code {layout.Code} needs {layout.Code.Data} to read objects."));
+            : ValueTask.FromException(new StorageUnavailableException(
+                $"The online disks hold at most {shards} shards of an object, but the code {layout.Code} needs {layout.Code.Data} to read it."));
     }
 
     /// <summary>Returns true if the blob's placement lists a disk of this node. Does not check that the shard exists.</summary>

@@ -38,19 +38,28 @@ public sealed class CacheBarrierTests : StoreTest<ObservedEngine>
     }
 
     [Fact]
-    public async Task Recreating_a_bucket_waits_for_a_deletion_that_another_server_has_not_acknowledged()
+    public async Task A_deleted_bucket_does_not_exist_again_while_another_server_has_it_cached()
     {
         var id = await CreateBucketAsync("again");
-        await using var reader = await StartServerAsync();
-        await using var creator = await StartServerAsync();
-        await using var deleter = await StartServerAsync();
-        await reader.FindBucketAsync("again", Cancellation);
-        var deletion = await CommitAsync(deleter, new DeleteBucket { Time = Now(), Bucket = "again", BucketId = id });
 
-        await ShouldWaitAsync(creator, NewBucket("again"));
+        var found = await RecreateAsync(
+            server => server.FindBucketAsync("again", Cancellation), new DeleteBucket { Time = Now(), Bucket = "again", BucketId = id }, NewBucket("again"));
 
-        (await deletion).IsDone.ShouldBeTrue();
-        (await reader.FindBucketAsync("again", Cancellation))!.BucketId.ShouldBeGreaterThan(id);
+        found.ShouldNotBeNull().BucketId.ShouldBeGreaterThan(id);
+    }
+
+    [Fact]
+    public async Task A_deleted_access_key_does_not_exist_again_while_another_server_has_it_cached()
+    {
+        var credential = new CredentialRecord { AccessKey = "AK", WrappedSecret = new byte[] { 1 }, AccountId = "a", PrincipalId = "a", DisplayName = "old" };
+        await ExecuteAsync(new PutCredential { Time = Now(), Credential = credential });
+
+        var found = await RecreateAsync(
+            server => server.FindCredentialAsync("AK", Cancellation),
+            new DeleteCredential { Time = Now(), AccessKey = "AK" },
+            new PutCredential { Time = Now(), Credential = credential with { DisplayName = "new" } });
+
+        found.ShouldNotBeNull().DisplayName.ShouldBe("new");
     }
 
     [Fact]
@@ -97,6 +106,36 @@ public sealed class CacheBarrierTests : StoreTest<ObservedEngine>
         var server = Engine.Open(new SharedStoreOptions { Time = _time, CacheTtl = _ttl });
         await server.ExecuteAsync(new StartBoot { Time = Now(), Node = 0, RootHighestBoot = 0, Server = new ServerRecord { Boot = 0, Beat = 1 } }, Cancellation);
         return server;
+    }
+
+    // Deletes a row that one server has cached, and creates it again through a third one. Returns what the first server finds afterward.
+    private async Task<TRow?> RecreateAsync<TRow, TDeleted, TCreated>(
+        Func<IMetadataStore, ValueTask<TRow?>> find, MetadataCommand<TDeleted> delete, MetadataCommand<TCreated> create)
+        where TRow : class
+    {
+        await using var reader = await StartServerAsync();
+        await using var creator = await StartServerAsync();
+        await using var deleter = await StartServerAsync();
+        await find(reader);
+        var deletion = await CommitAsync(deleter, delete);
+        var creation = creator.ExecuteAsync(create, Cancellation).AsTask();
+
+        // Commands run in order, so the creation has been tried when a later write returns.
+        (await creator.ExecuteAsync(Put("key"), Cancellation)).IsDone.ShouldBeTrue();
+        _time.Advance(_ttl * 0.99);
+        (await creator.ExecuteAsync(Put("key"), Cancellation)).IsDone.ShouldBeTrue();
+        var early = await find(creator);
+        _time.Advance(_ttl * 0.05);
+        await TestTimeout.UntilAsync(async () => await find(creator) is not null);
+        var found = await find(reader);
+        await TestTimeout.UntilAsync(() =>
+        {
+            _time.Advance(_ttl);
+            return deletion.IsCompleted && creation.IsCompleted;
+        });
+
+        early.ShouldBeNull();
+        return found;
     }
 
     private async Task ShouldWaitAsync<T>(IMetadataStore server, MetadataCommand<T> command)

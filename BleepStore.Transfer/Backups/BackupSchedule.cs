@@ -18,8 +18,6 @@ internal sealed partial class BackupSchedule(
     TimeProvider time,
     ILogger<BackupSchedule> logger) : BackgroundService
 {
-    private static readonly TimeSpan LeaderPollInterval = TimeSpan.FromSeconds(10);
-
     // The maximum time between checks of the backup target. Within this time, the schedule notices an unavailable target, a clock change or
     // a leadership change.
     private readonly TimeSpan _retryDelay = Min(options.Interval, TimeSpan.FromMinutes(5));
@@ -31,9 +29,11 @@ internal sealed partial class BackupSchedule(
             var wait = _retryDelay;
             try
             {
-                var isLeader = heartbeat.IsLeader;
-                status.SetLeader(isLeader);
-                wait = isLeader ? await RunIfDueAsync(stoppingToken) : LeaderPollInterval;
+                status.SetLeader(heartbeat.IsLeader);
+                await heartbeat.WaitUntilLeaderAsync(stoppingToken);
+                stoppingToken.ThrowIfCancellationRequested();
+                status.SetLeader(isLeader: true);
+                wait = await RunIfDueAsync(stoppingToken);
             }
             catch (Exception) when (stoppingToken.IsCancellationRequested)
             {

@@ -6,9 +6,20 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace BleepStore.Api.Observability.Health;
 
 /// <summary>Checks that the metadata engine responds and that this server can decrypt the secrets stored in it.</summary>
-internal sealed class MetadataHealthCheck(IMetadataStore store, RootKey? rootKey = null) : IHealthCheck
+internal sealed class MetadataHealthCheck(IMetadataStore store, RootKey? rootKey = null, ElectionGrace? grace = null) : IHealthCheck
 {
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
+    {
+        if (grace is not null)
+        {
+            return await grace.RunAsync(ProbeAsync, cancellationToken);
+        }
+
+        await ProbeAsync(cancellationToken);
+        return HealthCheckResult.Healthy();
+    }
+
+    private async Task ProbeAsync(CancellationToken cancellationToken)
     {
         await store.CheckHealthAsync(cancellationToken);
 
@@ -19,7 +30,5 @@ internal sealed class MetadataHealthCheck(IMetadataStore store, RootKey? rootKey
         {
             _ = rootKey.Unwrap(credential.WrappedSecret.Span, StoreCredentialLookup.ContextOf(credential.AccessKey));
         }
-
-        return HealthCheckResult.Healthy();
     }
 }

@@ -117,6 +117,11 @@ internal sealed class BatchApplier(
             return true;
         }
 
+        if (scope.IsPostponed)
+        {
+            return true;
+        }
+
         // Close a bucket to other writers only if the command changes something. For example, a rejected DeleteBucket changes nothing, so
         // its bucket stays open.
         var exclusive = transaction.HasCommandChanged && scope.ExclusiveBuckets.Count > 0

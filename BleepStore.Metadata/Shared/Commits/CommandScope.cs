@@ -28,8 +28,14 @@ internal sealed class CommandScope(LaneView view, RowLoader loader)
     /// </summary>
     public bool IsBlocked { get; private set; }
 
+    /// <summary>True if the command must wait for the caches of other servers to expire.</summary>
+    public bool IsPostponed { get; private set; }
+
+    public void Postpone() => IsPostponed = true;
+
     public void Begin()
     {
+        IsPostponed = false;
         _guards.Clear();
         _exclusive.Clear();
         IsBlocked = view.Control.Value.Closures.Any(closure => closure.Buckets.IsEmpty);

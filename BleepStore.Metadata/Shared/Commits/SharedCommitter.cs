@@ -30,6 +30,8 @@ internal sealed class SharedCommitter
     /// <summary>Completes when the queue is closed and drained.</summary>
     public Task Completion => _completion.Task;
 
+    public EvictionFence Fence => _writer.Fence;
+
     /// <summary>Throws if the committer has failed.</summary>
     public void CheckHealth()
     {
@@ -43,7 +45,7 @@ internal sealed class SharedCommitter
     {
         try
         {
-            while (!_writer.IsEvicted && (_batch.Count > 0 || _queue.Take(_batch, CommandsPerBatch, _bytesPerBatch)))
+            while (_batch.Count > 0 || _queue.Take(_batch, CommandsPerBatch, _bytesPerBatch))
             {
                 var (count, started) = (_batch.Count, Stopwatch.GetTimestamp());
 
@@ -61,21 +63,13 @@ internal sealed class SharedCommitter
                 }
             }
 
-            if (_writer.IsEvicted)
-            {
-                FailPermanently(
-                    "Another server declared this server dead, so its writes are now rejected", new IOException("Restart this server."), outcomeUnknown: false);
-            }
-            else
-            {
-                Leave();
-            }
+            Leave();
         }
 #pragma warning disable CA1031 // Top-level handler: the error is reported and the process exits.
         catch (Exception error)
 #pragma warning restore CA1031
         {
-            FailPermanently("The metadata committer failed", error, outcomeUnknown: true);
+            FailPermanently(error);
         }
 
         _completion.TrySetResult();
@@ -99,13 +93,14 @@ internal sealed class SharedCommitter
         }
     }
 
-    private void FailPermanently(string reason, Exception error, bool outcomeUnknown)
+    private void FailPermanently(Exception error)
     {
+        var outcomeUnknown = true;
         _failure = error;
         _queue.Close(new MetadataUnavailableException(Stopped, outcomeUnknown: false, error));
 
         // Any error other than an I/O error is a bug, which cannot be diagnosed without its stack trace.
-        _fatal($"{reason} ({(error is IOException ? error.Message : error)})");
+        _fatal($"The metadata committer failed ({(error is IOException ? error.Message : error)})");
         do
         {
             _batch.ForEach(pending => pending.Fail(new MetadataUnavailableException(Stopped, outcomeUnknown, error)));

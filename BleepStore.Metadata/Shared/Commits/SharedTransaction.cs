@@ -17,14 +17,20 @@ namespace BleepStore.Metadata.Shared.Commits;
 internal sealed partial class SharedTransaction(RowBuffer rows, CommandScope scope, LaneView view, RowCaches caches, bool isExclusive) : IMetadataTransaction
 {
     private readonly RecordWriter _writer = new();
+    private readonly HashSet<RowKey> _deletedByCommand = [];
 
     private (LaneRow Lane, ControlRow Control) _before;
     private int _garbage;
     private int _events;
     private long _startSequence;
+    private bool _acceptsQueuedBlobs;
 
     /// <summary>Returns the sequence number up to which the commands of all processes have committed.</summary>
     public required Func<long> Watermark { get; init; }
+
+    public required EvictionFence Fence { get; init; }
+
+    public required CacheBarrier CacheBarrier { get; init; }
 
     /// <summary>This process's lane row, including the changes made by the commands applied so far.</summary>
     public LaneRow Lane { get; private set; } = new();
@@ -62,7 +68,8 @@ internal sealed partial class SharedTransaction(RowBuffer rows, CommandScope sco
     {
         rows.BeginCommand();
         scope.Begin();
-        (_before, _garbage, _events, NeedsCacheBarrier) = ((Lane, Control), 0, 0, false);
+        (_before, _garbage, _events, NeedsCacheBarrier, _acceptsQueuedBlobs) = ((Lane, Control), 0, 0, false, false);
+        _deletedByCommand.Clear();
     }
 
     /// <summary>Ends a command. The sequence advances only if the command wrote something.</summary>
@@ -185,6 +192,18 @@ internal sealed partial class SharedTransaction(RowBuffer rows, CommandScope sco
     }
 
     /// <inheritdoc/>
+    void IMetadataTransaction.RequireAttachable(UInt128 blobId)
+    {
+        if (Fence.HasAbandoned(blobId) && !_acceptsQueuedBlobs && FindBlobOwner(blobId) is null)
+        {
+            throw new MetadataUnavailableException("The upload began before this server was evicted, and must be repeated.", outcomeUnknown: false);
+        }
+    }
+
+    /// <inheritdoc/>
+    void IMetadataTransaction.AcceptQueuedBlobs() => _acceptsQueuedBlobs = true;
+
+    /// <inheritdoc/>
     public void DeleteBlobOwner(UInt128 blobId)
     {
         if (FindBlobOwner(blobId) is { } owner)
@@ -252,13 +271,19 @@ internal sealed partial class SharedTransaction(RowBuffer rows, CommandScope sco
     /// <inheritdoc/>
     public void PutServer(ServerRecord server)
     {
+        ((IMetadataTransaction)this).PutPeer(server);
+        SetOwnBoot(server.Boot);
+    }
+
+    /// <inheritdoc/>
+    void IMetadataTransaction.PutPeer(ServerRecord server)
+    {
         if (ListServers().FirstOrDefault(other => other.Boot == server.Boot)?.IsLeader != server.IsLeader)
         {
             scope.Use(Guards.Servers);
         }
 
         rows.Put(scope.Cover(RowKeys.Server(server.Boot)), ServerRecordEncoding.Encode(_writer, server));
-        SetOwnBoot(server.Boot);
     }
 
     /// <inheritdoc/>
@@ -296,15 +321,32 @@ internal sealed partial class SharedTransaction(RowBuffer rows, CommandScope sco
 
     private void PutCached(RowKey key, ReadOnlySpan<byte> value)
     {
+        if (!scope.IsAlone && !rows.TryFind(key, out _) && !_deletedByCommand.Contains(key) && MayBeCachedElsewhere(key))
+        {
+            scope.Postpone();
+        }
+
         TrackCachedWrite(key, value);
         rows.Put(key, value);
     }
 
     private void DeleteCached(RowKey key)
     {
+        if (rows.TryFind(key, out _))
+        {
+            _deletedByCommand.Add(scope.Cover(key));
+        }
+
         TrackCachedWrite(key, value: []);
         rows.Delete(key);
     }
+
+    // A name must not exist again while another server may still have its deleted row cached, because requests to that server would miss
+    // whatever is written under the new row. Every deletion changes the name's guard. An earlier command of this batch has not done so yet.
+    private bool MayBeCachedElsewhere(RowKey key)
+        => rows.Stored.Find(key) is not null
+            || (rows.Stored.FindGuard(Guards.Of(Control.GuardSeed, scope.Cover(key))) is { } guard
+                && CacheBarrier.MayBeCached(key, Guards.Decode(guard.Span).Sequence, view.Control.Value));
 
     private void TrackCachedWrite(RowKey key, ReadOnlySpan<byte> value)
     {

@@ -34,7 +34,6 @@ internal sealed class LaneWriter
     private readonly RecordWriter _writer = new();
     private long _lastBatch;
     private long? _waitingSince;
-    private bool _isServer;
 
     // The sequence number up to which all commands have committed. It is captured before the batch reads any rows. A value captured later
     // could cover commits that are missing from the rows already read.
@@ -50,22 +49,27 @@ internal sealed class LaneWriter
         _view = new LaneView(owner, options.Timers);
         _rows = new RowBuffer(store, _view);
         var scope = new CommandScope(_view, _rows.Stored);
-        _transaction = new SharedTransaction(_rows, scope, _view, caches, store.IsExclusive) { Watermark = () => _watermark };
+        Fence = new EvictionFence(owner, options.Timers);
+        _cacheBarrier = new CacheBarrier(owner, options.CacheTtl, options.Time);
+        _transaction = new SharedTransaction(_rows, scope, _view, caches, store.IsExclusive)
+        {
+            Watermark = () => _watermark,
+            Fence = Fence,
+            CacheBarrier = _cacheBarrier,
+        };
         _arbiter = new GuardArbiter(_view, _rows.Stored, options.Timers);
         _membership = new LaneMembership(store, _view, lanes, options.Timers);
         _closer = new BucketCloser(_view, options.Timers);
         _applier = new BatchApplier(store, _view, _rows, scope, _transaction, _arbiter, _closer);
         _sender = new CommitSender(store, _view, lanes, options.Timers);
-        _cacheBarrier = new CacheBarrier(owner, options.CacheTtl, options.Time);
     }
 
-    /// <summary>True if another server has declared this server dead. This process can then never commit again.</summary>
-    public bool IsEvicted => _isServer && _view.Self is null;
+    public EvictionFence Fence { get; }
 
     /// <summary>
     /// Makes one attempt to commit the commands, and removes the finished ones from the list, whether they succeeded or failed. Call this
-    /// method until the list is empty or <see cref="IsEvicted"/> is true. Returns true if some commands are waiting for another process.
-    /// The caller should then add newly queued commands to the list.
+    /// method until the list is empty. Returns true if some commands are waiting for another process. The caller should then add newly
+    /// queued commands to the list.
     /// </summary>
     public async ValueTask<bool> StepAsync(List<PendingCommand> commands, CancellationToken cancellationToken)
     {
@@ -95,6 +99,7 @@ internal sealed class LaneWriter
             finally
             {
                 _rows.Discard();
+                Fence.Observe(_view.Self);
             }
         }
     }
@@ -106,10 +111,9 @@ internal sealed class LaneWriter
 
     private async ValueTask<bool> TryCommitAsync(List<PendingCommand> commands, RowStoreRetryPolicy.Attempt attempt, CancellationToken cancellationToken)
     {
-        if (IsEvicted)
+        Fence.Reject(commands);
+        if (commands.Count == 0)
         {
-            // The previous attempt failed after it found that another process had evicted this server. Do not try again, because an evicted
-            // server must not rejoin the store. Only a command-line tool may rejoin.
             return false;
         }
 
@@ -149,6 +153,8 @@ internal sealed class LaneWriter
         }
 
         _arbiter.OnProgress();
+        var hasHeartbeat = batch.Commands.Exists(static applied => applied is { Error: null, Command.ConfirmsRegistration: true });
+        Fence.OnCommitted(_view.Self!, hasHeartbeat ? started : null);
         _caches.InvalidateChanged();
         _cacheBarrier.Observe(_view.Control.Value);
         var completed = batch.Commands.Select(applied => applied.Command).ToHashSet();
@@ -240,7 +246,6 @@ internal sealed class LaneWriter
         _view[_view.Number] = own;
         removed.ForEach(lane => _view[lane.Number] = lane.Row);
         _view.SetControl(nextControl);
-        _isServer = _view.Self!.Boot != 0;
         _lanes.Publish(_view.Watermark);
         return null;
     }

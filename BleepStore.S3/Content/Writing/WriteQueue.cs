@@ -145,7 +145,7 @@ internal sealed partial class WriteQueue(
                 var outcomes = await metadata.ExecuteAsync(new RunWrites { Time = time.GetUtcNow(), Ids = ids }, cancellationToken);
                 for (var index = 0; index < batch.Count; index++)
                 {
-                    await CompleteAsync(batch[index], outcomes[index] ?? new WriteOutcome(WriteStatus.ObjectChanged));
+                    await CompleteAsync(batch[index], outcomes[index]);
                 }
 
                 return;
@@ -158,14 +158,21 @@ internal sealed partial class WriteQueue(
         }
     }
 
-    private async ValueTask CompleteAsync(QueueItem item, WriteOutcome outcome)
+    private async ValueTask CompleteAsync(QueueItem item, WriteOutcome? recorded)
     {
+        var outcome = recorded ?? new WriteOutcome(WriteStatus.ObjectChanged);
         if (outcome.IsDone)
         {
             events.OnCommitted(item.Write.Event);
         }
 
-        await blobs.SettleAsync(item.Content, outcome);
+        // During a long outage of this server, another server may have run the write and then forgotten its result. The data may
+        // therefore be in use.
+        if (recorded is not null || !metadata.IsShared)
+        {
+            await blobs.SettleAsync(item.Content, outcome);
+        }
+
         _pending.TryRemove(item.Completion.Task, out _);
         item.Completion.TrySetResult(outcome);
     }

@@ -71,6 +71,16 @@ internal sealed class PoolLayout
         HashCode.Combine(Map.Epoch, SilentNodes.Length),
         (hash, entry) => HashCode.Combine(hash, entry.State, IsOnline(entry.Id), Find(entry.Id)?.Status.AvailableBytes > 0));
 
+    /// <summary>True if the online disks span enough failure domains for a write, whether or not they have free space.</summary>
+    public bool ReachesEnoughToWrite => IsDurable(Code.Replicas, _candidates.Select(member => member.Entry.Id).Where(IsOnline));
+
+    /// <summary>True if every blob that has all its shards can be read from the online disks.</summary>
+    public bool ReachesAllBlobs => CountPlaceable(isOnline: false) <= Code.Parity;
+
+    /// <summary>The largest number of one blob's shards that the online disks can hold.</summary>
+    public int ReachableShards
+        => CountPlaceable(isOnline: true) + _disks.Values.Count(disk => disk.Status.IsOnline && _members.GetValueOrDefault(disk.Id)?.Entry.IsMember != true);
+
     /// <summary>Returns the free space that a disk needs for one shard of a blob.</summary>
     public static long SpaceFor(ErasureCode code, long length) => (BlobLayout.StoredLength(code.ShardLength(length)) + BlockSize - 1) / BlockSize * BlockSize;
 
@@ -263,6 +273,9 @@ internal sealed class PoolLayout
             return (((bits ^ (bits >> 31)) >> 11) + 1) / (double)(1UL << 53);
         }
     }
+
+    private int CountPlaceable(bool isOnline) => Domains.SpreadOf(Code).CountPlaceable(
+        _members.Values.Where(member => member.Entry.IsMember && IsOnline(member.Entry.Id) == isOnline).Select(member => member.Position));
 
     private bool IsComplete(Spread spread, Placement placement) => Array.TrueForAll(FindKeepers(spread, placement.Slots), disk => !disk.IsNone);
 

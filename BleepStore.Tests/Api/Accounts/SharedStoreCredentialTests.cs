@@ -77,16 +77,19 @@ public sealed class SharedStoreCredentialTests : IDisposable
     }
 
     [Fact]
-    public async Task A_server_with_an_outdated_root_key_is_unhealthy()
+    public async Task A_server_with_an_outdated_root_key_is_unhealthy_and_may_not_rejoin()
     {
         await using var writer = await StartAsync("one");
         var key = RootKeyFile.Open(KeyFile("one"), fromEnvironment: null, mayCreate: false);
         var reader = ActivatorUtilities.CreateInstance<BleepStore.Api.Observability.Health.MetadataHealthCheck>(writer.Services, key);
         await reader.CheckHealthAsync(new(), Token);
+        var guard = new SharedKeyGuard(writer.Services.GetRequiredService<IMetadataStore>(), TimeProvider.System);
+        await guard.RequireCurrentAsync(key, Token);
 
         await writer.Services.GetRequiredService<RootKeyRotation>().RotateAsync(force: false, Token);
 
         await Should.ThrowAsync<BleepStore.S3.Authentication.Signatures.RootKeyException>(() => reader.CheckHealthAsync(new(), Token));
+        (await Should.ThrowAsync<IOException>(() => guard.RequireCurrentAsync(key, Token))).Message.ShouldContain("Copy the new key file");
     }
 
     private string KeyFile(string name) => Path.Join(_directory.Path, name + ".key");

@@ -198,8 +198,11 @@ public sealed class DiskCommandTests
     [InlineData("----", "quorum of 3, so it survives the loss of any 1 node.")]
     [InlineData("aab", "any 1 node. It does not survive the loss of a zone.")]
     [InlineData("aabbc", "any 2 nodes. It survives the loss of any 1 zone.")]
+    [InlineData("--!", "1 node is unreachable, so it does not survive the loss of a node at the moment.")]
+    [InlineData("abcd!", "any 1 node at the moment. It survives the loss of any 1 zone.")]
+    [InlineData("-!!", "2 nodes are unreachable, so the cluster has no quorum.")]
     public void Cluster_metadata_survives_the_losses_that_leave_a_quorum(string zones, string expected)
-        => RedundancyText.OfQuorum([.. zones.Select(zone => zone == '-' ? null : $"{zone}")]).ShouldEndWith(expected);
+        => RedundancyText.OfQuorum([.. zones.Select(zone => (zone is '-' or '!' ? null : $"{zone}", zone != '!'))]).ShouldEndWith(expected);
 
     [Fact]
     public void A_cluster_states_the_disks_nodes_and_zones_that_object_data_survives()

@@ -21,7 +21,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
     private const int Machines = 3;
     private const int Port = 9000;
 
-    private static readonly TimeSpan Recovery = TimeSpan.FromSeconds(90);
+    public static readonly TimeSpan Recovery = TimeSpan.FromSeconds(90);
 
     /// <summary>The executable of an older release, which all nodes run until the upgrade in the second round.</summary>
     private static readonly string? OtherRelease = Environment.GetEnvironmentVariable("BLEEPSTORE_OTHER_RELEASE");
@@ -93,9 +93,9 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
     {
         var registers = new RegisterClients(clients, seed, pause);
         var crowd = new CrashWorkload(clients, seed, pause);
-        var disks = new DiskFaults(_random);
+        var (disks, outages) = (new DiskFaults(_random), new LongOutages(network, _servers, clients, _random));
         var audit = new ShardAudit(FolderOf(0), [.. Enumerable.Range(0, Machines).Select(machine => _pool.DisksOf(machine).ToArray())], hasExternalEtcd: _etcd is not null);
-        for (var round = 0; started.Elapsed < length || !_isUpgraded; round++)
+        for (var round = 0; started.Elapsed < length || round < 2; round++)
         {
             // Older releases do not survive damage. The others must repair all of it before another node is damaged.
             var isDamaging = round % 2 == 0 && _isUpgraded;
@@ -120,8 +120,10 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
                 await RestartAsync("code changes", clients);
             }
 
-            var heal = isDamaging ? await DamageAsync(seed + (round / 2), clocks, disks, clients) : await BreakAsync(network);
-            await Task.Delay(_random.Next(500, 6000), CancellationToken.None);
+            var outage = round % 4 == 1 ? await outages.RunAsync(round / 4) : default;
+            var heal = outage.Heal is not null ? Counted(outage.Name, outage.Heal)
+                : isDamaging ? await DamageAsync(seed + (round / 2), clocks, disks, clients) : await BreakAsync(network);
+            await Task.Delay(outage.Heal is null ? _random.Next(500, 6000) : 0, CancellationToken.None);
             if (_random.Next(3) == 0)
             {
                 // Start a second fault before the first one ends.
@@ -165,7 +167,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
 
             (_faults["rounds"], _faults["shards audited"]) = (round + 1, audit.Shards);
             (_faults["requests to registers answered"], _faults["not answered"], _faults["changes acknowledged"]) = (registers.Answered, registers.Unanswered, crowd.Acknowledged);
-            _faults["ms at most"] = (int)registers.Longest.TotalMilliseconds;
+            (_faults["ms at most"], _faults["rejoins"]) = ((int)registers.Longest.TotalMilliseconds, outages.Rejoins);
         }
 
         return null;
@@ -238,11 +240,11 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
             case 5:
                 return Pause("pauses of an etcd", _etcd is null ? ChildrenOf(_servers[victim].Id) : [_etcd.ProcessOn(victim)]);
             case 6:
-                return Cut(network, "machines cut off", [.. Enumerable.Range(0, Machines).Where(machine => machine != victim).SelectMany(machine => new[] { (victim, machine), (machine, victim) })]);
+                return Counted("machines cut off", network.Cut(network.WaysOf(victim)));
             case 7:
-                return Cut(network, "cables cut", [(victim, other), (other, victim)]);
+                return Counted("cables cut", network.Cut([(victim, other), (other, victim)]));
             default:
-                return Cut(network, "cables cut one way", [(victim, other)]);
+                return Counted("cables cut one way", network.Cut([(victim, other)]));
         }
     }
 
@@ -302,23 +304,10 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
         };
     }
 
-    private Func<Task> Cut(FaultNetwork network, string name, (int From, int To)[] ways)
+    private Func<Task> Counted(string name, Func<Task> heal)
     {
         Count(name);
-        foreach (var (from, to) in ways)
-        {
-            network.Cut(from, to);
-        }
-
-        return () =>
-        {
-            foreach (var (from, to) in ways)
-            {
-                network.Heal(from, to);
-            }
-
-            return Task.CompletedTask;
-        };
+        return heal;
     }
 
     private void Count(string fault, int count = 1) => _faults[fault] = _faults.GetValueOrDefault(fault) + count;
@@ -333,8 +322,8 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
             {
                 if (_servers[machine].HasExited)
                 {
-                    // The node was declared dead and exited. Restart it as a supervisor would.
-                    Count("ended by themselves");
+                    // Only an older release may exit after an outage. Restart it as a supervisor would.
+                    Count(string.IsNullOrEmpty(OtherRelease) ? throw new InvalidOperationException($"Node {machine} exited.") : "ended by themselves");
                     _servers[machine].Relaunch();
                 }
 

@@ -32,14 +32,21 @@ public sealed class ClusterFaultTests(ITestOutputHelper output)
             TestRequirement.Missing("libfaketime was not found. Install the libfaketime package.");
         }
 
+        string[] namespaces = ["--user", "--map-root-user", "--net", "--pid", "--fork", "--mount-proc", "--kill-child=KILL", "--"];
+        var probe = new ToolCommand("unshare", [.. namespaces, "ip", "link", "add", "type", "veth"]) { Environment = Surroundings };
+        if (await ToolProcess.RunAsync(probe, TestContext.Current.CancellationToken) is { ExitCode: not 0 } refused)
+        {
+            TestRequirement.Missing($"Requires user and network namespaces with veth links: {refused.StandardError}");
+        }
+
         var program = Path.Combine(AppContext.BaseDirectory, "BleepStore.Tests");
         string[] arguments =
         [
-            "--user", "--map-root-user", "--net", "--pid", "--fork", "--mount-proc", "--kill-child=KILL", "--",
-            program, ClusterFaultRun.Word, seed.ToString(CultureInfo.InvariantCulture), seconds.ToString(CultureInfo.InvariantCulture),
+            .. namespaces, program, ClusterFaultRun.Word, seed.ToString(CultureInfo.InvariantCulture), seconds.ToString(CultureInfo.InvariantCulture),
         ];
         var run = await ToolProcess.RunAsync(new ToolCommand("unshare", arguments) { Environment = Surroundings, Timeout = TimeSpan.FromMinutes(20) }, TestContext.Current.CancellationToken);
         output.WriteLine(run.StandardOutput);
         run.StandardOutput.ShouldStartWith("nothing found", Case.Sensitive, run.StandardError);
+        run.StandardOutput.ShouldNotContain(" 0 rejoins", Case.Sensitive, "An evicted node must have rejoined.");
     }
 }

@@ -63,6 +63,35 @@ internal sealed class FaultNetwork : IDisposable
         }
     }
 
+    /// <summary>Drops all traffic in the given directions, and returns the action that restores it.</summary>
+    public Func<Task> Cut((int From, int To)[] ways)
+    {
+        Array.ForEach(ways, way => Cut(way.From, way.To));
+        return () =>
+        {
+            Array.ForEach(ways, way => Heal(way.From, way.To));
+            return Task.CompletedTask;
+        };
+    }
+
+    /// <summary>Returns the directions of all traffic between a node and the others.</summary>
+    public (int From, int To)[] WaysOf(int machine)
+        => [.. Enumerable.Range(0, _machines.Length).Where(other => other != machine).SelectMany(other => new[] { (machine, other), (other, machine) })];
+
+    /// <summary>Stops a node's traffic to a port of the other nodes, and optionally from its own such port. Returns the action that restores it.</summary>
+    public Func<Task> CutPort(int machine, int port, bool isBothWays)
+    {
+        string[] sides = isBothWays ? ["dport", "sport"] : ["dport"];
+        Change("add");
+        return () =>
+        {
+            Change("del");
+            return Task.CompletedTask;
+        };
+
+        void Change(string verb) => RunOn(machine, [.. sides.Select(side => $"ip rule {verb} pref 100 ipproto tcp {side} {Text(port)} blackhole")]);
+    }
+
     public void Dispose()
     {
         foreach (var machine in _machines)

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using BleepStore.Cluster;
 using BleepStore.Maintenance.Pool;
 using BleepStore.Metadata.Etcd;
@@ -43,25 +44,41 @@ internal sealed class ShardAudit(string home, IReadOnlyList<string[]> disks, boo
         return first.Intersect(await ListFindingsAsync(drained), StringComparer.Ordinal).FirstOrDefault() is { } finding ? $"The cluster is healthy, but {finding}" : null;
     }
 
+    private async Task<(string StoreId, List<StoredBlob> Blobs)> ListBlobsAsync()
+    {
+        // On a loaded machine, etcd can miss a deadline even when the cluster is healthy.
+        for (var since = Stopwatch.StartNew(); ; await Task.Delay(500, CancellationToken.None))
+        {
+            try
+            {
+                await using var metadata = await SharedMetadataStore.OpenAsync(
+                    ClusterNode.OpenRowsForCommand(_settings, TimeProvider.System), new SharedStoreOptions { IsReadOnly = true, ChecksClock = false }, crashPoint: null, fatal: static _ => { }, CancellationToken.None);
+                var (catalog, blobs) = (new MetadataPoolCatalog(metadata, TimeProvider.System), new List<StoredBlob>());
+                BlobId? cursor = null;
+                do
+                {
+                    (var page, cursor) = await catalog.ListBlobsAsync(cursor, limit: 500, CancellationToken.None);
+                    blobs.AddRange(page);
+                }
+                while (cursor is not null);
+                return (metadata.StoreId, blobs);
+            }
+            catch (IOException) when (since.Elapsed < ClusterFaultRun.Recovery)
+            {
+                // The next pass starts over.
+            }
+        }
+    }
+
     private async Task<List<string>> ListFindingsAsync(string? drained)
     {
-        var (blobs, findings, nodes) = (new List<StoredBlob>(), new List<string>(), new List<LocalDiskSet>());
-        await using var metadata = await SharedMetadataStore.OpenAsync(
-            ClusterNode.OpenRowsForCommand(_settings, TimeProvider.System), new SharedStoreOptions { IsReadOnly = true, ChecksClock = false }, crashPoint: null, fatal: static _ => { }, CancellationToken.None);
-        var catalog = new MetadataPoolCatalog(metadata, TimeProvider.System);
-        BlobId? cursor = null;
-        do
-        {
-            (var page, cursor) = await catalog.ListBlobsAsync(cursor, limit: 500, CancellationToken.None);
-            blobs.AddRange(page);
-        }
-        while (cursor is not null);
-
+        var (findings, nodes) = (new List<string>(), new List<LocalDiskSet>());
+        var (storeId, blobs) = await ListBlobsAsync();
         try
         {
             foreach (var (node, directories) in disks.Index())
             {
-                var access = new LocalDiskSettings([.. directories], metadata.StoreId)
+                var access = new LocalDiskSettings([.. directories], storeId)
                 {
                     Node = $"n{node}",
                     Access = DiskAccess.ReadOnly,

@@ -4,6 +4,7 @@ using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Presence;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Memory;
+using BleepStore.Storage;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Maintenance.Integrity;
@@ -74,7 +75,10 @@ public sealed class PacingTests
     }
 
     private static Heartbeat Alone(TimeProvider time)
-        => new(new MemoryMetadataStore(), new ReaderRegistry(), new NodeBoot(0, 1), time, NullLogger<Heartbeat>.Instance);
+    {
+        var (store, boot) = (new MemoryMetadataStore(), new NodeBoot(0, 1));
+        return new(store, new ReaderRegistry(), boot, new Rejoiner(store, boot, new BlobIdSource(0, 1), time), time, NullLogger<Heartbeat>.Instance);
+    }
 
     private static async Task UntilAsync(Func<bool> condition, string transition)
     {

@@ -24,7 +24,7 @@ public sealed class ScriptedRaceTests
         first.Connection.FailsScans = false;
         await step;
 
-        first.Writer.IsEvicted.ShouldBeTrue();
+        first.Writer.Fence.IsEvicted.ShouldBeTrue();
         run.Database.Position.ShouldBe(position);
     });
 

@@ -8,6 +8,7 @@ internal sealed class ServerLife(SimulationRun run, SimulatedProcess process, Ou
 {
     private readonly Scheduler _dice = run.Scheduler;
     private readonly Scenario _scenario = run.Scenario;
+    private uint _boot;
 
     private bool IsRunning => _dice.Now < end && !process.IsClosed;
 
@@ -19,6 +20,7 @@ internal sealed class ServerLife(SimulationRun run, SimulatedProcess process, Ou
             : await process.ExecuteAsync(new StartBoot { Time = Now(), Node = 0, RootHighestBoot = 0, Server = new ServerRecord { Boot = 0, Beat = 1 } }) as uint?;
         if (boot is { } number)
         {
+            _boot = number;
             await process.Clock.SleepAsync(_dice.Now < _scenario.WarmUp ? _scenario.WarmUp - _dice.Now : TimeSpan.Zero);
             if (outlier?.Pause > TimeSpan.Zero)
             {
@@ -27,12 +29,12 @@ internal sealed class ServerLife(SimulationRun run, SimulatedProcess process, Ou
 
             await Task.WhenAll([
                 .. Enumerable.Range(0, _scenario.ClientsPerServer).Select(_ => RepeatAsync(_scenario.Pace, RunCommandAsync)),
-                _scenario.Work.HasFlag(Work.Evictions) && !isTool ? SendHeartbeatsAsync(number) : Task.CompletedTask,
+                _scenario.Work.HasFlag(Work.Evictions) && !isTool ? SendHeartbeatsAsync() : Task.CompletedTask,
                 _scenario.Work.HasFlag(Work.Garbage) ? RepeatAsync(_scenario.Duration / 4, AdvanceWatermarkAsync) : Task.CompletedTask,
                 _scenario.Work.HasFlag(Work.Pauses) ? RepeatAsync(_scenario.Duration / 2, PauseAsync) : Task.CompletedTask]);
             if (!isTool)
             {
-                await process.ExecuteAsync(new RemoveServer { Time = Now(), Boot = number });
+                await process.ExecuteAsync(new RemoveServer { Time = Now(), Boot = _boot });
             }
         }
 
@@ -59,6 +61,9 @@ internal sealed class ServerLife(SimulationRun run, SimulatedProcess process, Ou
         {
             run.LongestWait = _dice.Now - started;
         }
+
+        // An evicted server rejects commands without any virtual time passing.
+        await (process.IsEvicted ? process.Clock.SleepAsync(_scenario.Duration / 50) : Task.CompletedTask);
     }
 
     private Task AdvanceWatermarkAsync() => SimulationRun.IgnoreFailureAsync(async () => await process.Lanes.AdvanceAsync(target: null, CancellationToken.None));
@@ -72,12 +77,26 @@ internal sealed class ServerLife(SimulationRun run, SimulatedProcess process, Ou
     }
 
     // Evicting a server that is still working must be safe, so one missed heartbeat is enough.
-    private Task SendHeartbeatsAsync(uint boot)
+    private Task SendHeartbeatsAsync()
     {
+        var processId = (int)_boot;
         var (beat, seen) = (1, new HashSet<(uint Boot, long Beat)>());
         return RepeatAsync(_scenario.Duration / 8, async () =>
         {
-            var reply = await process.ExecuteAsync(new ExchangeHeartbeat { Time = Now(), Server = new ServerRecord { Boot = boot, Beat = ++beat } }) as HeartbeatReply;
+            var own = new ServerRecord { Boot = _boot, ProcessId = processId, Beat = ++beat };
+            var reply = await process.ExecuteAsync(new ExchangeHeartbeat { Time = Now(), Server = own }) as HeartbeatReply;
+            if (reply?.Standing == ServerStanding.Removed)
+            {
+                run.Oracle.Count("Evicted");
+                _boot = await process.ExecuteAsync(new RejoinServer { Time = Now(), Node = 0, SequenceBase = 1, Server = own }) as uint? ?? _boot;
+                return;
+            }
+
+            foreach (var leader in (reply?.Servers ?? []).Where(server => server.IsLeader && server.Boot != _boot && _dice.Chance(0.2)))
+            {
+                await process.ExecuteAsync(new DeposeLeader { Time = Now(), Boot = leader.Boot, Beat = leader.Beat });
+            }
+
             foreach (var silent in (reply?.Servers ?? []).Where(server => !seen.Add((server.Boot, server.Beat)) && _dice.Chance(0.3)))
             {
                 await process.ExecuteAsync(new RemoveServer { Time = Now(), Boot = silent.Boot, Beat = silent.Beat });

@@ -9,21 +9,30 @@ internal sealed class ServerOracle(Scheduler scheduler)
     private readonly HashSet<long> _evicted = [];
     private uint? _leader;
 
-    public static bool Covers(TrackedCommand command) => command.Command is ExchangeHeartbeat or RemoveServer;
+    public static bool Covers(TrackedCommand command) => command.Command is ExchangeHeartbeat or RemoveServer or DeposeLeader;
 
     public void OnCommitted(Attempt attempt)
     {
         var command = attempt.Command;
-        Require(!_evicted.Contains(command.Owner), "An evicted server committed", command);
+        Require(!_evicted.Contains(command.Owner) || command.RunsWhileEvicted, "An evicted server committed", command);
         switch (command.Command, attempt.Result)
         {
             case (StartBoot start, uint boot):
                 _running[boot] = (command.Owner, attempt.Sequence, start.Server!.Beat);
                 break;
+            case (RejoinServer rejoin, uint boot):
+                _running.Where(earlier => earlier.Value.Owner == command.Owner).ToList().ForEach(earlier => _running.Remove(earlier.Key));
+                _running[boot] = (command.Owner, attempt.Sequence, rejoin.Server.Beat);
+                break;
+            case (DeposeLeader depose, true):
+                Require(_leader == depose.Boot && _running[depose.Boot].Beat == depose.Beat, "A leader was deposed despite a newer heartbeat", command);
+                _leader = null;
+                break;
             case (ExchangeHeartbeat { Server: var server }, HeartbeatReply reply):
                 Require(_running.TryGetValue(server.Boot, out var before), "A removed server sent a heartbeat", command);
                 Require(reply.Standing != ServerStanding.Leader || (_leader ??= server.Boot) == server.Boot, "A second server became the leader", command);
                 _running[server.Boot] = before with { Beat = server.Beat };
+                _evicted.Remove(command.Owner);
                 break;
             case (RemoveServer remove, true):
                 Require(_running.Remove(remove.Boot, out var removed) && (remove.Beat ?? removed.Beat) == removed.Beat, "A server was removed despite a newer heartbeat", command);

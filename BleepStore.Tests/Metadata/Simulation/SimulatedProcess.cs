@@ -1,4 +1,3 @@
-using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Engines;
 using BleepStore.Metadata.Shared;
@@ -40,6 +39,8 @@ internal sealed class SimulatedProcess
     /// <summary>True if the process accepts no more commands.</summary>
     public bool IsClosed { get; private set; }
 
+    public bool IsEvicted => _writer.Fence.IsEvicted;
+
     /// <summary>Returns the command's result, or null if it failed.</summary>
     public Task<object?> ExecuteAsync<TResult>(MetadataCommand<TResult> command)
     {
@@ -60,11 +61,11 @@ internal sealed class SimulatedProcess
         Wake();
     }
 
-    /// <summary>Commits commands until the process is closed or evicted.</summary>
+    /// <summary>Commits commands until the process is closed.</summary>
     public async Task RunAsync()
     {
         List<PendingCommand> batch = [];
-        for (var takesMore = true; !_writer.IsEvicted && !(IsClosed && batch.Count + _queue.Count == 0);)
+        for (var takesMore = true; !(IsClosed && batch.Count + _queue.Count == 0);)
         {
             if (takesMore || batch.Count == 0)
             {
@@ -81,9 +82,7 @@ internal sealed class SimulatedProcess
             takesMore = await _writer.StepAsync(batch, CancellationToken.None);
         }
 
-        IsClosed = true;
-        _run.Oracle.Count(_writer.IsEvicted ? "Evicted" : "Left");
-        batch.Concat(_queue).ToList().ForEach(pending => pending.Fail(new MetadataUnavailableException("Evicted.", outcomeUnknown: false)));
+        _run.Oracle.Count("Left");
         await SimulationRun.IgnoreFailureAsync(async () => await _writer.LeaveAsync(CancellationToken.None));
     }
 

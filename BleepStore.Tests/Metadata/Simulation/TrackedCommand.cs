@@ -46,6 +46,8 @@ internal abstract class TrackedCommand(Oracle oracle, long owner) : PendingComma
 
     public override bool IsLarge => false;
 
+    public override bool ConfirmsRegistration => _last?.Result is HeartbeatReply { Standing: not ServerStanding.Removed };
+
     public abstract object? Run(IMetadataTransaction transaction);
 
     public override void Apply(IMetadataTransaction transaction)
@@ -77,6 +79,8 @@ internal abstract class TrackedCommand(Oracle oracle, long owner) : PendingComma
 internal sealed class TrackedCommand<TResult>(MetadataCommand<TResult> command, Oracle oracle, long owner) : TrackedCommand(oracle, owner)
 {
     public override object Command => command;
+
+    public override bool RunsWhileEvicted => command.RunsWhileEvicted;
 
     public override void AddPrefetchHints(IPrefetchHints rows) => command.AddPrefetchHints(rows);
 

@@ -139,6 +139,22 @@ public sealed class PoolStatusTests : PoolTest
         await Pool.CheckHealthAsync(Cancellation);
     }
 
+    [Theory]
+    [InlineData("aaabbbccc", "4+2", "c", true, true, true)]
+    [InlineData("aaabbbccc", "4+2", "bc", false, false, false)]
+    [InlineData("aaabbbccc", "2+1", "bc", false, false, false)]
+    [InlineData("abc", "1+2", "bc", true, true, false)]
+    [InlineData("abcde", "2+1", "de", true, false, true)]
+    public async Task Unreachable_nodes_limit_what_a_node_can_do(string nodes, string code, string cut, bool reads, bool readsAll, bool writes)
+    {
+        await StartAsync(nodes, code);
+
+        Disks.FindAll(disk => cut.Contains(disk.Status.Node, StringComparison.Ordinal)).ForEach(disk => SetOnline(disk, isOnline: false));
+
+        var isHealthy = await Record.ExceptionAsync(async () => await Pool.CheckHealthAsync(Cancellation)) is null;
+        (isHealthy, Pool.Context.Layout.ReachesAllBlobs, Pool.Context.Layout.ReachesEnoughToWrite).ShouldBe((reads, readsAll, writes));
+    }
+
     [Fact]
     public async Task A_read_only_disk_is_not_mistaken_for_a_full_one()
     {
