@@ -124,7 +124,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
             var heal = outage.Heal is not null ? Counted(outage.Name, outage.Heal)
                 : isDamaging ? await DamageAsync(seed + (round / 2), clocks, disks, clients) : await BreakAsync(network);
             await Task.Delay(outage.Heal is null ? _random.Next(500, 6000) : 0, CancellationToken.None);
-            if (_random.Next(3) == 0)
+            if (outage.Heal is null && _random.Next(3) == 0)
             {
                 // Start a second fault before the first one ends.
                 heal += await BreakAsync(network);
