@@ -57,6 +57,7 @@ internal sealed partial class StoreStartup
         {
             await startup.JoinClusterAsync(cancellationToken);
             var metadata = await startup.OpenMetadataAsync(cancellationToken);
+            var singleServer = await startup.RequireAloneAsync(metadata, cancellationToken);
             var (pairing, storage) = await startup.LockStorageAsync(metadata, cancellationToken);
             var rootKey = await startup.VerifyKeysAsync(metadata, cancellationToken);
             var ownership = await VerifyOwnershipAsync(pairing, storage, cancellationToken);
@@ -70,6 +71,7 @@ internal sealed partial class StoreStartup
 
             pairing.Protection?.RequireLog();
             var store = await startup.BootAsync(metadata, storage, rootKey, cancellationToken);
+            await (singleServer?.RequireFirstAsync(store.Boot.Boot, cancellationToken) ?? Task.CompletedTask);
             await ProtectMetadataAsync(store, cancellationToken);
             await startup.FinishPendingChangesAsync(store, cancellationToken);
             await new StoreSeeding(metadata, rootKey, options, environment).SeedAsync(cancellationToken);
@@ -190,6 +192,27 @@ internal sealed partial class StoreStartup
         using var loggers = _environment.CreateLoggers(_options);
         var logger = loggers.CreateLogger(typeof(StoreOpener));
         LogMigration(logger, level, message);
+    }
+
+    private async Task<SingleServerCheck?> RequireAloneAsync(IMetadataStore metadata, CancellationToken cancellationToken)
+    {
+        if (SingleServerCheck.For(_options, metadata) is not { } check)
+        {
+            return null;
+        }
+
+        var isUsed = _options.Storage.Backend == StorageBackend.Local
+            ? await new DiskLocations(_options).HasStoreAsync(cancellationToken)
+            : File.Exists(_options.Storage.SqlitePath);
+
+        // On a network file system, the other server may use the same files. The storage's own lock then decides.
+        if (isUsed && NetworkFileSystem.Find(_options) is not null)
+        {
+            return null;
+        }
+
+        await check.RequireAloneAsync(isUsed, message => ReportMigration(LogLevel.Information, message), cancellationToken);
+        return check;
     }
 
     private async Task<(StoragePairing Pairing, StorageFactory Storage)> LockStorageAsync(IMetadataStore metadata, CancellationToken cancellationToken)

@@ -24,7 +24,7 @@ internal sealed class EtcdLog : ICommitLog
     /// <summary>Creates the log. The connection opens on first use.</summary>
     public EtcdLog(EtcdOptions options, TimeProvider time)
     {
-        _members = new EtcdFailoverClient(options, time);
+        _members = new EtcdFailoverClient(options, time, isMonitored: true);
         _migration = new LegacyRowMigration(_members, options.Prefix);
         (_commit, _head) = (ByteString.CopyFromUtf8(options.Prefix + "log/commit"), ByteString.CopyFromUtf8(options.Prefix + "log/head"));
         _epoch = ByteString.CopyFromUtf8(options.Prefix + "log/epoch");

@@ -116,7 +116,15 @@ internal sealed class PeerClient : IDisposable
         response.EnsureSuccessStatusCode();
         // Older releases do not send their identity.
         var peer = response.Headers.TryGetValues(PeerProtocol.NodeHeader, out var values) ? PeerProtocol.ReadPeer(values.First()) : null;
-        return new NodeState(peer ?? Peer, await response.Content.ReadAsStringAsync(cancellationToken) == PeerProtocol.IsNew);
+        try
+        {
+            using var body = new StreamReader(await ReadAsync(response, cancellationToken));
+            return new NodeState(peer ?? Peer, await body.ReadToEndAsync(cancellationToken) == PeerProtocol.IsNew);
+        }
+        catch (IOException e)
+        {
+            throw new HttpRequestException(e.Message, e);
+        }
     }
 
     /// <inheritdoc/>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net.Http.Headers;
+using System.Net.Sockets;
 using System.Text;
 
 namespace BleepStore.Events.Webhook;
@@ -12,12 +13,15 @@ internal sealed class WebhookSink : IEventSink
 {
     public const int MaxConcurrentRequests = 64;
 
+    private const int MaxAttempts = 3;
+
     private readonly SemaphoreSlim _slots = new(MaxConcurrentRequests);
     private readonly BrokerConnection<WebhookClient> _client;
     private readonly Uri _url;
     private readonly byte[] _secret;
     private readonly string? _authorization;
     private readonly TimeProvider _time;
+    private long _responses;
     private volatile EventSinkUnavailableException? _lastOutage;
 
     public WebhookSink(SinkSettings settings, TimeProvider time)
@@ -83,20 +87,36 @@ internal sealed class WebhookSink : IEventSink
     /// <summary>Returns the failure, or null if the receiver accepted the event.</summary>
     private async Task<Exception?> TrySendAsync(WebhookClient client, EventMessage message, CancellationToken cancellationToken)
     {
-        using var timeout = new CancellationTokenSource(SinkConventions.ConfirmationTimeout, _time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
-        using var request = ToRequest(message);
-        try
+        for (var attempt = 1; ; attempt++)
         {
-            using var response = await client.SendAsync(request, linked.Token);
-            return response.IsSuccessStatusCode ? null : ToException(response);
-        }
-        catch (Exception e) when (e is HttpRequestException or ObjectDisposedException
-            || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
-        {
-            return Unavailable(e is OperationCanceledException ? "the request timed out" : SinkConventions.CauseOf(e), e);
+            using var timeout = new CancellationTokenSource(SinkConventions.ConfirmationTimeout, _time);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
+            using var request = ToRequest(message);
+            var responses = Interlocked.Read(ref _responses);
+            try
+            {
+                using var response = await client.SendAsync(request, isRetry: attempt > 1, linked.Token);
+                Interlocked.Increment(ref _responses);
+                return response.IsSuccessStatusCode ? null : ToException(response);
+            }
+            catch (Exception e) when (e is HttpRequestException or ObjectDisposedException
+                || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
+            {
+                // One failed connection is no outage. A receiver may close a connection just as it is reused, and a receiver with a short
+                // accept queue drops connection attempts while it serves others.
+                var isConnectTimeout = e is OperationCanceledException && !linked.IsCancellationRequested;
+                if (attempt == MaxAttempts || !(WasClosed(e) || (isConnectTimeout && Interlocked.Read(ref _responses) > responses)))
+                {
+                    return Unavailable(e is OperationCanceledException ? "the request timed out" : SinkConventions.CauseOf(e), e);
+                }
+            }
         }
     }
+
+    private static bool WasClosed(Exception error)
+        => error is HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded }
+            || error.GetBaseException()
+                is SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.ConnectionAborted or SocketError.Shutdown };
 
     private HttpRequestMessage ToRequest(EventMessage message)
     {

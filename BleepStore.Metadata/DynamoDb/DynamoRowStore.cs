@@ -60,6 +60,7 @@ internal sealed class DynamoRowStore : IRowStore, IReferenceClock
             DefaultConfigurationMode = DefaultConfigurationMode.Standard,
             IgnoreConfiguredEndpointUrls = true,
             Timeout = RequestTimeout,
+            HttpClientFactory = new DynamoHttpClientFactory(RequestTimeout),
             MaxErrorRetry = 0,
         };
         if (options.EndpointUrl is null)

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using BleepStore.Metadata.Commands;
 
 namespace BleepStore.Metadata.Engines;
@@ -109,6 +110,19 @@ internal sealed class CommandQueue(int limit, long bytesLimit)
                 _awaited = null;
             }
         }
+    }
+
+    /// <summary>Fails the commands that have been queued for at least the given time.</summary>
+    public void FailOlderThan(TimeSpan age, Exception error)
+    {
+        List<PendingCommand> expired;
+        lock (_gate)
+        {
+            expired = [.. _small.Concat(_large).Where(pending => Stopwatch.GetElapsedTime(pending.QueuedAt) >= age)];
+            expired.ForEach(pending => Remove(pending, pending.Node!));
+        }
+
+        expired.ForEach(pending => pending.Fail(error));
     }
 
     /// <summary>Rejects new commands. Queued commands can still be taken.</summary>

@@ -29,11 +29,13 @@ internal sealed class EtcdFailoverClient : IDisposable
     private readonly EtcdAuthenticator _login;
     private readonly EtcdOptions _options;
     private readonly TimeProvider _time;
+    private readonly EtcdMonitor? _monitor;
     private int _current;
     private long _failedOverAt;
 
     /// <summary>Creates the client. Connections open on first use.</summary>
-    public EtcdFailoverClient(EtcdOptions options, TimeProvider time)
+    /// <param name="isMonitored">True to end requests early when an <see cref="EtcdMonitor"/> finds them lost. The caller must retry them.</param>
+    public EtcdFailoverClient(EtcdOptions options, TimeProvider time, bool isMonitored = false)
     {
         (_time, _login) = (time, new EtcdAuthenticator(options.User));
         _options = options;
@@ -47,6 +49,7 @@ internal sealed class EtcdFailoverClient : IDisposable
             DisposeHttpClient = true,
             HttpHandler = Connect(options),
         }))];
+        _monitor = isMonitored && _channels.Length > 1 ? new EtcdMonitor(_channels.Length, ProbeAsync, TimeProvider.System) : null;
     }
 
     /// <summary>Sends a request to the current member.</summary>
@@ -57,7 +60,7 @@ internal sealed class EtcdFailoverClient : IDisposable
         var member = Choose();
         try
         {
-            return await SendAsync(_channels[member].CreateCallInvoker(), send, needsLeader, cancellationToken);
+            return await SendAsync(_channels[member].CreateCallInvoker(), send, needsLeader, cancellationToken, monitored: member);
         }
         catch (RpcException) when (cancellationToken.IsCancellationRequested)
         {
@@ -217,7 +220,8 @@ internal sealed class EtcdFailoverClient : IDisposable
     }
 
     private async Task<T> SendAsync<T>(
-        CallInvoker member, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send, bool needsLeader, CancellationToken cancellationToken)
+        CallInvoker member, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send, bool needsLeader, CancellationToken cancellationToken,
+        int? monitored = null)
     {
         var deadline = _time.GetUtcNow().UtcDateTime + RequestTimeout;
         while (true)
@@ -226,6 +230,11 @@ internal sealed class EtcdFailoverClient : IDisposable
             try
             {
                 using var call = send(member, new CallOptions(headers, deadline, cancellationToken));
+                if (monitored is { } index && _monitor is not null && await _monitor.WaitAsync(index, call.ResponseAsync) is { } reason)
+                {
+                    throw new RpcException(new Status(StatusCode.Unavailable, reason));
+                }
+
                 return RequireOwnCluster(await call);
             }
             catch (RpcException e) when (_login.TryInvalidateToken(e, headers))
@@ -262,15 +271,42 @@ internal sealed class EtcdFailoverClient : IDisposable
         }
     }
 
+    private async Task<EtcdProbe> ProbeAsync(int member)
+    {
+        try
+        {
+            var status = await SendAsync(
+                _channels[member].CreateCallInvoker(),
+                (invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options),
+                needsLeader: true,
+                CancellationToken.None);
+            return new EtcdProbe(IsReachable: true, status.Leader == 0 ? 0 : status.Header.RaftTerm);
+        }
+        catch (Exception e) when (e is RpcException or ObjectDisposedException)
+        {
+            return new EtcdProbe(
+                IsReachable: e is RpcException error
+                    && (EtcdFaults.IsLeaderless(error.Status) || EtcdFaults.Translate(error, isCommit: false).Fault != RowStoreFault.Unavailable),
+                Term: 0);
+        }
+    }
+
     private RowStoreException FailOver(int member, RowStoreException fault)
     {
-        if (fault.Fault is RowStoreFault.Unavailable or RowStoreFault.Unknown)
+        if (fault.Fault is not (RowStoreFault.Unavailable or RowStoreFault.Unknown))
         {
-            Interlocked.CompareExchange(ref _current, (member + 1) % _channels.Length, member);
-            Interlocked.Exchange(ref _failedOverAt, _time.GetTimestamp());
+            return fault;
         }
 
-        return fault;
+        var isLeaderless = fault.InnerException is RpcException error && EtcdFaults.IsLeaderless(error.Status);
+        Interlocked.CompareExchange(ref _current, _monitor?.ChooseAfterFailure(member, isLeaderless) ?? ((member + 1) % _channels.Length), member);
+        Interlocked.Exchange(ref _failedOverAt, _time.GetTimestamp());
+        return _monitor?.IsCutOff == true
+            ? new RowStoreException(fault.Fault, $"This server cannot reach a quorum of the etcd members. {fault.Message}", fault.InnerException)
+            {
+                IsCutOff = true,
+            }
+            : fault;
     }
 
     private T RequireOwnCluster<T>(T response)
@@ -284,9 +320,17 @@ internal sealed class EtcdFailoverClient : IDisposable
             StatusResponse status => status.Header,
             _ => null,
         };
-        return _options.GetClusterId?.Invoke() is > 0 and var expected && header is { ClusterId: > 0 } && header.ClusterId != expected
-            ? throw new RpcException(new Status(StatusCode.Unavailable, "the member belongs to another cluster"))
-            : response;
+        if (_options.GetClusterId?.Invoke() is > 0 and var expected && header is { ClusterId: > 0 } && header.ClusterId != expected)
+        {
+            throw new RpcException(new Status(StatusCode.Unavailable, "the member belongs to another cluster"));
+        }
+
+        if (response is RangeResponse or TxnResponse)
+        {
+            _monitor?.OnResponse(header?.RaftTerm ?? 0);
+        }
+
+        return response;
     }
 
     private int Choose()
@@ -304,21 +348,9 @@ internal sealed class EtcdFailoverClient : IDisposable
 
     private async Task TryFailBackAsync(int member)
     {
-        try
+        if ((await ProbeAsync(0)).Term != 0)
         {
-            var status = await SendAsync(
-                _channels[0].CreateCallInvoker(),
-                (invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options),
-                needsLeader: true,
-                CancellationToken.None);
-            if (status.Leader != 0)
-            {
-                Interlocked.CompareExchange(ref _current, 0, member);
-            }
-        }
-        catch (Exception e) when (e is RpcException or ObjectDisposedException)
-        {
-            // The probe is retried later.
+            Interlocked.CompareExchange(ref _current, 0, member);
         }
     }
 

@@ -14,6 +14,10 @@ internal static class EtcdFaults
                 : $"etcd: {error.Status.Detail} ({error.StatusCode}).{RemedyFor(error.Status)}",
             error);
 
+    /// <summary>Returns whether the member responded that it has no leader.</summary>
+    public static bool IsLeaderless(Status status)
+        => status.StatusCode == StatusCode.Unavailable && status.Detail.EndsWith("no leader", StringComparison.Ordinal);
+
     private static string RemedyFor(Status status) => status switch
     {
         { StatusCode: StatusCode.PermissionDenied } => " Grant the etcd user readwrite permission on the store's key prefix.",
@@ -26,7 +30,7 @@ internal static class EtcdFaults
     {
         StatusCode.ResourceExhausted => status.Detail.Contains("space exceeded", StringComparison.Ordinal) ? RowStoreFault.Full : RowStoreFault.Throttled,
         // The request was rejected before it became a Raft proposal, so it had no effect.
-        StatusCode.Unavailable when status.Detail.EndsWith("no leader", StringComparison.Ordinal) => RowStoreFault.Unavailable,
+        _ when IsLeaderless(status) => RowStoreFault.Unavailable,
         StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Internal or StatusCode.Unknown or StatusCode.Cancelled or StatusCode.Aborted
             => isCommit ? RowStoreFault.Unknown : RowStoreFault.Unavailable,
         // The member is a learner (a non-voting member that is still catching up). Another member can serve the request.

@@ -51,7 +51,7 @@ internal sealed class EtcdRowStore : IRowStore, IReferenceClock
     public static async ValueTask<EtcdRowStore> OpenAsync(EtcdOptions options, TimeProvider time, CancellationToken cancellationToken)
     {
 #pragma warning disable CA2000 // The row store owns the client.
-        var client = new EtcdFailoverClient(options, time);
+        var client = new EtcdFailoverClient(options, time, isMonitored: true);
 #pragma warning restore CA2000
         try
         {

@@ -47,7 +47,22 @@ internal sealed class FirestoreRowStore : IRowStore, IReferenceClock
         _tokens = options.TokenProvider;
         _channel = GrpcChannel.ForAddress(
             options.Emulator is { } address ? $"http://{address}" : "https://firestore.googleapis.com",
-            new GrpcChannelOptions { MaxReceiveMessageSize = 32 << 20, DisposeHttpClient = true });
+            new GrpcChannelOptions
+            {
+                MaxReceiveMessageSize = 32 << 20,
+                MaxReconnectBackoff = TimeSpan.FromSeconds(1),
+                DisposeHttpClient = true,
+
+                // All requests share one connection. Without pings, they would keep timing out on a dead one until TCP gives up.
+                HttpHandler = new SocketsHttpHandler
+                {
+                    ConnectTimeout = RequestTimeout,
+                    EnableMultipleHttp2Connections = true,
+                    KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
+                    KeepAlivePingDelay = TimeSpan.FromSeconds(3),
+                    KeepAlivePingTimeout = RequestTimeout,
+                },
+            });
         _client = new FirestoreClient(_channel);
         _versions = new RowVersionCache((keys, token) => ReadVersionsAsync(keys, readTime: null, token));
     }

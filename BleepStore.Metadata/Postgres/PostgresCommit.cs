@@ -18,11 +18,11 @@ internal static class PostgresCommit
 
     /// <summary>Returns the rows of the first statement. Takes ownership of the connection.</summary>
     public static async ValueTask<List<T>> RunAsync<T>(
-        NpgsqlConnection connection, IEnumerable<NpgsqlBatchCommand> statements, Func<DbDataReader, T> decode, CancellationToken cancellationToken)
+        PostgresSession session, IEnumerable<NpgsqlBatchCommand> statements, Func<DbDataReader, T> decode, CancellationToken cancellationToken)
     {
         // Canceling a commit that is waiting for a standby does not roll it back. Instead, readers see the commit before it is replicated.
         // If the caller cancels, therefore, stop waiting but leave the commit running.
-        var commit = ExecuteAsync(connection, statements, decode);
+        var commit = ExecuteAndCloseAsync(session, statements, decode);
         try
         {
             return await commit.WaitAsync(Timeout, cancellationToken);
@@ -35,31 +35,35 @@ internal static class PostgresCommit
         }
     }
 
+    private static async Task<List<T>> ExecuteAndCloseAsync<T>(
+        PostgresSession session, IEnumerable<NpgsqlBatchCommand> statements, Func<DbDataReader, T> decode)
+    {
+        await using var connection = session.Connection;
+        return await session.Watchdog.LimitAsync(connection, ExecuteAsync(connection, statements, decode));
+    }
+
     private static async Task<List<T>> ExecuteAsync<T>(NpgsqlConnection connection, IEnumerable<NpgsqlBatchCommand> statements, Func<DbDataReader, T> decode)
     {
-        await using (connection)
+        // If an administrator cancels the wait for the standbys, PostgreSQL reports success with a warning. The warning has no specific
+        // SQLSTATE and its text is localized, so recognize the warning by the PostgreSQL routine that raised it.
+        var isOnlyLocal = false;
+        connection.Notice += (_, e) => isOnlyLocal |= e.Notice.Routine == "SyncRepWaitForLSN";
+        await using var batch = new NpgsqlBatch(connection) { BatchCommands = { new NpgsqlBatchCommand(Settings) } };
+        foreach (var statement in statements)
         {
-            // If an administrator cancels the wait for the standbys, PostgreSQL reports success with a warning. The warning has no specific
-            // SQLSTATE and its text is localized, so recognize the warning by the PostgreSQL routine that raised it.
-            var isOnlyLocal = false;
-            connection.Notice += (_, e) => isOnlyLocal |= e.Notice.Routine == "SyncRepWaitForLSN";
-            await using var batch = new NpgsqlBatch(connection) { Timeout = 0, BatchCommands = { new NpgsqlBatchCommand(Settings) } };
-            foreach (var statement in statements)
-            {
-                batch.BatchCommands.Add(statement);
-            }
-
-            await using var reader = await batch.ExecuteReaderAsync(CancellationToken.None);
-            var rows = await PostgresStatements.ReadNextResultAsync(reader, decode, CancellationToken.None);
-            while (await reader.NextResultAsync(CancellationToken.None))
-            {
-                // The transaction commits after its last result.
-            }
-
-            return isOnlyLocal
-                ? throw new RowStoreException(
-                    RowStoreFault.Unknown, $"PostgreSQL committed a transaction without replicating it. {PostgresFaults.CheckStandby}")
-                : rows;
+            batch.BatchCommands.Add(statement);
         }
+
+        await using var reader = await batch.ExecuteReaderAsync(CancellationToken.None);
+        var rows = await PostgresStatements.ReadNextResultAsync(reader, decode, CancellationToken.None);
+        while (await reader.NextResultAsync(CancellationToken.None))
+        {
+            // The transaction commits after its last result.
+        }
+
+        return isOnlyLocal
+            ? throw new RowStoreException(
+                RowStoreFault.Unknown, $"PostgreSQL committed a transaction without replicating it. {PostgresFaults.CheckStandby}")
+            : rows;
     }
 }

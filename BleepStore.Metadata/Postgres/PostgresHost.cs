@@ -9,6 +9,16 @@ namespace BleepStore.Metadata.Postgres;
 /// </summary>
 internal sealed class PostgresHost : IAsyncDisposable
 {
+    // Makes PostgreSQL end the session of a server that has vanished, after about 20 seconds instead of two hours. Such a session occupies a
+    // connection slot, and its open snapshot blocks VACUUM. Settings that the operator has made are kept.
+    private const string EnableKeepalives = """
+        SELECT count(set_config(name, value, false)) FROM pg_settings
+        JOIN (VALUES ('tcp_keepalives_idle', '10'), ('tcp_keepalives_interval', '3'), ('tcp_keepalives_count', '4')) AS wanted (name, value) USING (name)
+        WHERE source = 'default'
+        """;
+
+    private static readonly TimeSpan MaxCommandTimeout = TimeSpan.FromDays(1);
+
     private readonly NpgsqlDataSource _prepared;
     private readonly NpgsqlDataSource _unprepared;
     private volatile bool _isPooler;
@@ -19,7 +29,14 @@ internal sealed class PostgresHost : IAsyncDisposable
         var unprepared = Configure(endpoint, passwordProvider);
         unprepared.ConnectionStringBuilder.MaxAutoPrepare = 0;
         _unprepared = unprepared.Build();
+        var limit = TimeSpan.FromSeconds(endpoint.Settings.CommandTimeout);
+        Watchdog = new PostgresWatchdog(
+            limit > TimeSpan.Zero && limit < MaxCommandTimeout ? limit : MaxCommandTimeout,
+            () => OpenAsync(CancellationToken.None));
     }
+
+    /// <summary>Every request to this host must run under the watchdog, because the connections have no timeout of their own.</summary>
+    public PostgresWatchdog Watchdog { get; }
 
     public async ValueTask<NpgsqlConnection> OpenAsync(CancellationToken cancellationToken)
     {
@@ -51,6 +68,7 @@ internal sealed class PostgresHost : IAsyncDisposable
     private static NpgsqlSlimDataSourceBuilder Configure(PostgresEndpoint endpoint, Func<CancellationToken, ValueTask<string>>? passwordProvider)
     {
         var builder = new NpgsqlSlimDataSourceBuilder(endpoint.Settings.ConnectionString);
+        builder.ConnectionStringBuilder.CommandTimeout = 0;
         builder.EnableArrays();
         builder.EnableTransportSecurity();
         builder.UseSslClientAuthenticationOptionsCallback(
@@ -67,10 +85,13 @@ internal sealed class PostgresHost : IAsyncDisposable
     // At login, a pooler reports a process ID that differs from that of the real PostgreSQL backend.
     private async Task DetectPoolerAsync(NpgsqlConnection connection)
     {
-        await using var command = new NpgsqlCommand("SELECT pg_backend_pid()::bigint", connection);
-        if (await command.ExecuteScalarAsync(CancellationToken.None) as long? != connection.ProcessID)
+        if (await PostgresWatchdog.QueryAsync(connection, "SELECT pg_backend_pid()::bigint") as long? != connection.ProcessID)
         {
             _isPooler = true;
+        }
+        else
+        {
+            await PostgresWatchdog.QueryAsync(connection, EnableKeepalives);
         }
     }
 }

@@ -14,7 +14,7 @@ internal sealed class PostgresHosts(PostgresHost[] hosts) : IAsyncDisposable
 
     /// <summary>Opens a connection and passes it to <paramref name="request"/>, which takes ownership of the connection.</summary>
     /// <exception cref="RowStoreException">The request failed.</exception>
-    public async ValueTask<T> RunAsync<T>(Func<NpgsqlConnection, ValueTask<T>> request, bool isCommit, CancellationToken cancellationToken)
+    public async ValueTask<T> RunAsync<T>(Func<PostgresSession, ValueTask<T>> request, bool isCommit, CancellationToken cancellationToken)
     {
         RowStoreException? failure = null;
         for (int first = _primary, tried = 0; tried < hosts.Length; tried++)
@@ -25,7 +25,7 @@ internal sealed class PostgresHosts(PostgresHost[] hosts) : IAsyncDisposable
             {
                 var connection = await hosts[index].OpenAsync(cancellationToken);
                 isSent = true;
-                var result = await request(connection);
+                var result = await request(new PostgresSession(connection, hosts[index].Watchdog));
                 if (tried > 0)
                 {
                     _primary = index;
@@ -36,7 +36,8 @@ internal sealed class PostgresHosts(PostgresHost[] hosts) : IAsyncDisposable
             catch (Exception e) when (PostgresFaults.Translate(e, isCommit && isSent) is { } fault)
             {
                 var isStandby = e is PostgresException { SqlState: PostgresErrorCodes.ReadOnlySqlTransaction };
-                if (isStandby || fault.Fault == RowStoreFault.Unknown)
+                var isSilent = e is NpgsqlException { InnerException: TimeoutException };
+                if (isStandby || isSilent || fault.Fault == RowStoreFault.Unknown)
                 {
                     hosts[index].Reconnect();
                 }
@@ -45,7 +46,7 @@ internal sealed class PostgresHosts(PostgresHost[] hosts) : IAsyncDisposable
                 {
                     // A pooler accepts connections even when the PostgreSQL server behind it is down. Make the caller's retry start at the
                     // next host.
-                    if (e is PostgresException { SqlState: PostgresErrorCodes.ProtocolViolation } or NpgsqlException { InnerException: TimeoutException })
+                    if (isSilent || e is PostgresException { SqlState: PostgresErrorCodes.ProtocolViolation })
                     {
                         _primary = (index + 1) % hosts.Length;
                     }

@@ -5,7 +5,7 @@ using Npgsql;
 namespace BleepStore.Metadata.Postgres;
 
 /// <summary>A snapshot backed by a read-only REPEATABLE READ transaction.</summary>
-internal sealed class PostgresSnapshot(NpgsqlConnection connection, PostgresStatements sql) : IRowReader
+internal sealed class PostgresSnapshot(PostgresSession session, PostgresStatements sql) : IRowReader
 {
     private readonly SemaphoreSlim _lock = new(1);
 
@@ -27,8 +27,7 @@ internal sealed class PostgresSnapshot(NpgsqlConnection connection, PostgresStat
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        // Returning the connection to the pool rolls back the transaction.
-        await connection.DisposeAsync();
+        await session.RollBackAndCloseAsync();
         _lock.Dispose();
     }
 
@@ -37,7 +36,7 @@ internal sealed class PostgresSnapshot(NpgsqlConnection connection, PostgresStat
         await _lock.WaitAsync(cancellationToken);
         try
         {
-            return await read(connection, cancellationToken);
+            return await session.RunAsync(read);
         }
         catch (Exception e) when (PostgresFaults.Translate(e, isCommit: false) is { } fault)
         {

@@ -17,6 +17,18 @@ internal sealed class RowStoreRetryPolicy(TimeProvider time, TimeSpan timeout)
     private long _lastSuccess;
     private long _circuitOpenedAt;
 
+    /// <summary>True if clients wait for the requests. They then get an error at once when the server is cut off, and can try another server.</summary>
+    public bool ServesClients { get; init; }
+
+    /// <summary>True while the database counts as down. The circuit closes after a success, or after a full timeout period without a failure.</summary>
+    public bool IsCircuitOpen => Volatile.Read(ref _circuitOpenedAt) is not 0 and var since && _time.GetElapsedTime(since) < _timeout;
+
+    /// <summary>
+    /// When a batch fails and the circuit is open, the requests that have been queued behind it for this long fail with it. Otherwise, each
+    /// would wait for the timeouts of all batches before it.
+    /// </summary>
+    public TimeSpan MaxQueueTime => _timeout / 2;
+
     /// <summary>Runs a read, retrying transient failures until the timeout.</summary>
     public async ValueTask<T> ReadAsync<T>(Func<CancellationToken, ValueTask<T>> read, CancellationToken cancellationToken)
     {
@@ -61,19 +73,15 @@ internal sealed class RowStoreRetryPolicy(TimeProvider time, TimeSpan timeout)
 
         private bool HasTime => retries._time.GetElapsedTime(_started) + _retryAfter < retries._timeout;
 
-        // The circuit stays open while requests keep failing, and closes after a full timeout period without a failure.
-        private bool IsCircuitOpen
-            => Volatile.Read(ref retries._circuitOpenedAt) is not 0 and var since && retries._time.GetElapsedTime(since) < retries._timeout;
-
         public bool ShouldRetry(RowStoreException e)
         {
-            if (e.Fault is RowStoreFault.Rejected or RowStoreFault.Full)
+            if (e.Fault is RowStoreFault.Rejected or RowStoreFault.Full || (e.IsCutOff && retries.ServesClients))
             {
                 return false;
             }
 
             _retryAfter = e.RetryAfter;
-            if (HasTime && !IsCircuitOpen)
+            if (HasTime && !retries.IsCircuitOpen)
             {
                 return true;
             }

@@ -116,6 +116,18 @@ public abstract class EventSinkContract(SharedBrokers brokers)
     }
 
     [Fact]
+    [Release]
+    public async Task A_broker_that_never_responds_is_reported_as_unavailable()
+    {
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        await using var sink = Sinks.Create(Kind, SettingsAt(((IPEndPoint)silent.LocalEndpoint).Port, "secret"));
+
+        await Should.ThrowAsync<EventSinkUnavailableException>(
+            sink.PublishAsync(Sinks.Message("evt_1", "photos/a", "{}"), Cancelled).WaitAsync(TestTimeout.Limit, Cancelled));
+    }
+
+    [Fact]
     public async Task Only_a_traced_event_carries_a_traceparent()
     {
         const string Parent = "00-0123456789abcdef0123456789abcdef-0123456789abcdef-01";

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Threading.Channels;
 using BleepStore.Events;
 using BleepStore.Events.Webhook;
@@ -95,6 +97,43 @@ public sealed class WebhookHttpTests
         await arrivals.Reader.ReadAsync(Token);
         _time.Advance(TimeSpan.FromSeconds(10));
         (await Should.ThrowAsync<EventSinkUnavailableException>(unanswered)).Message.ShouldContain("timed out");
+    }
+
+    [Theory]
+    [InlineData("1.0", 0)]
+    [InlineData("1.1", 2)]
+    public async Task A_receiver_that_closes_connections_without_notice_gets_every_event(string version, int reuses)
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var (answered, dropped) = (0, 0);
+        _ = ServeAsync();
+        await using var sink = new WebhookSink(
+            new SinkSettings(new Dictionary<string, string> { ["url"] = $"http://{listener.LocalEndpoint}/", ["allow_private"] = "true" }), _time);
+
+        for (var i = 0; i < 4; i++)
+            await PublishAsync(sink);
+
+        (answered, dropped).ShouldBe((4, reuses));
+
+        // The close arrives as late as possible: when the connection already carries the next request.
+        async Task ServeAsync()
+        {
+            using var client = await listener.AcceptTcpClientAsync(Token);
+            _ = ServeAsync();
+            var (stream, body) = (client.GetStream(), new char[2]);
+            using var reader = new StreamReader(stream);
+            while (await reader.ReadLineAsync(Token) is { Length: > 0 })
+            {
+                // Skip the headers.
+            }
+
+            await reader.ReadBlockAsync(body, Token);
+            Interlocked.Increment(ref answered);
+            await stream.WriteAsync(System.Text.Encoding.ASCII.GetBytes($"HTTP/{version} 200 OK\r\nContent-Length: 0\r\n\r\n"), Token);
+            if (await reader.ReadLineAsync(Token) is not null)
+                Interlocked.Increment(ref dropped);
+        }
     }
 
     private static Task PublishAsync(IEventSink sink) => sink.PublishAsync(Sinks.Message("evt_1", "photos/a", "{}"), Token);

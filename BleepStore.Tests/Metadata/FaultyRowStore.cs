@@ -17,6 +17,9 @@ internal sealed class FaultyRowStore(int seed, bool isBad)
     private readonly SortedDictionary<RowKey, ReadOnlyMemory<byte>> _rows = [];
     private HeadRow? _head;
 
+    /// <summary>Runs before each point read, and may delay or fail it.</summary>
+    public Func<Task>? OnRead { get; set; }
+
     public IRowStore Open() => new Connection(this);
 
     /// <summary>Returns an action that rolls the database back to its current state.</summary>
@@ -105,6 +108,7 @@ internal sealed class FaultyRowStore(int seed, bool isBad)
         public async ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
         {
             await Task.Yield();
+            await (database.OnRead?.Invoke() ?? Task.CompletedTask);
             lock (database._gate)
             {
                 return [.. keys.Select(key => new FoundRow(database.Find(key)))];

@@ -101,7 +101,7 @@ public sealed class PostgresConnectionTests
         try
         {
             await using var hosts = new PostgresHosts([.. PostgresConnection.Parse(text, usesToken: false, name => environment.GetValueOrDefault(name)).Select(endpoint => new PostgresHost(endpoint, passwordProvider: null))]);
-            await using var connection = await hosts.RunAsync(ValueTask.FromResult, isCommit: false, Token);
+            await using var connection = await hosts.RunAsync(session => ValueTask.FromResult(session.Connection), isCommit: false, Token);
             await using var command = new NpgsqlCommand(Session, connection);
             return ((string?)await command.ExecuteScalarAsync(Token), null);
         }

@@ -44,6 +44,20 @@ public sealed class RowStoreRetryPolicyTests
         time.Delays.ShouldAllBe(delay => delay >= throttled.RetryAfter);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_server_that_is_cut_off_fails_its_clients_at_once_but_keeps_retrying_at_startup(bool servesClients)
+    {
+        var time = new FastForwardTimeProvider();
+        var retries = new RowStoreRetryPolicy(time, TimeSpan.FromSeconds(8)) { ServesClients = servesClients };
+        var cutOff = new RowStoreException(RowStoreFault.Unavailable, "no quorum") { IsCutOff = true };
+
+        await Should.ThrowAsync<MetadataUnavailableException>(async () => await retries.ReadAsync<bool>(_ => throw cutOff, TestContext.Current.CancellationToken));
+
+        (time.Delays.Count == 0).ShouldBe(servesClients);
+    }
+
     private async Task<int> AskAsync(bool answers)
     {
         _asked = 0;

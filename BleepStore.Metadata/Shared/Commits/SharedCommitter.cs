@@ -24,6 +24,7 @@ internal sealed class SharedCommitter
     public SharedCommitter(IRowStore store, LaneWriter writer, CommandQueue queue, Action<string> fatal)
     {
         (_store, _writer, _queue, _bytesPerBatch, _fatal) = (store, writer, queue, store.Limits.BytesPerBatch, fatal);
+        writer.Queue = queue;
         new Thread(Run) { IsBackground = true, Name = "metadata committer" }.Start();
     }
 

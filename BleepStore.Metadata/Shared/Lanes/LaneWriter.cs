@@ -45,7 +45,7 @@ internal sealed class LaneWriter
     public LaneWriter(IRowStore store, LaneCoordinator lanes, RowCaches caches, long owner, SharedStoreOptions options, Action<string> crashPoint)
     {
         (_store, _lanes, _caches, _options, _crashPoint) = (store, lanes, caches, options, crashPoint);
-        _retries = new RowStoreRetryPolicy(options.Time, options.RetryTimeout);
+        _retries = new RowStoreRetryPolicy(options.Time, options.RetryTimeout) { ServesClients = true };
         _view = new LaneView(owner, options.Timers);
         _rows = new RowBuffer(store, _view);
         var scope = new CommandScope(_view, _rows.Stored);
@@ -65,6 +65,9 @@ internal sealed class LaneWriter
     }
 
     public EvictionFence Fence { get; }
+
+    /// <summary>The queue from which the commands come, if any. During an outage, commands that have waited long in it fail with the batch.</summary>
+    public CommandQueue? Queue { get; set; }
 
     /// <summary>
     /// Makes one attempt to commit the commands, and removes the finished ones from the list, whether they succeeded or failed. Call this
@@ -93,6 +96,11 @@ internal sealed class LaneWriter
                 var error = e is RowStoreException storeError ? RowStoreRetryPolicy.ToPublic(storeError, outcomeUnknown: false) : e;
                 _caches.InvalidateChanged();
                 commands.ForEach(pending => pending.Fail(error));
+                if (error is MetadataUnavailableException && _retries.IsCircuitOpen)
+                {
+                    Queue?.FailOlderThan(_retries.MaxQueueTime, new MetadataUnavailableException(error.Message, outcomeUnknown: false, error));
+                }
+
                 commands.Clear();
                 return false;
             }

@@ -75,8 +75,23 @@ internal sealed class ReadBatcher<TKey, TResult>(
             catch (Exception error)
             {
                 reads.ForEach(read => read.Completion.TrySetException(error));
+                if (error is MetadataUnavailableException && retries.IsCircuitOpen)
+                {
+                    FailExpired(error);
+                }
             }
 #pragma warning restore CA1031
+        }
+    }
+
+    private void FailExpired(Exception error)
+    {
+        lock (_gate)
+        {
+            while (_waiting.TryPeek(out var next) && Stopwatch.GetElapsedTime(next.QueuedAt) >= retries.MaxQueueTime)
+            {
+                _waiting.Dequeue().Completion.TrySetException(error);
+            }
         }
     }
 
@@ -106,6 +121,8 @@ internal sealed class ReadBatcher<TKey, TResult>(
         public IReadOnlyList<TKey> Keys { get; } = keys;
 
         public Activity? Caller { get; } = Activity.Current;
+
+        public long QueuedAt { get; } = Stopwatch.GetTimestamp();
 
         public TaskCompletionSource<IReadOnlyList<TResult>> Completion { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }

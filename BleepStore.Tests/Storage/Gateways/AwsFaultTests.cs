@@ -24,6 +24,7 @@ public sealed class AwsFaultTests(TestServerFixture upstream) : ProviderFaultTes
             ForcePathStyle = true,
             AuthenticationRegion = upstream.Server.Region,
             MaxErrorRetry = 0,
+            HttpClientFactory = new S3HttpClientFactory(Timeout.InfiniteTimeSpan),
         });
         return new S3BlobProvider(client, "blobs", prefix);
     }

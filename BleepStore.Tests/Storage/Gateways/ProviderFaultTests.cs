@@ -149,6 +149,29 @@ public abstract class ProviderFaultTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Requests_whose_response_stalls_after_the_headers_time_out()
+    {
+        await using var proxy = new SilentProxy(_proxy.Endpoint.Port);
+        var prefix = ProviderContract.NewPrefix();
+        await using var storage = await GatewayObjectStorage.OpenAsync(Connect(_proxy.Endpoint, prefix), Token, Short);
+        await storage.ClaimAsync(new string('a', 32), 1, Token);
+        var blob = await storage.WriteAsync(new BlobAddress("b", "k", _ids.Next()), new TestSource(100_000), 100_000, Token);
+        await using var provider = Connect(proxy.Endpoint, prefix);
+        var calls = new ProviderRetryPolicy(provider, Short with { Attempts = 1, Idle = TimeSpan.FromMilliseconds(500) }, TimeProvider.System);
+
+        proxy.StallBodies();
+        Task[] requests =
+        [
+            ProviderReadStream.OpenAsync(provider, calls, blob, ObjectLocator.Of(blob), 0, 1, Token).AsTask(),
+            calls.ReadSmallObjectAsync("missing", 100, Token),
+            calls.RunAsync(token => provider.ListAsync(null, token), Token),
+        ];
+
+        foreach (var request in requests)
+            await Should.ThrowAsync<IOException>(request.WaitAsync(TestTimeout.Limit, Token));
+    }
+
+    [Fact]
     public async Task A_canceled_call_returns_immediately()
     {
         _proxy.Mode = ProviderFaultMode.Silent;

@@ -80,6 +80,7 @@ internal sealed record S3Access(string? EndpointUrl, string? Region, AWSCredenti
             DefaultConfigurationMode = DefaultConfigurationMode.Standard,
             IgnoreConfiguredEndpointUrls = true,
             Timeout = timeout,
+            HttpClientFactory = new S3HttpClientFactory(timeout),
             MaxErrorRetry = retries,
             // Many S3-compatible servers do not support the newer checksums.
             RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
