@@ -1,23 +1,24 @@
 namespace BleepStore.Common;
 
 /// <summary>
-/// Receives the whole response within a request's timeout, unless the response is a download of an S3 object. The AWS SDK parses documents
-/// with blocking reads that it cannot cancel, so a response that stalls after its headers would hold the request and a thread forever.
+/// Receives the whole response within a request's timeout. The AWS and Cosmos DB SDKs read documents without a way to cancel, so a response
+/// that stalls after its headers would hold its connection forever, and in the AWS SDK a thread.
 /// </summary>
-internal sealed class BufferingHandler(HttpMessageHandler inner) : DelegatingHandler(inner)
+/// <param name="streamsObjects">True to leave the downloads of S3 objects to the caller.</param>
+internal sealed class BufferingHandler(HttpMessageHandler inner, bool streamsObjects) : DelegatingHandler(inner)
 {
     private const long MaxDocumentBytes = 64 << 20;
 
-    /// <summary>Creates a client that does not follow redirects.</summary>
+    /// <summary>Creates a client for the AWS SDK. It does not follow redirects.</summary>
 #pragma warning disable CA2000 // The client disposes its handlers.
     public static HttpClient CreateClient(TimeSpan timeout)
-        => new(new BufferingHandler(new SocketsHttpHandler { AllowAutoRedirect = false, UseCookies = false })) { Timeout = timeout };
+        => new(new BufferingHandler(new SocketsHttpHandler { AllowAutoRedirect = false, UseCookies = false }, streamsObjects: true)) { Timeout = timeout };
 #pragma warning restore CA2000
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         var response = await base.SendAsync(request, cancellationToken);
-        var isObject = request.Method == HttpMethod.Get && response.IsSuccessStatusCode
+        var isObject = streamsObjects && request.Method == HttpMethod.Get && response.IsSuccessStatusCode
             && (response.Headers.NonValidated.Contains("ETag") || response.Content.Headers is { ContentRange: not null } or { LastModified: not null });
         if (isObject || request.Method == HttpMethod.Head)
         {

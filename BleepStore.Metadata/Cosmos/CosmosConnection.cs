@@ -42,6 +42,7 @@ internal static class CosmosConnection
 
 #pragma warning disable CA2000 // The client disposes its handlers.
     private static HttpClient CreateHttpClient()
-        => new(new SendOnceHandler(new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.FromMinutes(5), MaxConnectionsPerServer = MaxConnections }));
+        => new(new SendOnceHandler(new BufferingHandler(
+            new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.FromMinutes(5), MaxConnectionsPerServer = MaxConnections }, streamsObjects: false)));
 #pragma warning restore CA2000
 }

@@ -19,7 +19,8 @@ internal static class CosmosRequests
         limit.CancelAfter(Timeout);
         try
         {
-            return await send(limit.Token);
+            // The SDK ignores the token while it reads a response body.
+            return await send(limit.Token).WaitAsync(limit.Token);
         }
         catch (Exception e) when (CosmosFaults.Translate(e, isCommit, cancellationToken) is { } fault)
         {

@@ -1,5 +1,4 @@
 using Amazon.Runtime;
-using BleepStore.Common;
 
 namespace BleepStore.Storage.Aws;
 

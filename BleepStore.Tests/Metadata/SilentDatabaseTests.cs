@@ -7,6 +7,7 @@ using BleepStore.Metadata.Postgres;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Rows;
 using BleepStore.Tests.Metadata.Servers;
+using BleepStore.Tests.Support.Processes;
 using Npgsql;
 
 namespace BleepStore.Tests.Metadata;

@@ -12,19 +12,12 @@ public sealed class SingleServerCheckTests : IAsyncDisposable
 {
     private static readonly ServerRecord Elsewhere = new() { Boot = 0, Name = "another-host", ProcessId = 1, Beat = 1 };
 
-    private readonly MemoryEngine _engine = new();
-    private readonly IMetadataStore _metadata;
+    private readonly IMetadataStore _metadata = SharedEngines.Open(new FaultyRowStore(seed: 1, isBad: false).Open());
     private readonly FastForwardTimeProvider _time = new();
-
-    public SingleServerCheckTests() => _metadata = _engine.Open();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    public async ValueTask DisposeAsync()
-    {
-        await _metadata.DisposeAsync();
-        _engine.Dispose();
-    }
+    public ValueTask DisposeAsync() => _metadata.DisposeAsync();
 
     [Theory]
     [InlineData(false)]

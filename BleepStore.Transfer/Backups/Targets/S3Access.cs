@@ -2,6 +2,7 @@ using Amazon;
 using Amazon.Runtime;
 using Amazon.Runtime.Internal.Endpoints.StandardLibrary;
 using Amazon.S3;
+using BleepStore.Storage.Aws;
 using BleepStore.Storage.CloudCredentials;
 
 namespace BleepStore.Transfer.Backups.Targets;

@@ -68,7 +68,7 @@ internal sealed class S3Target : IBackupTarget
                 using var response = await _client.GetObjectAsync(
                     new GetObjectRequest { BucketName = _bucket, Key = _prefix + name, ByteRange = new ByteRange(offset, offset + buffer.Length - 1) },
                     cancellationToken);
-                return await response.ResponseStream.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancellationToken);
+                return await FillAsync(response.ResponseStream, buffer, cancellationToken);
             }
             catch (AmazonS3Exception e) when (e.ErrorCode == "NoSuchKey")
             {
@@ -104,6 +104,27 @@ internal sealed class S3Target : IBackupTarget
     {
         _client.Dispose();
         return ValueTask.CompletedTask;
+    }
+
+    // The client's timeout ends with the response headers.
+    private static async Task<int> FillAsync(Stream body, Memory<byte> buffer, CancellationToken cancellationToken)
+    {
+        using var stall = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        try
+        {
+            var filled = 0;
+            for (var count = 1; count > 0 && filled < buffer.Length; filled += count)
+            {
+                stall.CancelAfter(Timeout);
+                count = await body.ReadAsync(buffer[filled..], stall.Token);
+            }
+
+            return filled;
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new TimeoutException("The download stalled.");
+        }
     }
 
     private async Task<T> GuardAsync<T>(string action, string name, Func<Task<T>> work)
