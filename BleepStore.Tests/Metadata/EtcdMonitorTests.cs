@@ -23,6 +23,7 @@ public sealed class EtcdMonitorTests
     [Fact]
     public async Task A_slow_request_and_a_long_election_are_waited_for()
     {
+        _members = [InTerm(1), null, InTerm(1)];
         var waiting = _monitor.WaitAsync(0, _never.Task).AsTask();
         await TickAsync(waiting, 2 * EtcdMonitor.SilentTicks);
         _members = [Leaderless, null, Leaderless];
