@@ -1,4 +1,5 @@
 using Azure.Core;
+using Azure.Core.Pipeline;
 using Azure.Storage.Blobs;
 using BleepStore.Storage.Gateways;
 
@@ -7,6 +8,8 @@ namespace BleepStore.Storage.Azure;
 /// <summary>Opens a storage backend on Azure Blob Storage.</summary>
 public static class AzureObjectStorage
 {
+    private static readonly HttpClientTransport Transport = new(BufferingHandler.CreateClient(Timeout.InfiniteTimeSpan));
+
     /// <summary>Opens the backend and reads <c>store.json</c>, which identifies the store that owns the blobs.</summary>
     /// <param name="connectionString">The storage account connection string, including the account key.</param>
     /// <param name="container">The name of an existing container.</param>
@@ -30,6 +33,7 @@ public static class AzureObjectStorage
         // ProviderRetryPolicy handles timeouts and retries.
         options.Retry.MaxRetries = 0;
         options.Retry.NetworkTimeout = Timeout.InfiniteTimeSpan;
+        options.Transport = Transport;
         return options;
     }
 }
