@@ -23,7 +23,7 @@ public sealed class EtcdMonitorTests
     [Fact]
     public async Task A_slow_request_and_a_long_election_are_waited_for()
     {
-        _members = [InTerm(1), null, InTerm(1)];
+        _members = [InTerm(1), null, Leaderless];
         var waiting = _monitor.WaitAsync(0, _never.Task).AsTask();
         await TickAsync(waiting, 2 * EtcdMonitor.SilentTicks);
         _members = [Leaderless, null, Leaderless];
@@ -76,6 +76,7 @@ public sealed class EtcdMonitorTests
         _monitor.IsCutOff.ShouldBeTrue();
 
         _members = [InTerm(2), null, null];
+        await TestTimeout.UntilAsync(() => _time.WaitingTimers == 1);
         _time.Advance(EtcdMonitor.Tick);
         await TestTimeout.UntilAsync(() => !_monitor.IsCutOff);
     }

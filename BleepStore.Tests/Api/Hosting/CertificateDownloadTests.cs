@@ -84,7 +84,7 @@ public sealed class CertificateDownloadTests : IDisposable
         var settings = new SinkSettings(new Dictionary<string, string> { ["url"] = url, ["allow_private"] = "true" });
         await using var client = new WebhookClient(settings, new SinkTls(settings));
         using var request = new HttpRequestMessage(HttpMethod.Post, url);
-        using var response = await client.SendAsync(request, Token);
+        using var response = await client.SendAsync(request, isRetry: false, Token);
     });
 
     private async Task ShouldRejectAsync<TException>(Func<string, Task> connect)
