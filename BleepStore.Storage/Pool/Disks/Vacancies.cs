@@ -103,7 +103,9 @@ internal sealed partial class Vacancies(PoolContext pool, DiskSupervisor supervi
         }
 
         var forecast = await _planner.PredictAsync(layout, Close(layout.Map), [], cancellationToken);
-        if (forecast.Obstacle is not null || (forecast.Reencodes && period == 0))
+
+        // The last node cannot accept writes while it waits for others, for example after a recovery.
+        if (forecast.Obstacle is not null || (forecast.Reencodes && period == 0 && layout.Nodes.Length > 1))
         {
             _rejected = (layout.Fingerprint, period);
             return false;

@@ -68,6 +68,23 @@ public sealed class VacancyTests : PoolTest
     }
 
     [Fact]
+    public async Task The_last_node_serves_without_waiting_for_the_timeout()
+    {
+        await StartAsync("aabbcc");
+        await PutAsync("unreadable");
+        Fail("b");
+        Fail("c");
+        RemoveNode("b");
+        RemoveNode("c");
+
+        Clock.Advance(TimeSpan.FromSeconds(3));
+        await SettleAsync();
+
+        await Pool.CheckHealthAsync(Cancellation);
+        await ShouldReadAsync(await PutAsync("new"));
+    }
+
+    [Fact]
     public async Task A_replacement_keeps_the_redundancy_that_the_cluster_had()
     {
         await StartAsync("abc");
