@@ -115,6 +115,7 @@ internal sealed class ClusterNode : IAsyncDisposable
                 await ClusterRecovery.DiscardEtcdAsync(settings, StartEtcd, OpenOwnRows, time, cancellationToken);
             }
 
+            await (!isConverting && MustFindCluster(settings) ? detector.WaitForFormerClusterAsync(cancellationToken) : Task.CompletedTask);
             await (isConverting ? Task.CompletedTask : new PeerSearch(settings, certificates, detector, time, logger).RunAsync(cancellationToken));
             var members = new EtcdMembership([settings.Self, .. PeerRegistry.GetPeers(settings)], certificates, detector.OwnGeneration.GetClusterId);
             var mustJoin = IsNew(settings) && !PeerRegistry.GetPeers(settings).IsEmpty;

@@ -22,11 +22,6 @@ internal sealed partial class PeerSearch(
     /// </summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        if (ClusterNode.MustFindCluster(settings))
-        {
-            await detector.WaitForFormerClusterAsync(cancellationToken);
-        }
-
         var hasData = Directory.Exists(Path.Join(settings.Directory, "etcd", "member", "wal"));
         if (new ReplicaDirectory(settings.ReplicaDirectory).IsRecovering
             || (hasData && (detector.OwnGeneration.Current is null || PeerRegistry.GetMembers(settings).Length < 2)))
