@@ -44,7 +44,8 @@ internal static class ReplicaProtocol
     private const int MaxMessageBytes = 64 << 10;
 
     /// <summary>The definitions of the POST requests, by action.</summary>
-    public static readonly ImmutableDictionary<string, S3OperationDefinition> Definitions = new Dictionary<string, S3OperationDefinition>(StringComparer.Ordinal)
+    public static readonly ImmutableDictionary<string, S3OperationDefinition> Definitions = new Dictionary<string, S3OperationDefinition>(
+        StringComparer.Ordinal)
     {
         [Check] = Define(Check),
         [Put] = Define(Put) with { Event = EventTypes.ObjectCreated, Notification = "s3:ObjectCreated:Put" },

@@ -1,0 +1,150 @@
+using Amazon.S3;
+using Amazon.S3.Model;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Storage.Gateways;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
+
+namespace BleepStore.Tests.Minio;
+
+/// <summary>MinIO replicates into a server in MinIO mode.</summary>
+public sealed class InboundReplicationTests
+{
+    private const string Bucket = "photos";
+    private const string Id = "c7543c2c-e2cf-48c0-b866-d73a9f0a54b4";
+    private const string Time = "2024-01-02T03:04:05.597387695Z";
+
+    private static readonly (string, string) Replication = ("x-minio-source-replication-request", "true");
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Every_kind_of_change_arrives_from_a_real_MinIO()
+    {
+        await using var minio = await MinioServer.StartAsync();
+        await using var server = await StartAsync();
+        using var home = new TemporaryDirectory();
+        using var source = minio.Connect();
+        await source.PutBucketAsync(new PutBucketRequest { BucketName = Bucket, ObjectLockEnabledForBucket = true }, Token);
+        await ToolProcess.RunSuccessfullyAsync(
+            new ToolCommand(
+                "mc", "replicate", "add", $"old/{Bucket}", "--priority", "1",
+                "--remote-bucket", $"http://{server.AccessKey}:{server.SecretKey}@{server.Endpoint.Authority}/{Bucket}")
+            {
+                Environment = new Dictionary<string, string>(StringComparer.Ordinal)
+                {
+                    ["HOME"] = home.Path,
+                    ["MC_HOST_old"] = $"http://{MinioServer.AccessKey}:{MinioServer.SecretKey}@{minio.Endpoint.Authority}",
+                },
+            },
+            Token);
+
+        var put = new PutObjectRequest { BucketName = Bucket, Key = "k", ContentBody = "1", ChecksumAlgorithm = ChecksumAlgorithm.CRC32, UseChunkEncoding = false };
+        var first = (await source.PutObjectAsync(put, Token)).VersionId;
+        await source.PutObjectAsync(new PutObjectRequest { BucketName = Bucket, Key = "k", ContentBody = "2", ServerSideEncryptionMethod = "AES256" }, Token);
+        await PutPartsAsync(source, "parts", algorithm: null);
+        await PutPartsAsync(source, "checksummed", ChecksumAlgorithm.CRC32);
+        await ConvergeAsync();
+        var marker = (await source.DeleteObjectAsync(Bucket, "k", Token)).VersionId;
+        await ConvergeAsync();
+
+        await source.PutObjectTaggingAsync(
+            new PutObjectTaggingRequest { BucketName = Bucket, Key = "parts", Tagging = new Tagging { TagSet = [new Tag { Key = "a", Value = "b" }] } }, Token);
+        await TestTimeout.UntilAsync(async () => (await server.Client.GetObjectMetadataAsync(Bucket, "parts", Token)).TagsCount == 1);
+        var until = DateTime.UtcNow.Date.AddDays(2);
+        await source.PutObjectRetentionAsync(
+            new PutObjectRetentionRequest { BucketName = Bucket, Key = "checksummed", Retention = new ObjectLockRetention { Mode = "GOVERNANCE", RetainUntilDate = until } },
+            Token);
+        await TestTimeout.UntilAsync(async () => (await server.Client.GetObjectMetadataAsync(Bucket, "checksummed", Token)).ObjectLockRetainUntilDate == until);
+        await source.DeleteObjectAsync(Bucket, "k", marker, Token);
+        await source.DeleteObjectAsync(Bucket, "k", first, Token);
+        await ConvergeAsync();
+
+        (await ListAsync(server.Client)).Count.ShouldBe(3);
+        (await server.Client.GetObjectMetadataAsync(Bucket, "k", Token)).ServerSideEncryptionMethod.ShouldBe(ServerSideEncryptionMethod.AES256);
+
+        Task ConvergeAsync() => TestTimeout.UntilAsync(async () => (await ListAsync(server.Client)).SetEquals(await ListAsync(source)));
+    }
+
+    [Fact]
+    public async Task A_repeated_marker_stays_and_a_later_request_removes_it()
+    {
+        await using var server = await StartAsync();
+        var client = new QueryClient(server);
+        (await client.S3Async("HEAD", $"/{Bucket}/k?versionId={Id}", "", ("x-minio-source-proxy-request", "false"))).Status.ShouldBe(404);
+
+        (await MarkAsync(Time)).ShouldBe(1);
+        (await MarkAsync(Time)).ShouldBe(1);
+        (await MarkAsync("2024-01-02T03:04:06Z")).ShouldBe(0);
+        (await MarkAsync(Time)).ShouldBe(1);
+        (await client.S3Async("HEAD", $"/{Bucket}/k?versionId={Id}", "", ("x-minio-source-proxy-request", "false"), ("x-minio-check-replication-ready", "true")))
+            .Status.ShouldBe(405);
+        (await MarkAsync(Time)).ShouldBe(0);
+
+        async Task<int> MarkAsync(string time)
+        {
+            (await client.S3Async("DELETE", $"/{Bucket}/k?versionId={Id}", "", Replication, ("x-minio-source-deletemarker", "true"), ("x-minio-source-mtime", time)))
+                .Status.ShouldBe(204);
+            return (await ListAsync(server.Client)).Count;
+        }
+    }
+
+    [Fact]
+    public async Task A_replica_needs_its_permission_and_its_digest_and_respects_locks()
+    {
+        await using var server = await StartAsync();
+        var root = new QueryClient(server);
+        var (accessKey, secret) = await root.CreateUserWithKeyAsync("writer");
+        (await root.IamAsync("PutUserPolicy", ("UserName", "writer"), ("PolicyName", "p"), ("PolicyDocument", QueryClient.Allow("s3:PutObject")))).Ok();
+        var target = $"/{Bucket}/k?versionId={Id}";
+        (string, string)[] headers =
+        [
+            Replication, ("x-minio-source-mtime", Time), ("x-minio-source-etag", "c4ca4238a0b923820dcc509a6f75849b"), ("x-amz-object-lock-legal-hold", "ON"),
+            ("x-amz-object-lock-mode", "GOVERNANCE"), ("x-amz-object-lock-retain-until-date", "2024-02-01T00:00:00Z"),
+        ];
+
+        (await new QueryClient(server, accessKey, secret).S3Async("PUT", target, "1", headers)).Code.ShouldBe("AccessDenied");
+        (await root.S3Async("PUT", target, "2", headers)).Code.ShouldBe("BadDigest");
+        (await root.S3Async("PUT", target, "1", [.. headers, ("x-minio-replication-server-side-encryption-sealed-key", "x")])).Status.ShouldBe(501);
+        (await root.S3Async("PUT", target, "1", headers)).Status.ShouldBe(200);
+        (await root.S3Async("PUT", target, "1", headers)).Status.ShouldBe(200);
+        (await root.S3Async("DELETE", target, "", Replication)).Code.ShouldBe("AccessDenied");
+        (await ListAsync(server.Client)).Count.ShouldBe(1);
+    }
+
+    private static async Task<TestServer> StartAsync()
+    {
+        var server = await TestServer.StartAsync(options => options.Set("server.compatibility", "minio"));
+        await server.Client.PutBucketAsync(new PutBucketRequest { BucketName = Bucket, ObjectLockEnabledForBucket = true }, Token);
+        return server;
+    }
+
+    private static async Task<HashSet<string>> ListAsync(AmazonS3Client client)
+        => ((await client.ListVersionsAsync(Bucket, Token)).Versions ?? [])
+            .Select(version => $"{version.Key} {version.VersionId} {version.IsLatest} {version.LastModified:s}" + (version.IsDeleteMarker == true ? "" : version.ETag))
+            .ToHashSet(StringComparer.Ordinal);
+
+    private static async Task PutPartsAsync(AmazonS3Client client, string key, ChecksumAlgorithm? algorithm)
+    {
+        var started = await client.InitiateMultipartUploadAsync(new InitiateMultipartUploadRequest { BucketName = Bucket, Key = key, ChecksumAlgorithm = algorithm }, Token);
+        var complete = new CompleteMultipartUploadRequest { BucketName = Bucket, Key = key, UploadId = started.UploadId };
+        foreach (var (number, size) in new[] { (1, 5 << 20), (2, 9) })
+        {
+            await using var data = new MemoryStream(SeededBytes.Create(size, number));
+            complete.AddPartETagsAndChecksums(await client.UploadPartAsync(
+                new UploadPartRequest
+                {
+                    BucketName = Bucket,
+                    Key = key,
+                    UploadId = started.UploadId,
+                    PartNumber = number,
+                    InputStream = data,
+                    ChecksumAlgorithm = algorithm,
+                    UseChunkEncoding = false,
+                },
+                Token));
+        }
+
+        await client.CompleteMultipartUploadAsync(complete, Token);
+    }
+}

@@ -1,0 +1,175 @@
+using Amazon.S3;
+using Amazon.S3.Model;
+using BleepStore.S3.Accounts;
+using BleepStore.Tests.Storage.Gateways;
+using BleepStore.Transfer.Replication.Destinations;
+
+namespace BleepStore.Tests.Transfer.Replication.Destinations;
+
+/// <summary>Copies on servers that speak only S3.</summary>
+public sealed class PlainS3DestinationTests(SitesFixture sites) : IClassFixture<SitesFixture>
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task BleepStore_as_a_plain_server_gets_versions_markers_tags_and_locks()
+        => await ReplicateEverythingAsync(await sites.LinkAsync(isLocked: true, AsPlain));
+
+    [Fact]
+    public async Task MinIO_gets_versions_markers_tags_and_locks()
+    {
+        await using var minio = await MinioServer.StartAsync();
+        using var client = minio.Connect();
+        var copy = await sites.CreateBucketAsync(client, isLocked: true);
+        var arn = await sites.AddTargetAsync(sites.Home, minio.Endpoint, (MinioServer.AccessKey, MinioServer.SecretKey), copy);
+        await ReplicateEverythingAsync(new ReplicaLink(sites.Home, await sites.CreateBucketAsync(sites.Home.Client, isLocked: true), arn, client, copy));
+    }
+
+    [Fact]
+    public async Task A_recheck_undoes_a_write_and_a_delete_that_arrived_late()
+    {
+        var link = await sites.LinkAsync(change: AsPlain);
+        var (old, marker, latest) = (await link.PutAsync("k", "old"), await link.MarkAsync("k"), await link.PutAsync("k", "new"));
+        await link.SendAsync("k", old);
+        await link.SendAsync("k", marker);
+        await ArriveLateAsync();
+        (await RecheckAsync(old)).ShouldBe(2);
+        (await link.ReadAsync("k")).ShouldBeNull();
+
+        await link.SendAsync("k", latest);
+        await link.Remote.DeleteObjectAsync(link.Copy, "k", Token);
+        (await RecheckAsync(marker)).ShouldBe(1);
+        await ArriveLateAsync();
+        (await link.VerifyAsync()).ShouldBe(["current k"]);
+        (await RecheckAsync(old)).ShouldBe(3);
+        (await link.ReadAsync("k")).ShouldBe("new");
+        (await RecheckAsync(marker)).ShouldBe(0);
+
+        await link.TagAsync("k", latest, "on-the-current-copy");
+        await link.SendAsync("k", latest);
+        (await link.VerifyAsync()).ShouldBeEmpty();
+
+        async Task ArriveLateAsync()
+        {
+            var source = PlainS3Copy.FormatSource((await link.JobAsync("k", old)).Version);
+            await link.Remote.PutObjectAsync(new PutObjectRequest { BucketName = link.Copy, Key = "k", ContentBody = "old", Metadata = { [PlainS3Copy.SourceName] = source } }, Token);
+        }
+
+        async Task<int> RecheckAsync(string id)
+        {
+            var result = await (await link.OpenAsync()).RecheckAsync(await link.JobAsync("k", id), Token);
+            result.Outcome.ShouldBe(DeliveryOutcome.Done, result.Reason);
+            return result.Duplicates;
+        }
+    }
+
+    [Fact]
+    public async Task A_write_that_breaks_off_asks_for_a_recheck_and_an_unreachable_server_does_not()
+    {
+        await using var proxy = new FaultProxy(sites.Away.Endpoint);
+        var link = await sites.LinkAsync(change: AsPlain, url: proxy.Endpoint);
+        await link.SendAsync("warm", await link.PutAsync("warm", "up"));
+        var id = await link.PutAsync("k", new string('x', 200_000));
+
+        proxy.CutRequestAfter(100_000);
+        (await link.SendAsync("k", id, DeliveryOutcome.Outage)).RecheckAfter.ShouldNotBeNull();
+        proxy.Mode = ProviderFaultMode.Away;
+        (await link.SendAsync("k", id, DeliveryOutcome.Outage)).RecheckAfter.ShouldBeNull();
+        proxy.Mode = ProviderFaultMode.None;
+        await link.SendAsync("k", id);
+        await link.SendAsync("k", id, change: job => job with { Receipt = null });
+        (await link.ListAsync()).Count.ShouldBe(2);
+    }
+
+    [Fact]
+    public async Task An_old_version_is_left_out_rather_than_made_current()
+    {
+        var link = await sites.LinkAsync(change: AsPlain);
+        var (first, second, marker) = (await link.PutAsync("k", "1"), await link.PutAsync("k", "2"), await link.MarkAsync("k"));
+        await link.SendAsync("k", second);
+        await link.SendAsync("k", first, DeliveryOutcome.NotReplicable);
+        await link.SendAsync("k", marker);
+        await link.SendAsync("k", first, DeliveryOutcome.NotReplicable);
+
+        (await link.ReadAsync("k")).ShouldBeNull();
+        (await link.VerifyAsync()).ShouldBe(["missing k"]);
+    }
+
+    [Fact]
+    public async Task A_bucket_without_versioning_gets_the_current_objects_only_by_choice()
+    {
+        var rejected = await sites.LinkAsync(change: AsPlain, isVersioned: false);
+        (await rejected.SendAsync("k", await rejected.PutAsync("k", "1"), DeliveryOutcome.Rejected)).Reason.ShouldNotBeNull().ShouldContain("versioning");
+
+        var link = await sites.LinkAsync(change: target => AsPlain(target) with { AllowUnversioned = true }, isVersioned: false);
+        var (first, second, marker) = (await link.PutAsync("k", "1"), await link.PutAsync("k", "2"), await link.MarkAsync("k"));
+        await link.SendAsync("k", first);
+        await link.SendAsync("k", second);
+        await link.SendAsync("k", first);
+        (await link.ReadAsync("k")).ShouldBe("2");
+        await link.SendAsync("k", marker);
+        (await link.ReadAsync("k")).ShouldBeNull();
+        (await link.VerifyAsync()).ShouldBeEmpty();
+
+        foreach (var (id, left) in new[] { (marker, "2"), (second, "1"), (first, (string?)null) })
+        {
+            (await link.DeleteAsync("k", id)).ShouldBe(DeliveryResult.Done);
+            (await link.ReadAsync("k")).ShouldBe(left);
+        }
+    }
+
+    private static RemoteTarget AsPlain(RemoteTarget target) => target with { Protocol = RemoteTarget.S3Protocol };
+
+    private static async Task ReplicateEverythingAsync(ReplicaLink link)
+    {
+        const string Key = "a/b +é%";
+        var (client, until) = (link.Server.Client, DateTime.UtcNow.Date.AddDays(2));
+        var first = await link.PutAsync(Key, "first", put =>
+        {
+            (put.Metadata["m"], put.ContentType, put.TagSet) = ("two  spaces", "text/x-first", [new Tag { Key = "a b", Value = "c+d" }]);
+            (put.ObjectLockMode, put.ObjectLockRetainUntilDate, put.ObjectLockLegalHoldStatus) = (ObjectLockMode.Governance, until, ObjectLockLegalHoldStatus.On);
+        });
+        string[] ids =
+        [
+            first,
+            await link.PutPartsAsync(Key),
+            await link.MarkAsync(Key),
+            await link.PutAsync(Key, ""),
+            await link.PutAsync(Key, "last", put => put.ServerSideEncryptionMethod = ServerSideEncryptionMethod.AES256),
+            await link.MarkAsync(Key),
+        ];
+        foreach (var id in ids)
+        {
+            await link.SendAsync(Key, id);
+            await link.SendAsync(Key, id, change: job => job with { Receipt = null });
+        }
+
+        var copies = await link.ListAsync();
+        copies.Count.ShouldBe(ids.Length);
+        (await link.VerifyAsync()).ShouldBeEmpty();
+        var oldest = await link.Remote.GetObjectMetadataAsync(link.Copy, Key, copies.Single(copy => copy.Size == 5).VersionId, Token);
+        (oldest.Headers.ContentType, oldest.Metadata["m"], oldest.ObjectLockRetainUntilDate).ShouldBe(("text/x-first", "two  spaces", until));
+
+        await link.TagAsync(Key, first, "new");
+        await client.PutObjectLegalHoldAsync(
+            new PutObjectLegalHoldRequest { BucketName = link.Source, Key = Key, VersionId = first, LegalHold = new ObjectLockLegalHold { Status = ObjectLockLegalHoldStatus.Off } }, Token);
+        await client.PutObjectRetentionAsync(
+            new PutObjectRetentionRequest
+            {
+                BucketName = link.Source,
+                Key = Key,
+                VersionId = first,
+                Retention = new ObjectLockRetention { Mode = ObjectLockRetentionMode.Governance, RetainUntilDate = until.AddDays(1) },
+            },
+            Token);
+        (await link.VerifyAsync()).ShouldBe([$"attributes {Key}"]);
+        await link.SendAsync(Key, first);
+        (await link.VerifyAsync()).ShouldBeEmpty();
+
+        (await link.DeleteAsync(Key, ids[5])).ShouldBe(DeliveryResult.Done);
+        (await link.ReadAsync(Key)).ShouldBe("last");
+        (await link.DeleteAsync(Key, ids[4])).ShouldBe(DeliveryResult.Done);
+        (await link.DeleteAsync(Key, first)).Outcome.ShouldBe(DeliveryOutcome.NotReplicable);
+        (await link.ReadAsync(Key)).ShouldBe("");
+    }
+}
