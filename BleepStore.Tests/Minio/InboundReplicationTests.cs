@@ -39,7 +39,7 @@ public sealed class InboundReplicationTests
             },
             Token);
 
-        var put = new PutObjectRequest { BucketName = Bucket, Key = "k", ContentBody = "1", ChecksumAlgorithm = ChecksumAlgorithm.CRC32, UseChunkEncoding = false };
+        var put = new PutObjectRequest { BucketName = Bucket, Key = "k", ContentBody = "1", ChecksumAlgorithm = ChecksumAlgorithm.CRC32 };
         var first = (await source.PutObjectAsync(put, Token)).VersionId;
         await source.PutObjectAsync(new PutObjectRequest { BucketName = Bucket, Key = "k", ContentBody = "2", ServerSideEncryptionMethod = "AES256" }, Token);
         await PutPartsAsync(source, "parts", algorithm: null);
@@ -140,7 +140,6 @@ public sealed class InboundReplicationTests
                     PartNumber = number,
                     InputStream = data,
                     ChecksumAlgorithm = algorithm,
-                    UseChunkEncoding = false,
                 },
                 Token));
         }

@@ -21,6 +21,12 @@ internal sealed class ReplicaHandler(
     // A version can have tens of kilobytes of tags, metadata and grants.
     private const int PageSize = 200;
 
+    // The store ID would not do, because a second site may have been restored from a backup of the first.
+    private readonly string _instance = RandomNumberGenerator.GetHexString(16);
+
+    /// <summary>Identifies a bucket on this running server, so that the server can notice a target that leads back to the source.</summary>
+    public string Identify(BucketRecord bucket) => $"{_instance}/{bucket.Name}";
+
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
         if (request.Definition.Method == "GET")
@@ -41,7 +47,7 @@ internal sealed class ReplicaHandler(
         {
             case ReplicaProtocol.Check:
                 await receiver.RequireReadyAsync(request.Bucket, cancellationToken);
-                return new ReplicaReply { HasObjectLock = request.Bucket.ObjectLockEnabled };
+                return new ReplicaReply { HasObjectLock = request.Bucket.ObjectLockEnabled, BucketIdentity = Identify(request.Bucket) };
             case ReplicaProtocol.Remove:
                 return new ReplicaReply { IsLocked = !await receiver.TryRemoveAsync(request, key, message.VersionId ?? "", cancellationToken) };
             case ReplicaProtocol.AddPart:

@@ -47,6 +47,9 @@ internal sealed record ReplicaReply
 
     public bool HasObjectLock { get; init; }
 
+    /// <summary>The result of <see cref="ReplicaHandler.Identify"/>.</summary>
+    public string? BucketIdentity { get; init; }
+
     /// <summary>True if there was no version to update.</summary>
     public bool IsMissing { get; init; }
 

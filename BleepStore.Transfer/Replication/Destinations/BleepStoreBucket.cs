@@ -9,7 +9,7 @@ namespace BleepStore.Transfer.Replication.Destinations;
 /// <param name="allowsUnlocked">Whether to drop the locks if the bucket does not have Object Lock.</param>
 internal sealed class BleepStoreBucket(IReplicaChannel channel, SourceVersions sources, bool allowsUnlocked) : IReplicaBucket
 {
-    /// <summary>The reason for rejecting a destination whose source has Object Lock.</summary>
+    public const string SameBucket = "Destination bucket cannot be the same as the source bucket.";
     public const string NeedsObjectLock = "The source bucket has Object Lock, but the destination bucket does not. Enable Object Lock at the destination.";
     public const string DropsLocks = "Retention and legal holds are not kept, because the destination bucket does not have Object Lock.";
     public const string KeepsLocked = "The version was not deleted at the destination, because Object Lock protects it there.";
@@ -58,6 +58,11 @@ internal sealed class BleepStoreBucket(IReplicaChannel channel, SourceVersions s
     public async Task<DestinationCheck> CheckAsync(BucketRecord source, string prefix, Caller.Account author, Delivery delivery)
     {
         var reply = await channel.SendAsync(author, ReplicaProtocol.Check, prefix, new ReplicaMessage(), ReplicaBody.Empty, delivery.Token);
+        if (sources.IsFromSource(reply, source))
+        {
+            throw new DeliveryException(DeliveryOutcome.Rejected, SameBucket);
+        }
+
         var losesLocks = source.ObjectLockEnabled && !reply.HasObjectLock;
         return new DestinationCheck(losesLocks && !allowsUnlocked ? new DeliveryResult(DeliveryOutcome.Rejected, NeedsObjectLock) : DeliveryResult.Done)
         {

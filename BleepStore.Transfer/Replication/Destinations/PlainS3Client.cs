@@ -120,7 +120,9 @@ internal sealed class PlainS3Client(S3Endpoint endpoint, string bucket, RemoteTa
     {
         delivery.ExpectProgress();
         using var response = await endpoint.SendAsync(call, delivery.Token);
-        return (new RemoteHeaders(response), await S3Endpoint.ReadTextAsync(response, delivery.Token));
+
+        // The length in a HEAD response is the object's, which can exceed the limit on a document.
+        return (new RemoteHeaders(response), call.Method == HttpMethod.Head ? "" : await S3Endpoint.ReadTextAsync(response, delivery.Token));
     }
 
     /// <summary>Sends a request that changes what the key holds.</summary>

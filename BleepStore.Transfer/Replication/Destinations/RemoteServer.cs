@@ -57,7 +57,6 @@ internal sealed class RemoteServer : IDisposable
 
     public ReplicaDestination Open(string bucket) => new(token => ConnectAsync(bucket, token), TimeSpan.FromSeconds(Target.RecheckSeconds));
 
-    /// <summary>Closes the idle connections. Requests in progress continue.</summary>
     public void Dispose()
     {
         _endpoint.Dispose();

@@ -32,7 +32,7 @@ internal sealed class ReplicaDestinations(RemoteTargets targets, LocalReplicas l
         if (parsed.Target is not { } name)
         {
             return parsed.Bucket == source.Name
-                ? Rejecting("Destination bucket cannot be the same as the source bucket.")
+                ? Rejecting(BleepStoreBucket.SameBucket)
                 : new ReplicaDestination(_ => new(new BleepStoreBucket(local.ChannelTo(parsed.Bucket), sources, allowsUnlocked: false)), LocalRecheck);
         }
 

@@ -4,6 +4,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Operations.Replicas;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Wire.Checksums;
 using BleepStore.S3.Wire.Protocol;
@@ -17,8 +18,12 @@ namespace BleepStore.Transfer.Replication.Destinations;
 internal sealed record SourceRange(int Number, long Offset, long Length, string? Md5, ChecksumRecord? Checksum);
 
 /// <summary>Reads the versions that are to be replicated.</summary>
-internal sealed class SourceVersions(IMetadataStore metadata, ReaderRegistry readers, ObjectReader reader, PartReader parts, ObjectKeys keys)
+internal sealed class SourceVersions(
+    IMetadataStore metadata, ReaderRegistry readers, ObjectReader reader, PartReader parts, ObjectKeys keys, ReplicaHandler handler)
 {
+    /// <summary>Returns whether a reply came from the source bucket itself, where every version would seem to have arrived.</summary>
+    public bool IsFromSource(ReplicaReply reply, BucketRecord source) => reply.BucketIdentity == handler.Identify(source);
+
     /// <summary>Pins a version's data, so that it stays readable even if the version is deleted.</summary>
     /// <exception cref="DeliveryException">The version no longer exists, or it uses SSE-C.</exception>
     public async Task<SourceData> OpenAsync(BucketRecord bucket, ObjectRecord version, CancellationToken cancellationToken)
@@ -44,7 +49,7 @@ internal sealed class SourceVersions(IMetadataStore metadata, ReaderRegistry rea
         }
     }
 
-    /// <exception cref="DeliveryException">The version uses SSE-C.</exception>
+    /// <summary>Throws a <see cref="DeliveryException"/> for a version that uses SSE-C.</summary>
     public static void RequireReplicable(ObjectRecord version)
     {
         if (version.Encryption?.Mode == EncryptionMode.SseC)

@@ -207,6 +207,18 @@ public sealed class BleepStoreDestinationTests(SitesFixture sites) : IClassFixtu
     }
 
     [Fact]
+    public async Task A_target_that_leads_back_to_the_source_bucket_is_rejected()
+    {
+        var link = await sites.LinkAsync();
+        var job = await link.JobAsync("k", await link.PutAsync("k", "data"));
+        var arn = await sites.AddTargetAsync(sites.Home, sites.Home.Endpoint, (sites.Home.AccessKey, sites.Home.SecretKey), link.Source);
+        var destinations = sites.Home.Services.GetRequiredService<ReplicaDestinations>();
+
+        (await destinations.FindProblemAsync(link.Arn, job.Source, "", job.Author, Token)).ShouldBeNull();
+        (await destinations.FindProblemAsync(arn, job.Source, "", job.Author, Token)).ShouldBe(BleepStoreBucket.SameBucket);
+    }
+
+    [Fact]
     public async Task A_broken_connection_is_an_outage_and_its_retry_adds_no_duplicate()
     {
         await using var proxy = new FaultProxy(sites.Away.Endpoint);
