@@ -50,7 +50,6 @@ internal static class MinioRegistration
         });
         services.AddSingleton<IRequestAdapter, MinioRequestAdapter>();
         services.AddSingleton<VersionPurger>();
-        services.AddSingleton<ShownMarkers>();
         if (options.PublicAcls == PublicAcls.HonoredByDefault)
         {
             services.AddHostedService<PublicAclWarning>();

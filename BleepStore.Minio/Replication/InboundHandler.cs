@@ -20,7 +20,7 @@ namespace BleepStore.Minio.Replication;
 
 /// <summary>Translates MinIO's replication requests for the <see cref="ReplicaReceiver"/>.</summary>
 internal sealed class InboundHandler(
-    IMetadataStore metadata, ReplicaReceiver receiver, ReplicaUploads uploads, Authorizer authorizer, ShownMarkers markers, TimeProvider time) : IS3Handler
+    IMetadataStore metadata, ReplicaReceiver receiver, ReplicaUploads uploads, Authorizer authorizer, TimeProvider time) : IS3Handler
 {
     private const string VersionHeader = "x-amz-version-id";
     private const int Md5Length = 32;
@@ -131,10 +131,10 @@ internal sealed class InboundHandler(
             .With("x-amz-delete-marker", isMarker ? "true" : null);
         if (isMarker)
         {
-            // A repeated request to add a marker has the marker's own time, which an import truncates to milliseconds. A removal has a later
-            // time, unless MinIO is retrying it.
+            // MinIO adds and removes a marker with the same request. A repeated addition has the marker's own time, which an import
+            // truncates to milliseconds. A removal has a later time.
             var (stored, sent) = (await metadata.FindVersionAsync(bucket.BucketId, request.Key, versionId, cancellationToken), TimeOf(request));
-            if (stored is not { IsDeleteMarker: true } || (sent - stored.LastModified < TimeSpan.FromMilliseconds(1) && !markers.Contains(bucket, stored)))
+            if (stored is not { IsDeleteMarker: true } || sent - stored.LastModified < TimeSpan.FromMilliseconds(1))
             {
                 await receiver.AddMarkerAsync(request, ReadVersion(request, sent), cancellationToken);
                 return response;

@@ -36,7 +36,7 @@ internal static class InboundRoutes
         }),
         new(
             HeadObject.Definition with { Header = MinioHeaders.ProxyRequest },
-            services => new ReplicaProbe(ActivatorUtilities.CreateInstance<HeadObject>(services), services.GetRequiredService<ShownMarkers>())),
+            services => new ReplicaProbe(ActivatorUtilities.CreateInstance<HeadObject>(services))),
     ];
 
     public static AccessRequirement OnKey(string action, IncomingRequest request) => AccessRequirement.OnKey(action, permission: null, request);

@@ -79,7 +79,6 @@ public sealed class InboundReplicationTests
         (await MarkAsync(Time)).ShouldBe(1);
         (await client.S3Async("HEAD", $"/{Bucket}/k?versionId={Id}", "", ("x-minio-source-proxy-request", "false"), ("x-minio-check-replication-ready", "true")))
             .Status.ShouldBe(405);
-        (await MarkAsync(Time)).ShouldBe(0);
 
         async Task<int> MarkAsync(string time)
         {

@@ -68,7 +68,7 @@ internal sealed class RemoteSettings(bool isMinioMode)
                 if (await bucket.FindSettingAsync(subresource, cancellationToken) is { } text
                     && S3Documents.Parse(text).Elements().Any(element => element.HasElements))
                 {
-                    settings.Losses.Add((title, "This server does not support the setting."));
+                    settings.Losses.Add((title, subresource == "replication" ? "Rules are not imported." : "This server does not support the setting."));
                 }
             }, cancellationToken);
         }

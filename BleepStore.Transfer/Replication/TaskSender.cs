@@ -186,7 +186,11 @@ internal sealed partial class TaskSender(ReplicationContext context, string buck
             case DeliveryOutcome.Vanished:
                 return command with { LeftOut = isFirstCopy ? DeletedReason : null };
             case DeliveryOutcome.NotReplicable:
-                return command with { LeftOut = copy is null ? null : reason, Copy = copy is null ? null : copy with { Status = ReplicationStatus.LeftOut } };
+                return command with
+                {
+                    LeftOut = copy is null && task.Kind != ReplicationTaskKind.Delete ? null : reason,
+                    Copy = copy is null ? null : copy with { Status = ReplicationStatus.LeftOut },
+                };
         }
 
         Warn(task, reason, now);

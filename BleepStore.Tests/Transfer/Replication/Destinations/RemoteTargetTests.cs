@@ -13,7 +13,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Transfer.Replication.Destinations;
 
-/// <summary>The remote targets that the operator defines.</summary>
+/// <summary>The commands for remote targets, verification and resync.</summary>
 public sealed class RemoteTargetTests(SitesFixture sites) : IClassFixture<SitesFixture>
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -50,6 +50,30 @@ public sealed class RemoteTargetTests(SitesFixture sites) : IClassFixture<SitesF
         Task<TestServer> StartAsync() => TestServer.StartAsync(options => (options.IsDurable, options.DataDirectory) = (true, directory.Path));
 
         ReplicaLink Link(TestServer server) => new(server, source, $"arn:aws:s3:::site/{copy}", sites.Away.Client, copy);
+    }
+
+    [Fact]
+    public async Task Verify_finds_a_lost_replica_and_resync_restores_it()
+    {
+        var link = await sites.LinkAsync();
+        var rule = new Amazon.S3.Model.ReplicationRule { Prefix = "in/", Status = "Enabled", Destination = new() { BucketArn = link.Arn } };
+        await sites.Home.Client.PutBucketReplicationAsync(
+            new() { BucketName = link.Source, Configuration = new() { Role = "arn:aws:iam::123456789012:role/unused", Rules = [rule] } }, Token);
+        var id = await link.PutAsync("in/k", "data");
+        await link.PutAsync("out", "data");
+        await RunAsync(sites.Home, 0, "replication", "status", link.Source, "--wait");
+        (await RunAsync(sites.Home, 0, "replication", "verify", link.Source, "--read-data")).ShouldContain("1 versions compared, 0 differ");
+
+        await link.Remote.DeleteObjectAsync(link.Copy, "in/k", id, Token);
+        (await RunAsync(sites.Home, 1, "replication", "verify", link.Source)).ShouldContain("missing: in/k");
+        (await RunAsync(sites.Home, 0, "replication", "resync", $"{link.Source}/in/k", "--json")).ShouldContain("\"queued\":1");
+        await RunAsync(sites.Home, 0, "replication", "status", link.Source, "--wait");
+        (await link.ReadAsync("in/k", id)).ShouldBe("data");
+
+        var target = link.Arn.Split(':')[4];
+        (await RunAsync(sites.Home, 1, "replication", "target", "remove", target)).ShouldContain(link.Source);
+        await RunAsync(sites.Home, 0, "replication", "target", "remove", target, "--force");
+        (await RunAsync(sites.Home, 1, "replication", "verify", link.Source)).ShouldContain("The comparison is incomplete");
     }
 
     [Theory]
