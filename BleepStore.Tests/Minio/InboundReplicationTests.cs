@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Tests.S3.QueryApi;
@@ -39,11 +40,11 @@ public sealed class InboundReplicationTests
             },
             Token);
 
-        var put = new PutObjectRequest { BucketName = Bucket, Key = "k", ContentBody = "1", ChecksumAlgorithm = ChecksumAlgorithm.CRC32 };
+        var put = new PutObjectRequest { BucketName = Bucket, Key = "k", ContentBody = "1", ChecksumSHA256 = Convert.ToBase64String(SHA256.HashData("1"u8)) };
         var first = (await source.PutObjectAsync(put, Token)).VersionId;
         await source.PutObjectAsync(new PutObjectRequest { BucketName = Bucket, Key = "k", ContentBody = "2", ServerSideEncryptionMethod = "AES256" }, Token);
         await PutPartsAsync(source, "parts", algorithm: null);
-        await PutPartsAsync(source, "checksummed", ChecksumAlgorithm.CRC32);
+        await PutPartsAsync(source, "checksummed", ChecksumAlgorithm.SHA256);
         await ConvergeAsync();
         var marker = (await source.DeleteObjectAsync(Bucket, "k", Token)).VersionId;
         await ConvergeAsync();
@@ -138,7 +139,7 @@ public sealed class InboundReplicationTests
                     UploadId = started.UploadId,
                     PartNumber = number,
                     InputStream = data,
-                    ChecksumAlgorithm = algorithm,
+                    ChecksumSHA256 = algorithm is null ? null : Convert.ToBase64String(SHA256.HashData(data.ToArray())),
                 },
                 Token));
         }

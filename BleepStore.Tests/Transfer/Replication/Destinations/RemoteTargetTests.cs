@@ -56,7 +56,14 @@ public sealed class RemoteTargetTests(SitesFixture sites) : IClassFixture<SitesF
     public async Task Verify_finds_a_lost_replica_and_resync_restores_it()
     {
         var link = await sites.LinkAsync();
-        var rule = new Amazon.S3.Model.ReplicationRule { Prefix = "in/", Status = "Enabled", Destination = new() { BucketArn = link.Arn } };
+        var rule = new Amazon.S3.Model.ReplicationRule
+        {
+            Filter = new() { Prefix = "in/" },
+            Priority = 1,
+            Status = "Enabled",
+            DeleteMarkerReplication = new() { Status = "Enabled" },
+            Destination = new() { BucketArn = link.Arn },
+        };
         await sites.Home.Client.PutBucketReplicationAsync(
             new() { BucketName = link.Source, Configuration = new() { Role = "arn:aws:iam::123456789012:role/unused", Rules = [rule] } }, Token);
         var id = await link.PutAsync("in/k", "data");
