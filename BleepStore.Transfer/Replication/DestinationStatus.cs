@@ -11,7 +11,7 @@ namespace BleepStore.Transfer.Replication;
 /// is known.
 /// </param>
 /// <param name="Pending">The number of changes that have not arrived, including the failed ones.</param>
-/// <param name="IsCounted">False if the backlog is still being counted, so that the numbers are too low.</param>
+/// <param name="IsCounted">False if the numbers may be too low, because a count or a scan has yet to finish.</param>
 /// <param name="OldestSequence">The lowest commit sequence number in the backlog, or null if it is empty.</param>
 /// <param name="Failures">The first failures.</param>
 /// <param name="Rechecks">The number of unknown outcomes that wait for their recheck.</param>

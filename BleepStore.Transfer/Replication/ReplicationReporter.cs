@@ -54,7 +54,7 @@ internal sealed class ReplicationReporter(IMetadataStore metadata, BacklogCounte
             isRestored || progress.Scan is not null || blindSpot is not null ? null : backlog.RecoveryPoint,
             backlog.Pending,
             backlog.Bytes,
-            IsCounted: backlog.RecoveryPoint is not null,
+            IsCounted: backlog.RecoveryPoint is not null && !isRestored && progress.Scan is null,
             backlog.OldestSequence,
             backlog.Failed,
             [.. backlog.Failures.Select(task => ReplicationFailure.Of(destination.Arn, task))],

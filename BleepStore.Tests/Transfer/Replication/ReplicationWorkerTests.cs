@@ -73,7 +73,7 @@ public sealed class ReplicationWorkerTests
 
         var status = await source.StatusAsync();
         (status.Pending, status.Failed, status.RecoveryPoint, status.Reason).ShouldBe((2101, 0, started, "The link is down."));
-        (await source.Server.CreateAdminClient().GetStringAsync(new Uri("/metrics", UriKind.Relative), Token))
+        (await source.Server.CreateHttpClient().GetStringAsync(new Uri("/metrics", UriKind.Relative), Token))
             .ShouldContain("""bleepstore_replication_outage{bucket="source",destination="arn:aws:s3:::copy"} 1""");
 
         _destination.IsDown = false;
@@ -272,6 +272,6 @@ public sealed class ReplicationWorkerTests
     private Task<ReplicationSource> StartAsync(string? directory = null) => ReplicationSource.StartAsync(options =>
     {
         (options.Time, options.DataDirectory) = (_time, directory);
-        options.Set("observability.metrics_public", "true").ConfigureServices = _destination.Register;
+        options.ConfigureServices = _destination.Register;
     });
 }
