@@ -10,6 +10,7 @@ using BleepStore.S3.Rules.Notifications;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
 using BleepStore.Tests.Maintenance.Integrity;
+using BleepStore.Tests.Transfer.Replication;
 using BleepStore.Transfer.Rewind;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -187,6 +188,25 @@ public sealed class BucketRewindTests : RewindTest
         (restored.Lock.Mode, restored.Lock.LegalHold, restored.Acl.Grants.Length).ShouldBe((RetentionMode.Compliance, LegalHold.Unset, 1));
         (await Store.FindVersionAsync(bucket.BucketId, "a", held, Token))!.Lock.LegalHold.ShouldBe(LegalHold.On);
         (await RewindAsync(0, time)).ShouldContain("2 unchanged");
+    }
+
+    [Fact]
+    public async Task A_rewind_is_replicated()
+    {
+        await using var source = await ReplicationSource.StartAsync(_ => { }, "copy");
+        await source.PutRulesAsync(ReplicationSource.Rule());
+        await source.PutAsync("a", "good");
+        var time = RewindSettings.Format(TimeProvider.System.GetUtcNow());
+        await source.PutAsync("a", "bad");
+        await source.PutAsync("note");
+        await using var output = new StringWriter();
+        string[] command = ["bucket", "rewind", ReplicationSource.Bucket, "--to", time, "--url", source.Server.AdminEndpoint!.ToString()];
+
+        (await CommandLineApp.RunAsync(command, new Dictionary<string, string>(), output, output)).ShouldBe(0, output.ToString());
+
+        await TestTimeout.UntilAsync(async () => (await source.Server.Client.ListVersionsAsync("copy", Token)).Versions?.Count == 5);
+        var copied = (await source.Server.Client.ListObjectsV2Async(new ListObjectsV2Request { BucketName = "copy" }, Token)).S3Objects.ShouldHaveSingleItem();
+        (copied.Key, copied.Size).ShouldBe(("a", 4));
     }
 
     [Fact]
