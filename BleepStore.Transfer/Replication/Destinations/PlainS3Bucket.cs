@@ -23,6 +23,12 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
     {
         var version = job.Version;
         SourceVersions.RequireReplicable(version);
+        if (version.Key.StartsWith('/'))
+        {
+            // MinIO and Garage drop the slash, so the request would overwrite or delete the copy of another key.
+            return new DeliveryResult(DeliveryOutcome.NotReplicable, "The key starts with a slash, which some S3 servers remove.");
+        }
+
         var features = await client.GetFeaturesAsync(delivery);
         var current = await client.FindAsync(version.Key, versionId: null, delivery);
         var isSuperseded = current?.SourceOrder > version.Order

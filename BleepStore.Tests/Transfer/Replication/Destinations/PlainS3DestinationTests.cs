@@ -96,6 +96,17 @@ public sealed class PlainS3DestinationTests(SitesFixture sites) : IClassFixture<
     }
 
     [Fact]
+    public async Task A_key_with_a_leading_slash_is_left_out()
+    {
+        var link = await sites.LinkAsync(change: AsPlain);
+        var job = await link.JobAsync("k", await link.PutAsync("k", "1"));
+
+        var result = await (await link.OpenAsync()).SendAsync(job with { Version = job.Version with { Key = "/k" } }, Token);
+
+        result.Outcome.ShouldBe(DeliveryOutcome.NotReplicable);
+    }
+
+    [Fact]
     public async Task A_bucket_without_versioning_gets_the_current_objects_only_by_choice()
     {
         var rejected = await sites.LinkAsync(change: AsPlain, isVersioned: false);
