@@ -1,3 +1,5 @@
+using System.Net;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
@@ -6,6 +8,7 @@ using BleepStore.Tests.Faults.Crash;
 using BleepStore.Tests.Support.Processes;
 using BleepStore.Tests.Support.Repository;
 using BleepStore.Tests.Support.Servers;
+using BleepStore.Tests.Transfer.Replication;
 
 namespace BleepStore.Tests.Api.Observability;
 
@@ -34,6 +37,7 @@ public sealed class AlertAndDashboardTests
         ("BackupOverdue", "bleepstore_backup_age_seconds", "instance='former-leader'", "900000+60x90", "900000+60x90"),
         ("EventBacklog", "bleepstore_queue_pending", "instance='a'", "6000x90", "20000x90"),
         ("EventBacklog", "bleepstore_queue_pending", "instance='b'", "6000x90", "20000x90"),
+        ("ReplicationBehind", "bleepstore_replication_recovery_point_timestamp_seconds", "bucket='a'", "0+55x90", "0+60x50 3000x39"),
         ("DeadLetters", "bleepstore_queue_dead_letter", "", "0x90", "1x90"),
         ("FileDescriptorsLow", "process_open_fds", "", "700x90", "900x90"),
         ("FileDescriptorsLow", "process_max_fds", "", "1024x90", "1024x90"),
@@ -104,7 +108,7 @@ public sealed class AlertAndDashboardTests
         var missing = metrics.Concat(labels).ToList();
         missing.ShouldNotBeEmpty();
 
-        // Some series appear only in a cluster, after a backup, or after an attempt to deliver an event.
+        // Some series appear only in a cluster, after a backup, with a replication rule, or after an attempt to deliver an event.
         ThreeNodeCluster.RequireEtcd();
         using var backup = new TemporaryDirectory();
         await using var webhook = await TestServer.StartAsync();
@@ -127,6 +131,10 @@ public sealed class AlertAndDashboardTests
         using var client = new CrashClient { Endpoint = server.S3Url };
         await client.CreateBucketAsync(Token);
         await client.PutAsync("key", [1], Token);
+        foreach (var bucket in (string[])["/source", "/copy"])
+            (await client.SendAsync("PUT", bucket, [], Token, ("x-amz-bucket-object-lock-enabled", "true"))).Expect(HttpStatusCode.OK);
+        var rules = Encoding.UTF8.GetBytes(ReplicationSource.Document(ReplicationSource.Rule()));
+        (await client.SendAsync("PUT", "/source?replication", rules, Token)).Expect(HttpStatusCode.OK);
 
         using var http = new HttpClient { BaseAddress = server.S3Url };
         var failure = await Record.ExceptionAsync(() => TestTimeout.UntilAsync(async () =>

@@ -98,6 +98,14 @@ groups:
           summary: "More than 10,000 events of {{ $labels.job }} await delivery."
           description: Check the event targets. By default, writes fail when the queue is full.
 
+      - alert: BleepStoreReplicationBehind
+        expr: time() - max by (namespace, job, bucket, destination) (bleepstore_replication_recovery_point_timestamp_seconds{job=~"bleepstore.*"}) > 900
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replication of {{ $labels.bucket }} to {{ $labels.destination }} has no recovery point in the last 15 minutes."
+          description: bleepstore replication status reports the cause.
+
       - alert: BleepStoreDeadLetters
         expr: max by (namespace, job) (bleepstore_queue_dead_letter{job=~"bleepstore.*"}) > 0
         for: 5m
