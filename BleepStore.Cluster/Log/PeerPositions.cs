@@ -15,6 +15,7 @@ internal sealed class PeerPositions : IDisposable
     private Dictionary<string, IPositionLink> _links = [];
     private volatile Group _group = new(Members: null, []);
     private long _confirmed;
+    private Task _syncedQuery = Task.CompletedTask;
 
     /// <summary>Creates the links.</summary>
     /// <param name="self">This node, or null for a CLI command that does not use a node's data directory.</param>
@@ -27,6 +28,11 @@ internal sealed class PeerPositions : IDisposable
 
     /// <summary>This node's address in a <see cref="Roster"/>.</summary>
     public string? Self { get; }
+
+    /// <summary>
+    /// Returns the highest position that a peer has flushed to disk, or 0. It lags by seconds, but older releases report it too. Must not throw.
+    /// </summary>
+    public Func<Task<long>>? FindSyncedAsync { get; init; }
 
     /// <summary>The last known member list in the format of <see cref="Roster.Members"/>, or null.</summary>
     public string? Members => _group.Members;
@@ -91,6 +97,12 @@ internal sealed class PeerPositions : IDisposable
                 _ = ConfirmAsync(link);
             }
 
+            // If all running peers have an older release, no link responds. This node could then never apply the roster that lists it.
+            if (delay >= MaxPollInterval && FindSyncedAsync is { } find && _syncedQuery.IsCompleted)
+            {
+                _syncedQuery = ConfirmAsync(find);
+            }
+
             if (!IsConfirmed())
             {
                 await Task.Delay(delay, _time, cancellationToken);
@@ -104,12 +116,15 @@ internal sealed class PeerPositions : IDisposable
     /// <inheritdoc/>
     public void Dispose() => Connect([], members: null);
 
-    private async Task ConfirmAsync(IPositionLink link)
+    private async Task ConfirmAsync(IPositionLink link) => Confirm((await link.QueryAsync()).Position);
+
+    private async Task ConfirmAsync(Func<Task<long>> find) => Confirm(await find());
+
+    private void Confirm(long position)
     {
-        var visible = await link.QueryAsync();
         lock (_gate)
         {
-            Volatile.Write(ref _confirmed, Math.Max(_confirmed, visible.Position));
+            Volatile.Write(ref _confirmed, Math.Max(_confirmed, position));
         }
     }
 

@@ -23,7 +23,7 @@ internal sealed class PeerReplicas : IPeerReplicas, IReferenceClock, IDisposable
     /// <param name="self">This node, or null for a CLI command that does not use a node's data directory.</param>
     public PeerReplicas(ClusterPeer? self, IReadOnlyList<ClusterPeer> peers, ClusterCertificates certificates, TimeProvider time)
     {
-        Positions = new PeerPositions(self, peers, peer => new PositionLink(peer, certificates, time), time);
+        Positions = new PeerPositions(self, peers, peer => new PositionLink(peer, certificates, time), time) { FindSyncedAsync = FindSyncedAsync };
         (_certificates, _time) = (certificates, time);
         _peers = [.. peers.Select(peer => new Peer(new PeerClient(peer, certificates, time), IsVoter: true))];
     }
@@ -138,6 +138,8 @@ internal sealed class PeerReplicas : IPeerReplicas, IReferenceClock, IDisposable
             return null;
         }
     }
+
+    private async Task<long> FindSyncedAsync() => (await GetProgressAsync(CancellationToken.None)).Select(peer => peer.Synced).DefaultIfEmpty().Max();
 
     private sealed record Peer(PeerClient Client, bool IsVoter);
 }
