@@ -242,7 +242,9 @@ internal sealed partial class Heartbeat(
         // A server that has been impaired since it started has no traffic to lose, so it accepts any heartbeat.
         _reported = own == _reported.Value ? _reported : (own, _silence.Round == 1 ? -1 : _silence.Round);
         var unshared = Impairments.None;
-        foreach (var peer in peers.Where(peer => _silence.WasHeardAfter(peer, round: 0)))
+
+        // A peer that states no lease is still starting or runs an earlier release, so it does not report its impairments either.
+        foreach (var peer in peers.Where(peer => peer.Lease > TimeSpan.Zero && _silence.WasHeardAfter(peer, round: 0)))
         {
             unshared |= own & ~peer.Impairments & (_silence.WasHeardAfter(peer, _reported.Round + 1) ? own : _unshared);
         }

@@ -187,6 +187,22 @@ public sealed class HeartbeatTests : StoreTest<ObservedEngine>
         }
     }
 
+    [Fact]
+    public async Task A_peer_of_an_earlier_release_does_not_count_as_unimpaired()
+    {
+        await using var older = Engine.Open();
+        await using var server = await StartAsync();
+        server.Impairments = Impairments.Reads;
+
+        for (var beat = 1; beat <= 4; beat++)
+        {
+            await older.ExecuteAsync(new ReportServer { Time = Now(), Server = new ServerRecord { Boot = 100, Beat = beat } }, Cancellation);
+            await RunAsync(seconds: 3, server);
+        }
+
+        server.Heartbeat.UnsharedImpairments.ShouldBe(Impairments.None);
+    }
+
     private static async Task ShouldBeRejectedAsync<T>(Server server, MetadataCommand<T> command)
         => (await Should.ThrowAsync<MetadataUnavailableException>(async () => await server.Store.ExecuteAsync(command, Cancellation)))
             .OutcomeUnknown.ShouldBeFalse();
