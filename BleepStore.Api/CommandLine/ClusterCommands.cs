@@ -110,6 +110,16 @@ internal sealed class ClusterCommands(CommandBuilder cli)
             return added;
         }
 
+        if (old is not null && added is not null && atAddress is { State: not ("expected" or "learner") })
+        {
+            // Either an interrupted command is being repeated, or the address is mistyped and the cluster would shrink.
+            var message = DiskTable.Escape($"{address} is already the member {atAddress.Id}, so no node would be added.");
+            await (old.State is "leader" or "follower"
+                ? throw new StartException(
+                    ExitCodes.Failure, $"{message} Check the address. If that node is the replacement, use 'bleepstore cluster remove'. Nothing was changed.")
+                : cli.Errors.WriteLineAsync($"bleepstore: warning: {message} If that node is not the replacement, also run 'bleepstore cluster add'."));
+        }
+
         await PrintPlanAsync(client, parsed, isReplaced: true, cancellationToken);
         if (parsed.GetValue(_plan.DryRun))
         {
