@@ -7,7 +7,6 @@ using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
 using BleepStore.Tests.Events.Brokers;
 using BleepStore.Tests.Support.Processes;
-using Microsoft.AspNetCore.Http;
 
 namespace BleepStore.Tests.Cluster;
 
