@@ -33,8 +33,10 @@ internal sealed class AccessRules(IPrincipalPolicies principals, StoreRegion reg
         var policies = request.Caller is Caller.Account { HasFullAccountAccess: false } user ? await principals.FindAsync(user, cancellationToken) : null;
         var identityDecision = policies?.Decide(policyRequest) ?? GetImplicitDecision(request.Caller);
         var bucketDecision = EvaluateBucketPolicy(request, access, policyRequest);
-        var isDenied = identityDecision == PolicyDecision.Deny || bucketDecision == PolicyDecision.Deny
-            || (policies?.IsWithinSession(policyRequest) == false && !IsGrantedToSession(request.Caller, access, policyRequest));
+        var isDenied = bucketDecision == PolicyDecision.Deny || (request.Requirement.IsImplied
+            ? policies?.Denies(policyRequest) == true
+            : identityDecision == PolicyDecision.Deny
+                || (policies?.IsWithinSession(policyRequest) == false && !IsGrantedToSession(request.Caller, access, policyRequest)));
         AuthorizationBatch.Charge(request.Request, policyRequest.Evaluation, policies);
         if (isDenied)
         {

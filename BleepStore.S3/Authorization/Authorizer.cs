@@ -121,6 +121,10 @@ internal sealed class Authorizer(IMetadataStore metadata, AccessRules rules, Upl
     public ValueTask<bool> IsAllowedOnObjectAsync(S3Request request, AccessRequirement requirement, CancellationToken cancellationToken)
         => rules.IsAllowedAsync(new AuthorizationRequest(request.Verified, request.Definition, requirement, request.Bucket, request.Object), cancellationToken);
 
+    /// <summary>Checks an additional permission on a version that the handler has read.</summary>
+    public ValueTask<bool> IsAllowedOnVersionAsync(S3Request request, AccessRequirement requirement, ObjectRecord version, CancellationToken cancellationToken)
+        => rules.IsAllowedAsync(new AuthorizationRequest(request.Verified, request.Definition, requirement, request.Bucket, version), cancellationToken);
+
     /// <summary>Checks an additional permission on the bucket being created.</summary>
     public ValueTask<bool> IsAllowedOnNewBucketAsync(S3Request request, string action, ReadOnlyMemory<byte> document, CancellationToken cancellationToken)
         => GrantAsync(

@@ -42,6 +42,11 @@ internal sealed record PrincipalPolicies(ImmutableArray<PolicyDocument> Identity
     /// </summary>
     public bool IsWithinSession(PolicyRequest request) => Session is not { } session || Strongest(session, request) == PolicyDecision.Allow;
 
+    /// <summary>Returns true if a statement denies the action. A key or session policy that only fails to allow it does not count.</summary>
+    public bool Denies(PolicyRequest request)
+        => Key?.Evaluate(request) == PolicyDecision.Deny || Strongest(Identity, request) == PolicyDecision.Deny
+            || Strongest(Session ?? [], request) == PolicyDecision.Deny;
+
     private static PolicyDecision Strongest(ImmutableArray<PolicyDocument> documents, PolicyRequest request)
     {
         var strongest = PolicyDecision.None;

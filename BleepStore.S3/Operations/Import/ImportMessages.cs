@@ -89,6 +89,13 @@ internal sealed record ImportCheckpoint(string Scope, DateTimeOffset Through, lo
 internal sealed record BucketImportState(string? Source, Dictionary<string, string> Settings, ImportCheckpoint[] Checkpoints)
 {
     /// <summary>
+    /// The JSON that marks a bucket whose replicas have another server's version IDs. Any account can cause this mark, so it must not pass for
+    /// an import that the operator has confirmed.
+    /// </summary>
+    public static string OfReplicas
+        => JsonSerializer.Serialize(new BucketImportState(Source: "", new(StringComparer.Ordinal), []), ImportJson.Default.BucketImportState);
+
+    /// <summary>
     /// Returns the JSON for an empty import history. Storing it marks a bucket as an import target, so that requests can use version IDs
     /// from another server.
     /// </summary>

@@ -41,8 +41,8 @@ internal sealed class ImportSettingsHandler(
             return S3Errors.InvalidBucketName.WithMessage($"The bucket name is not valid on this server. {rule} Choose another name with --to.");
         }
 
-        if (found is not null && found.OwnerId != request.CallerId
-            && !sent.IsTargetNamed && !found.Configurations.ContainsKey(ObjectVersions.ImportConfiguration))
+        if (found is not null && found.OwnerId != request.CallerId && !sent.IsTargetNamed
+            && (!found.Configurations.TryGetValue(ObjectVersions.ImportConfiguration, out var history) || history == BucketImportState.OfReplicas))
         {
             throw ImportProtocol.Invalid(
                 $"The target bucket belongs to another account, which would own the imported objects. To confirm, specify --to {name}.");

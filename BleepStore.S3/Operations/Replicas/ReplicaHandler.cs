@@ -12,8 +12,8 @@ namespace BleepStore.S3.Operations.Replicas;
 
 /// <summary>Handles the requests of <see cref="ReplicaProtocol"/>.</summary>
 internal sealed class ReplicaHandler(
-    IMetadataStore metadata, ReplicaReceiver receiver, ReplicaUploads uploads, ObjectReader reader, ReaderRegistry readers, ListingLimiter listings)
-    : IS3Handler
+    IMetadataStore metadata, ReplicaReceiver receiver, ReplicaUploads uploads, ReplicaRules rules, ObjectReader reader, ReaderRegistry readers,
+    ListingLimiter listings) : IS3Handler
 {
     /// <summary>The longest range that one request may hash.</summary>
     public const long MaxHashBytes = 64L << 20;
@@ -60,7 +60,7 @@ internal sealed class ReplicaHandler(
             case ReplicaProtocol.List:
                 return await ListAsync(request, key, message, cancellationToken);
             case ReplicaProtocol.Hash:
-                return await HashAsync(request.Bucket, key, message, cancellationToken);
+                return await HashAsync(request, key, message, cancellationToken);
             default:
                 break;
         }
@@ -90,14 +90,16 @@ internal sealed class ReplicaHandler(
         return new ReplicaReply { Listing = [.. page.Versions.Select(row => ReplicaVersion.Of(request.Bucket, row.Version))], IsTruncated = page.IsTruncated };
     }
 
-    private async Task<ReplicaReply> HashAsync(BucketRecord bucket, string key, ReplicaMessage message, CancellationToken cancellationToken)
+    private async Task<ReplicaReply> HashAsync(S3Request request, string key, ReplicaMessage message, CancellationToken cancellationToken)
     {
         using var pin = readers.Enter(metadata.PublishedSequence);
-        if (await metadata.FindVersionAsync(bucket.BucketId, key, message.VersionId ?? "", cancellationToken) is not { } version)
+        if (await metadata.FindVersionAsync(request.Bucket.BucketId, key, message.VersionId ?? "", cancellationToken) is not { } version)
         {
             return new ReplicaReply { IsMissing = true };
         }
 
+        // The hashes of short ranges reveal the data.
+        await rules.RequireReadableAsync(request, version, cancellationToken);
         pin.KeepOnly(HeldContent.Of(version));
         var dataKey = await reader.FindServerManagedKeyAsync(version.Encryption, cancellationToken);
         if (message is not { Offset: >= 0, Length: >= 0 and <= MaxHashBytes } || message.Offset > version.Size - message.Length

@@ -98,7 +98,8 @@ internal sealed class ReplicaReceiver(
     public async Task<ReplicaReply> UpdateAsync(S3Request request, ObjectRecord sent, bool keepsAcl, CancellationToken cancellationToken)
     {
         var bucket = request.Bucket;
-        var (version, note) = await PrepareAsync(request, sent, cancellationToken);
+        await RequireReadyAsync(bucket, cancellationToken);
+        var (version, note) = await rules.AdaptAsync(request, sent, cancellationToken);
         if (await FindCopyAsync(bucket, version, cancellationToken) is not { } stored)
         {
             return new ReplicaReply { IsMissing = true };
@@ -114,6 +115,7 @@ internal sealed class ReplicaReceiver(
         var changed = stored with { Tags = version.Tags, Acl = keepsAcl ? stored.Acl : version.Acl, Lock = locked };
         if (changed.Lock != stored.Lock || !changed.Tags.SequenceEqual(stored.Tags) || !Commands.ImportedVersionSteps.AreEqual(changed.Acl, stored.Acl))
         {
+            await rules.RequireChangeableAsync(request, stored, changed, cancellationToken);
             Require(await ChangeAsync(bucket, stored, changed, now, cancellationToken), bucket);
         }
 
@@ -125,7 +127,10 @@ internal sealed class ReplicaReceiver(
     {
         var bucket = request.Bucket;
         await RequireReadyAsync(bucket, cancellationToken);
-        if (await metadata.FindVersionAsync(bucket.BucketId, key, versionId, cancellationToken) is not { } stored)
+
+        // The ID "null" is not unique. Such a version that was written here has nothing to do with the source's.
+        var stored = await metadata.FindVersionAsync(bucket.BucketId, key, versionId, cancellationToken);
+        if (stored is null or { IsNull: true, ImportMark: null, Replication: not { IsReplica: true } })
         {
             return true;
         }
@@ -140,10 +145,11 @@ internal sealed class ReplicaReceiver(
         return true;
     }
 
-    /// <summary>Validates a version and adapts it to the bucket. The note says what was dropped.</summary>
+    /// <summary>Validates a new version and adapts it to the bucket. The note says what was dropped.</summary>
     public async ValueTask<(ObjectRecord Version, string? Note)> PrepareAsync(S3Request request, ObjectRecord sent, CancellationToken cancellationToken)
     {
         await RequireReadyAsync(request.Bucket, cancellationToken);
+        await rules.RequireAddableAsync(request, sent, cancellationToken);
         return await rules.AdaptAsync(request, sent, cancellationToken);
     }
 

@@ -74,11 +74,42 @@ internal sealed class ReplicaRules(IMetadataStore metadata, Authorizer authorize
     }
 
     /// <summary>As on AWS, <c>s3:ReplicateObject</c> covers tags unless a policy denies <c>s3:ReplicateTags</c>.</summary>
-    public async ValueTask RequireTagsAsync(S3Request request, string key, CancellationToken cancellationToken)
+    public ValueTask RequireTagsAsync(S3Request request, string key, CancellationToken cancellationToken)
+        => RequireUndeniedAsync(request, "s3:ReplicateTags", key, cancellationToken);
+
+    /// <summary>Throws if a policy denies the write that a new replica amounts to. Otherwise, <c>s3:*</c> would get around that policy.</summary>
+    public ValueTask RequireAddableAsync(S3Request request, ObjectRecord version, CancellationToken cancellationToken)
+        => RequireUndeniedAsync(request, version.IsDeleteMarker ? "s3:DeleteObject" : "s3:PutObject", version.Key, cancellationToken);
+
+    /// <summary>Throws unless the caller could read a version directly, which can depend on its tags and its owner.</summary>
+    public ValueTask RequireReadableAsync(S3Request request, ObjectRecord version, CancellationToken cancellationToken)
+        => RequireOnVersionAsync(request, "s3:GetObjectVersion", AclPermission.Read, version, isImplied: false, cancellationToken);
+
+    /// <summary>
+    /// Throws unless the caller may change a stored version. <c>s3:ReplicateObject</c> covers replicas, and the tags and locks of imported
+    /// versions, which a live migration keeps up to date. Any other change needs the permission that a client would need.
+    /// </summary>
+    public async ValueTask RequireChangeableAsync(S3Request request, ObjectRecord stored, ObjectRecord changed, CancellationToken cancellationToken)
     {
-        if (!await IsAllowedAsync(request, "s3:ReplicateTags", key, isImplied: true, cancellationToken))
+        if (stored.Replication is { IsReplica: true })
         {
-            throw new S3Exception(S3Errors.AccessDenied.WithMessage("A policy denies s3:ReplicateTags."));
+            return;
+        }
+
+        if (!Commands.ImportedVersionSteps.AreEqual(changed.Acl, stored.Acl))
+        {
+            await RequireOnVersionAsync(request, "s3:PutObjectVersionAcl", AclPermission.WriteAcp, stored, isImplied: false, cancellationToken);
+        }
+
+        string?[] actions =
+        [
+            changed.Tags.SequenceEqual(stored.Tags) ? null : "s3:PutObjectVersionTagging",
+            changed.Lock.LegalHold == stored.Lock.LegalHold ? null : "s3:PutObjectLegalHold",
+            (changed.Lock.Mode, changed.Lock.RetainUntil) == (stored.Lock.Mode, stored.Lock.RetainUntil) ? null : "s3:PutObjectRetention",
+        ];
+        foreach (var action in actions.OfType<string>())
+        {
+            await RequireOnVersionAsync(request, action, permission: null, stored, isImplied: stored.ImportMark is not null, cancellationToken);
         }
     }
 
@@ -169,6 +200,28 @@ internal sealed class ReplicaRules(IMetadataStore metadata, Authorizer authorize
         }
     }
 
+    private async ValueTask RequireUndeniedAsync(S3Request request, string action, string key, CancellationToken cancellationToken)
+    {
+        if (!await IsAllowedAsync(request, action, key, isImplied: true, cancellationToken))
+        {
+            throw new S3Exception(S3Errors.AccessDenied.WithMessage($"A policy denies {action}."));
+        }
+    }
+
+    private async ValueTask RequireOnVersionAsync(
+        S3Request request, string action, AclPermission? permission, ObjectRecord version, bool isImplied, CancellationToken cancellationToken)
+    {
+        var requirement = new AccessRequirement(action, S3Resource.Object, permission, request.Bucket.Name, version.Key)
+        {
+            VersionId = version.VersionId,
+            IsImplied = isImplied,
+        };
+        if (!await authorizer.IsAllowedOnVersionAsync(request, requirement, version, cancellationToken))
+        {
+            throw new S3Exception(S3Errors.AccessDenied.WithMessage($"The request needs {action} on the destination's version."));
+        }
+    }
+
     private ValueTask<bool> IsAllowedAsync(S3Request request, string action, string key, bool isImplied, CancellationToken cancellationToken)
         => authorizer.IsAllowedAsync(
             request.Verified,
@@ -185,7 +238,7 @@ internal sealed class ReplicaRules(IMetadataStore metadata, Authorizer authorize
             Bucket = bucket.Name,
             BucketId = bucket.BucketId,
             Name = ObjectVersions.ImportConfiguration,
-            Document = BucketImportState.FormatEmpty(),
+            Document = BucketImportState.OfReplicas,
         };
         await metadata.ExecuteAsync(command, cancellationToken);
     }

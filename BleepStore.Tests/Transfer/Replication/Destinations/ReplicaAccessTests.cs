@@ -1,0 +1,163 @@
+using System.Text.Json;
+using Amazon.S3;
+using Amazon.S3.Model;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Operations.Import;
+using BleepStore.S3.Operations.Replicas;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.Tests.S3.QueryApi;
+using BleepStore.Tests.Storage.Gateways;
+using BleepStore.Tests.Support.Servers;
+using BleepStore.Transfer.Replication.Destinations;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace BleepStore.Tests.Transfer.Replication.Destinations;
+
+/// <summary>Replication leaves the destination's own versions and policies in force.</summary>
+public sealed class ReplicaAccessTests(SitesFixture sites) : IClassFixture<SitesFixture>
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    private TestServer Server => sites.Home;
+
+    [Theory]
+    [InlineData("s3:PutObject")]
+    [InlineData("s3:DeleteObject")]
+    public async Task A_denied_write_is_also_denied_as_a_replica(string action)
+    {
+        var link = await LinkAsync(await CreateUserAsync(QueryClient.Allow("s3:*"), QueryClient.Policy("Deny", action)));
+        var id = action == "s3:PutObject" ? await link.PutAsync("k", "data") : await link.MarkAsync("k");
+
+        (await link.SendAsync("k", id, DeliveryOutcome.Rejected)).Reason.ShouldNotBeNull().ShouldContain($"A policy denies {action}.");
+        (await link.ListAsync()).ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_key_or_session_policy_needs_to_allow_only_the_replication_permission(bool isKey)
+    {
+        var link = await LinkAsync(await CreateUserAsync(QueryClient.Allow("s3:*")));
+        var id = await link.PutAsync("k", "data", put => put.TagSet = [new Tag { Key = "a", Value = "b" }]);
+        var policy = QueryClient.Allow("s3:ReplicateObject");
+        var session = new CallerSession(SessionKind.Own, "", DateTimeOffset.UtcNow, DateTimeOffset.MaxValue) { Policies = [policy] };
+
+        await link.SendAsync("k", id, change: job => job with { Author = isKey ? job.Author with { KeyPolicy = policy } : job.Author with { Session = session } });
+
+        (await Server.Client.GetObjectMetadataAsync(link.Copy, "k", Token)).TagsCount.ShouldBe(1);
+    }
+
+    [Theory]
+    [InlineData("s3:PutObjectVersionAcl")]
+    [InlineData("s3:PutObjectVersionTagging")]
+    [InlineData("s3:PutObjectLegalHold")]
+    [InlineData("s3:PutObjectRetention")]
+    public async Task Changing_a_version_that_is_no_replica_needs_the_ordinary_permission(string action)
+    {
+        var bucket = await sites.CreateBucketAsync(Server.Client, isLocked: true);
+        var version = await PutAsync(bucket);
+        var message = new ReplicaMessage
+        {
+            Version = action switch
+            {
+                "s3:PutObjectVersionAcl" => version with { Acl = "\n1 1 tenant" },
+                "s3:PutObjectVersionTagging" => version with { Tags = [new ReplicaPair("a", "b")] },
+                "s3:PutObjectLegalHold" => version with { LegalHold = LegalHold.On },
+                _ => version with { RetentionMode = RetentionMode.Governance, RetainUntil = DateTimeOffset.UtcNow.AddDays(1) },
+            },
+        };
+        var replicator = await CreateUserAsync(QueryClient.Allow("s3:ReplicateObject"));
+
+        await SendAsync(replicator, bucket, ReplicaProtocol.Update, new ReplicaMessage { Version = version });
+        (await Should.ThrowAsync<S3Exception>(() => SendAsync(replicator, bucket, ReplicaProtocol.Update, message))).Error.Message.ShouldContain(action);
+        (await SendAsync(await CreateUserAsync(QueryClient.Allow("s3:ReplicateObject", action)), bucket, ReplicaProtocol.Update, message)).IsMissing.ShouldBeFalse();
+    }
+
+    [Fact]
+    public async Task A_version_is_hashed_only_for_a_caller_that_may_read_it()
+    {
+        const string Deny = """
+            {"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"s3:GetObjectVersion","Resource":"*",
+            "Condition":{"StringEquals":{"s3:ExistingObjectTag/t":"secret"}}}]}
+            """;
+        var (link, reader) = (await LinkAsync(Server.AccessKey), await CreateUserAsync(QueryClient.Allow("s3:*"), Deny));
+        var message = new ReplicaMessage { VersionId = await link.PutAsync("k", "data"), Length = 1 };
+
+        (await SendAsync(reader, link.Source, ReplicaProtocol.Hash, message)).Sha256.ShouldNotBeNull();
+        await link.TagAsync("k", message.VersionId, "secret");
+
+        (await Should.ThrowAsync<S3Exception>(() => SendAsync(reader, link.Source, ReplicaProtocol.Hash, message))).Error.Code.ShouldBe("AccessDenied");
+    }
+
+    [Fact]
+    public async Task Deleting_a_null_version_removes_its_replica_but_not_the_null_version_of_the_destination()
+    {
+        var (source, copy) = (await sites.CreateBucketAsync(Server.Client, isVersioned: false), await sites.CreateBucketAsync(Server.Client, isVersioned: false));
+        var link = new ReplicaLink(Server, source, $"arn:aws:s3:::{copy}", Server.Client, copy);
+        await link.PutAsync("k", "source");
+        await link.PutAsync("replicated", "source");
+        await PutAsync(copy);
+        await MinioServer.SetVersioningAsync(Server.Client, source, VersionStatus.Enabled);
+        await MinioServer.SetVersioningAsync(Server.Client, copy, VersionStatus.Enabled);
+        await link.SendAsync("k", ObjectRecord.NullVersion, DeliveryOutcome.Rejected);
+        await link.SendAsync("replicated", ObjectRecord.NullVersion);
+
+        (await link.DeleteAsync("k", ObjectRecord.NullVersion)).ShouldBe(DeliveryResult.Done);
+        (await link.DeleteAsync("replicated", ObjectRecord.NullVersion)).ShouldBe(DeliveryResult.Done);
+
+        (await link.ReadAsync("k"), await link.ReadAsync("replicated")).ShouldBe(("own", null));
+    }
+
+    [Fact]
+    public async Task A_replica_does_not_confirm_an_import_into_the_bucket_of_another_account()
+    {
+        var (bucket, tenant) = (sites.NewName(), new QueryClient(Server, "tenant", "secret-of-the-tenant"));
+        (await tenant.S3Async("PUT", "/" + bucket, "", ("x-amz-bucket-object-lock-enabled", "true"))).Status.ShouldBe(200);
+        var now = DateTimeOffset.UtcNow;
+        await SendAsync("tenant", bucket, ReplicaProtocol.Marker, new ReplicaMessage { Version = new("k", "foreign", now.UtcTicks, now) { IsDeleteMarker = true } });
+
+        (await ImportAsync(isTargetNamed: false)).ShouldBe((400, "InvalidRequest"));
+        (await ImportAsync(isTargetNamed: true)).Status.ShouldBe(200);
+
+        Task<(int Status, string? Code)> ImportAsync(bool isTargetNamed) => new QueryClient(Server).S3Async(
+            "POST",
+            $"/{bucket}?{ImportProtocol.Parameter}={ImportProtocol.Settings}",
+            JsonSerializer.Serialize(
+                new SettingsRequest("source", new(StringComparer.Ordinal), IsRestricted: false, IsDryRun: true, "scope", Checkpoint: null, isTargetNamed),
+                ImportJson.Default.SettingsRequest));
+    }
+
+    private async Task<ReplicaLink> LinkAsync(string author)
+    {
+        var copy = await sites.CreateBucketAsync(Server.Client);
+        return new ReplicaLink(Server, await sites.CreateBucketAsync(Server.Client), $"arn:aws:s3:::{copy}", Server.Client, copy) { Author = author };
+    }
+
+    private async Task<string> CreateUserAsync(params string[] policies)
+    {
+        var (iam, user) = (new QueryClient(Server), sites.NewName());
+        var (accessKey, _) = await iam.CreateUserWithKeyAsync(user);
+        foreach (var policy in policies)
+        {
+            (await iam.IamAsync("PutUserPolicy", ("UserName", user), ("PolicyName", sites.NewName()), ("PolicyDocument", policy))).Ok();
+        }
+
+        return accessKey;
+    }
+
+    private async Task<ReplicaVersion> PutAsync(string name)
+    {
+        await Server.Client.PutObjectAsync(new PutObjectRequest { BucketName = name, Key = "k", ContentBody = "own" }, Token);
+        var metadata = Server.Services.GetRequiredService<IMetadataStore>();
+        var bucket = (await metadata.FindBucketAsync(name, Token))!;
+        return ReplicaVersion.Of(bucket, (await metadata.FindObjectAsync(bucket.BucketId, "k", Token))!);
+    }
+
+    private async Task<ReplicaReply> SendAsync(string accessKey, string bucket, string action, ReplicaMessage message)
+    {
+        var author = (await Server.Services.GetRequiredService<ICredentialLookup>().FindAsync(accessKey, Token))!.Caller;
+        return await Server.Services.GetRequiredService<LocalReplicas>().ChannelTo(bucket).SendAsync(author, action, "k", message, ReplicaBody.Empty, Token);
+    }
+}
