@@ -12,6 +12,8 @@ namespace BleepStore.Transfer.Replication.Destinations;
 /// </summary>
 internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources, TimeProvider time) : IReplicaBucket
 {
+    public const string Loops = "The version is a copy of one that the destination holds, so the rules form a loop. Remove the rule that leads back.";
+
     private const int KeyPageSize = 100;
 
     // Each version that is searched can cost a request.
@@ -30,6 +32,7 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
         }
 
         var features = await client.GetFeaturesAsync(delivery);
+        await RequireOneWayAsync(version, delivery);
         var current = await client.FindAsync(version.Key, versionId: null, delivery);
         var isSuperseded = current?.SourceOrder > version.Order
             || (current?.SourceOrder is null && await sources.ListKeyAsync(job.Source, version.Key, delivery.Token)
@@ -155,12 +158,30 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
     private async ValueTask<string?> IdOfAsync(ObjectRecord listed, Delivery delivery)
         => (await client.GetFeaturesAsync(delivery)).IsVersioned ? listed.VersionId : null;
 
+    // A plain copy has no replica mark, so it could travel back and forth forever. Failing it also holds back the later changes of its key.
+    private async Task RequireOneWayAsync(ObjectRecord version, Delivery delivery)
+    {
+        try
+        {
+            if (version.UserMetadata.FirstOrDefault(pair => pair.Key == PlainS3Copy.SourceName).Value?.Split(' ') is [_, var id]
+                && (await client.FindAsync(version.Key, id, delivery))?.VersionId == id)
+            {
+                throw new DeliveryException(DeliveryOutcome.Rejected, Loops);
+            }
+        }
+        catch (S3CallException e) when (e.IsUnsupported || e.Status is HttpStatusCode.BadRequest or HttpStatusCode.Forbidden)
+        {
+            // The ID belongs to another server.
+        }
+    }
+
     private async Task<DeliveryResult> PutMarkerAsync(ReplicaJob job, PlainS3Copy? current, PlainS3Features features, Delivery delivery)
     {
-        if (current is null && features.IsVersioned && job.MayExist
+        // A second marker would change nothing, and could travel back and forth like a copy.
+        if (current is null && features.IsVersioned
             && await ListKeyAsync(job.Version.Key, delivery).FirstOrDefaultAsync(delivery.Token) is { IsDeleteMarker: true } marker)
         {
-            return PlainS3Writer.ResultOf(job.Receipt ?? marker.VersionId, note: null);
+            return PlainS3Writer.ResultOf(job.Receipt ?? (job.MayExist ? marker.VersionId : null), note: null);
         }
 
         // Without versioning, a delete destroys the object, so it must be one that replication wrote.

@@ -96,6 +96,22 @@ public sealed class PlainS3DestinationTests(SitesFixture sites) : IClassFixture<
     }
 
     [Fact]
+    public async Task Opposite_rules_send_neither_a_copy_nor_a_marker_back()
+    {
+        var link = await sites.LinkAsync(change: AsPlain);
+        var arn = await sites.AddTargetAsync(sites.Away, sites.Home.Endpoint, (sites.Home.AccessKey, sites.Home.SecretKey), link.Source, AsPlain);
+        var back = new ReplicaLink(sites.Away, link.Copy, arn, sites.Home.Client, link.Source);
+        var copy = (await link.SendAsync("k", await link.PutAsync("k", "1"))).Receipt!;
+        var marker = (await link.SendAsync("other", await link.MarkAsync("other"))).Receipt!;
+
+        (await back.SendAsync("k", copy, DeliveryOutcome.Rejected)).Reason.ShouldBe(PlainS3Bucket.Loops);
+        (await back.SendAsync("other", marker)).Receipt.ShouldBeNull();
+
+        (await back.ListAsync()).Count.ShouldBe(2);
+        await link.SendAsync("moved", await link.PutAsync("moved", "1", put => put.Metadata[PlainS3Copy.SourceName] = "1 from-a-third-server"));
+    }
+
+    [Fact]
     public async Task A_key_with_a_leading_slash_is_left_out()
     {
         var link = await sites.LinkAsync(change: AsPlain);
