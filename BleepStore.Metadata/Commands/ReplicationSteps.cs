@@ -8,12 +8,12 @@ namespace BleepStore.Metadata.Commands;
 /// </summary>
 internal static class ReplicationSteps
 {
-    /// <summary>Queues a version that is new to the bucket. Discards any state that it had elsewhere, except for the replica mark.</summary>
+    /// <summary>Queues a version that is new to the bucket. Discards the state that it had at other destinations.</summary>
     /// <param name="mayExist">True for an imported or restored version, which may have been replicated before.</param>
     public static ObjectRecord ReplicateNew(
         this IMetadataTransaction transaction, BucketRecord bucket, ObjectRecord version, DateTimeOffset time, bool mayExist = false)
     {
-        version = version.Replication is { IsReplica: false } ? version with { Replication = null } : version;
+        version = version.Replication is { Copies.IsEmpty: false } ? version with { Replication = null } : version;
         foreach (var destination in ReplicationPlan.Of(bucket)?.Destinations ?? [])
         {
             if (destination.Select(version) is not null)

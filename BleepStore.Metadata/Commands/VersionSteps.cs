@@ -68,7 +68,9 @@ internal static class VersionSteps
             IsDeleteMarker = true,
             Acl = new AccessControlList(ownerId, []),
         };
-        marker = isExpiration ? marker : transaction.ReplicateNew(bucket, marker, time);
+        marker = isExpiration && ReplicationPlan.Of(bucket) is not null
+            ? marker with { Replication = ReplicationState.Expiration }
+            : transaction.ReplicateNew(bucket, marker, time);
         var freedBytes = transaction.SupersedeCurrent(bucket, key, before);
         if (before is not null)
         {

@@ -43,7 +43,7 @@ internal sealed record ReplicationDestination(string Id, string Arn, ImmutableAr
 
     /// <summary>Finds the rule under which a version replicates. Returns null if the version does not replicate to this destination.</summary>
     public ReplicationRule? Select(ObjectRecord version)
-        => version.Replication is not { IsReplica: true } && Match(version) is { } rule
+        => version.Replication is not ({ IsReplica: true } or { Copies.IsEmpty: true }) && Match(version) is { } rule
             && (!version.IsDeleteMarker || rule.ReplicatesMarkers)
             && (version.Encryption is not { Mode: EncryptionMode.SseKms } || rule.ReplicatesKms)
             ? rule

@@ -32,6 +32,9 @@ internal sealed record ReplicationState(bool IsReplica, ImmutableArray<ReplicaCo
 {
     public static readonly ReplicationState Replica = new(IsReplica: true, []);
 
+    /// <summary>The state of a delete marker that a lifecycle rule added. No replication rule selects it, not even in a backfill.</summary>
+    public static readonly ReplicationState Expiration = new(IsReplica: false, []);
+
     public ReplicaCopy? Find(string destinationId) => Copies.FirstOrDefault(copy => copy.DestinationId == destinationId);
 
     /// <summary>Returns the version with its state at one destination added or replaced.</summary>

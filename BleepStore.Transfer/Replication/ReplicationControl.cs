@@ -11,12 +11,15 @@ internal sealed class ReplicationControl(IMetadataStore metadata, ReplicationHom
     public Task PauseAsync(BucketRecord bucket, ReplicationDestination destination, CancellationToken cancellationToken)
         => UpdateAsync(bucket, destination, progress => progress with { IsPaused = true }, cancellationToken);
 
-    /// <summary>Also retries failed tasks at once. In a restored or cloned store, first finds the pending versions whose tasks were lost.</summary>
+    /// <summary>
+    /// Also retries failed tasks at once. In a restored or cloned store, first finds the pending versions whose tasks were lost, and finishes
+    /// any backfill that a rule asks for.
+    /// </summary>
     public Task ResumeAsync(BucketRecord bucket, ReplicationDestination destination, CancellationToken cancellationToken)
         => UpdateAsync(
             bucket,
             destination,
-            progress => (progress.Home == home.Value ? progress : progress.WithScan(scan => scan with { IsRecovery = true })) with
+            progress => (progress.Home == home.Value ? progress : progress.WithScan(scan => scan with { IsRecovery = true, FollowsRules = true })) with
             {
                 Home = home.Value,
                 IsPaused = false,

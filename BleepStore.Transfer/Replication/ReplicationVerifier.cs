@@ -47,6 +47,8 @@ internal sealed class ReplicationVerifier(
     public async Task RunAsync(
         BucketRecord bucket, ReplicationPlan plan, VerifyOptions options, Func<VerifyLine, ValueTask> report, CancellationToken cancellationToken)
     {
+        // A stale replica of the metadata would hide recent versions from the comparison.
+        ReadConsistency.IsLocal = false;
         foreach (var destination in plan.Destinations.Where(destination => destination.Arn == (options.Arn ?? destination.Arn)))
         {
             var run = new Run(this, bucket, destination, options, report);

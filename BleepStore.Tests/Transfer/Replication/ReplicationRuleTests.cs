@@ -1,5 +1,8 @@
 using Amazon.S3.Model;
+using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.Transfer.Replication;
+using Microsoft.Extensions.DependencyInjection;
 using static BleepStore.Tests.Transfer.Replication.ReplicationSource;
 
 namespace BleepStore.Tests.Transfer.Replication;
@@ -63,6 +66,55 @@ public sealed class ReplicationRuleTests
 
         (await client.ListVersionsAsync("copy", Token)).Versions.Select(version => version.Key).ShouldBe(["logs/kept", "plain"]);
         (await client.ListVersionsAsync("tagged", Token)).Versions.Select(version => version.Key).ShouldBe(["logs/kept"]);
+    }
+
+    [Fact]
+    public async Task A_marker_from_a_lifecycle_rule_is_neither_missed_nor_backfilled()
+    {
+        await using var source = await StartAsync(_ => { }, "copy");
+        await source.PutRulesAsync(Rule());
+        var rule = new LifecycleRule { Status = "Enabled", Filter = new LifecycleFilter(), Expiration = new() { Days = 100 } };
+        await source.Server.Client.PutLifecycleConfigurationAsync(new() { BucketName = Bucket, Configuration = new() { Rules = [rule] } }, Token);
+        await source.PutAsync("key");
+        await source.DrainAsync();
+        var bucket = (await source.Metadata.FindBucketAsync(Bucket, Token))!;
+        var expire = new BleepStore.Metadata.Commands.ExpireObjects
+        {
+            Time = DateTimeOffset.UtcNow,
+            Bucket = Bucket,
+            BucketId = bucket.BucketId,
+            Rules = bucket.Configurations["lifecycle"],
+            Expirations = [new(BleepStore.Metadata.Commands.ExpirationKind.Current, (await source.Metadata.FindObjectAsync(bucket.BucketId, "key", Token))!)],
+        };
+        (await source.Metadata.ExecuteAsync(expire, Token))[0].IsDeleteMarker.ShouldBeTrue();
+
+        await source.RunAsync(0, "verify", Bucket);
+        await source.RunAsync(0, "backfill", Bucket, "--wait");
+
+        (await source.HeaderAsync("key", bucket: "copy")).ShouldBe("REPLICA");
+    }
+
+    [Fact]
+    public async Task A_verification_does_not_read_stale_metadata()
+    {
+        await using var source = await StartAsync(_ => { }, "copy");
+        await source.PutRulesAsync(Rule());
+        var bucket = (await source.Metadata.FindBucketAsync(Bucket, Token))!;
+        var wasLocal = new List<bool>();
+
+        ReadConsistency.IsLocal = true;
+        await source.Server.Services.GetRequiredService<ReplicationVerifier>().RunAsync(
+            bucket,
+            ReplicationPlan.Of(bucket)!,
+            new VerifyOptions("", Arn: null, ReadsData: false, Repairs: false),
+            _ =>
+            {
+                wasLocal.Add(ReadConsistency.IsLocal);
+                return ValueTask.CompletedTask;
+            },
+            Token);
+
+        wasLocal.ShouldBe([false]);
     }
 
     [Fact]

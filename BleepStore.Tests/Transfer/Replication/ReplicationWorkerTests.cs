@@ -237,7 +237,7 @@ public sealed class ReplicationWorkerTests
     public async Task Resuming_a_restored_bucket_finds_the_pending_versions_again()
     {
         await using var source = await StartAsync();
-        await source.PutManyAsync(["before-the-rule"]);
+        await source.PutManyAsync(["before-the-rule", "existing"]);
         await source.PutRulesAsync(Rule());
         await source.PutAsync("sent");
         await source.DrainAsync();
@@ -248,12 +248,14 @@ public sealed class ReplicationWorkerTests
         // A backup holds these rows, and neither the queue nor the progress record.
         var rows = await BleepStore.Metadata.Snapshots.SnapshotRows.ReadAsync(source.Metadata, Token).Where(row => row.Record is BucketRecord or ObjectRecord).ToListAsync(Token);
         await restored.Metadata.ExecuteAsync(new BleepStore.Metadata.Commands.RestoreRows { Time = _time.GetUtcNow(), Rows = [.. rows] }, Token);
-        await restored.PutRulesAsync(Rule());
+        await restored.PutRulesAsync(
+            Rule(), Rule(filter: "<Prefix>e</Prefix>", priority: 2, more: "<ExistingObjectReplication><Status>Enabled</Status></ExistingObjectReplication>"));
         var status = await restored.StatusAsync();
         (status.State, status.RecoveryPoint, await restored.HeaderAsync("pending")).ShouldBe(("paused", null, "PENDING"));
 
         await restored.RunAsync(0, "resume", "--wait");
         (await restored.HeaderAsync("pending"), await restored.HeaderAsync("before-the-rule")).ShouldBe(("COMPLETED", null));
+        (await restored.HeaderAsync("existing")).ShouldBe("COMPLETED");
     }
 
     [Fact]
