@@ -16,12 +16,15 @@ internal sealed class RewindCommand(CommandBuilder cli)
 
     private readonly Option<string> _to = new("--to")
     {
-        Description = "Time to return to, such as 2030-01-31T12:00:00Z (UTC unless it has an offset)", HelpName = "TIME", Required = true,
+        Description = "Time to return to, such as 2030-01-31T12:00:00Z (UTC unless it has an offset)",
+        HelpName = "TIME",
+        Required = true,
     };
 
     private readonly Option<string?> _keepAfter = new("--keep-after")
     {
-        Description = "Skip keys that were written after this time (default: the start of the rewind)", HelpName = "TIME",
+        Description = "Skip keys that were written after this time (default: the start of the rewind)",
+        HelpName = "TIME",
     };
 
     private readonly Option<bool> _deleteUncertain = new("--delete-uncertain") { Description = "Add delete markers even where the history may be incomplete" };

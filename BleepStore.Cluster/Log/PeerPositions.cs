@@ -138,7 +138,8 @@ internal sealed class PeerPositions : IDisposable
             {
                 if (PositionProtocol.AddressOf(peer) is var address && address != Self && !_links.ContainsKey(address))
                 {
-                    _links[address] = unused.Remove(address, out var link) ? link : _connect(peer);
+                    _links[address] = unused.GetValueOrDefault(address) ?? _connect(peer);
+                    unused.Remove(address);
                 }
             }
 

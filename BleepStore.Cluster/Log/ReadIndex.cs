@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using BleepStore.Cluster.Peers;
 using BleepStore.Metadata.Shared;
 
@@ -54,7 +55,7 @@ internal sealed class ReadIndex(ReplicaView view, PeerPositions? peers, Func<Can
     public async ValueTask<long?> FindAsync(CancellationToken cancellationToken)
     {
         Task<HeadRow?>? hedge = null;
-        if (JoinRound() is { } querying)
+        if (TryJoinRound(out var querying))
         {
             await ((Task)querying).WaitAsync(HedgeDelay, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellationToken.ThrowIfCancellationRequested();
@@ -107,8 +108,8 @@ internal sealed class ReadIndex(ReplicaView view, PeerPositions? peers, Func<Can
         }
     }
 
-    /// <summary>Returns a round of queries that starts after this call began, or null if the caller must use etcd.</summary>
-    private Task<Round?>? JoinRound()
+    /// <summary>Finds a round of queries that starts after this call began. Returns false if the caller must use etcd.</summary>
+    private bool TryJoinRound([NotNullWhen(true)] out Task<Round?>? round)
     {
         lock (_gate)
         {
@@ -118,19 +119,22 @@ internal sealed class ReadIndex(ReplicaView view, PeerPositions? peers, Func<Can
                 || time.GetElapsedTime(seenAt, now) >= QuorumCheckInterval
                 || (_pause > TimeSpan.Zero && time.GetElapsedTime(_pausedAt, now) < _pause))
             {
-                return null;
+                round = null;
+                return false;
             }
 
             if (_isQuerying)
             {
                 // The running round is too old for this caller: a peer may have responded to it and then acknowledged a write.
-                return (_next ??= new TaskCompletionSource<Round?>(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+                round = (_next ??= new TaskCompletionSource<Round?>(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+                return true;
             }
 
             _isQuerying = true;
         }
 
-        return RunRoundAsync();
+        round = RunRoundAsync();
+        return true;
     }
 
     private async Task<Round?> RunRoundAsync()

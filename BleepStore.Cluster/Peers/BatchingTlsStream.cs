@@ -23,19 +23,20 @@ internal sealed class BatchingTlsStream : SslStream
     public static async ValueTask<Stream> ConnectAsync(DnsEndPoint endPoint, SslClientAuthenticationOptions options, CancellationToken cancellationToken)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        IDisposable? owner = socket;
+        BatchingTlsStream? stream = null;
         try
         {
             await socket.ConnectAsync(endPoint, cancellationToken);
-            var stream = new BatchingTlsStream(new BatchingSocketStream(socket));
-            (owner, options.TargetHost) = (stream, endPoint.Host);
+            stream = new BatchingTlsStream(new BatchingSocketStream(socket));
+            options.TargetHost = endPoint.Host;
             await stream.AuthenticateAsClientAsync(options, cancellationToken);
-            owner = null;
             return stream;
         }
-        finally
+        catch
         {
-            owner?.Dispose();
+            await (stream?.DisposeAsync() ?? ValueTask.CompletedTask);
+            socket.Dispose();
+            throw;
         }
     }
 

@@ -47,7 +47,7 @@ internal sealed partial class BackgroundWork(
         await Task.Yield();
         while (!cancellationToken.IsCancellationRequested)
         {
-            var delay = interval;
+            TimeSpan delay;
             try
             {
                 await heartbeat.WaitUntilLeaderAsync(cancellationToken);

@@ -55,7 +55,7 @@ public sealed class RowStoreRetryPolicyTests
 
         await Should.ThrowAsync<MetadataUnavailableException>(async () => await retries.ReadAsync<bool>(_ => throw cutOff, TestContext.Current.CancellationToken));
 
-        (time.Delays.Count == 0).ShouldBe(servesClients);
+        time.Delays.IsEmpty.ShouldBe(servesClients);
     }
 
     private async Task<int> AskAsync(bool answers)

@@ -52,7 +52,7 @@ public sealed class InboundReplicationTests
         await source.PutObjectTaggingAsync(
             new PutObjectTaggingRequest { BucketName = Bucket, Key = "parts", Tagging = new Tagging { TagSet = [new Tag { Key = "a", Value = "b" }] } }, Token);
         await TestTimeout.UntilAsync(async () => (await server.Client.GetObjectMetadataAsync(Bucket, "parts", Token)).TagsCount == 1);
-        var until = DateTime.UtcNow.Date.AddDays(2);
+        var until = TimeProvider.System.GetUtcNow().UtcDateTime.Date.AddDays(2);
         await source.PutObjectRetentionAsync(
             new PutObjectRetentionRequest { BucketName = Bucket, Key = "checksummed", Retention = new ObjectLockRetention { Mode = "GOVERNANCE", RetainUntilDate = until } },
             Token);

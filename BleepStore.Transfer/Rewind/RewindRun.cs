@@ -156,7 +156,8 @@ internal sealed class RewindRun(
     /// <summary>Returns null if a client wrote the key, which the second pass reports.</summary>
     private async Task<RewindChange?> ApplyAsync(BucketRecord bucket, KeyHistory key, RewindChange change, CancellationToken cancellationToken)
     {
-        for (var attempt = 1; ; attempt++)
+        var attempt = 0;
+        while (true)
         {
             try
             {
@@ -168,7 +169,7 @@ internal sealed class RewindRun(
                 };
                 return status == WriteStatus.Done ? change : await ExplainAsync(bucket, change, status, cancellationToken);
             }
-            catch (Exception e) when (ExceptionErrors.Map(e).Code == S3Errors.SlowDown.Code && attempt < MaxThrottledAttempts)
+            catch (Exception e) when (ExceptionErrors.Map(e).Code == S3Errors.SlowDown.Code && ++attempt < MaxThrottledAttempts)
             {
                 await Task.Delay(ThrottleDelay, time, cancellationToken);
             }

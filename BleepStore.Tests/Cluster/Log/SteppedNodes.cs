@@ -56,6 +56,7 @@ internal sealed class SteppedNodes(int count) : IAsyncDisposable
         return started;
     }
 
+    /// <summary>Stops a node.</summary>
     /// <param name="losesReplica">True to lose the applied commits, as a crash does with those that were not flushed.</param>
     public async Task StopAsync(int node, bool losesReplica)
     {

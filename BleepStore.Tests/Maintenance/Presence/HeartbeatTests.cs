@@ -252,7 +252,7 @@ public sealed class HeartbeatTests : StoreTest<ObservedEngine>
 
         public Impairments Impairments { get; set; }
 
-        public Task BeatAsync() => Heartbeat.SendHeartbeatAsync(Cancellation);
+        public async Task BeatAsync() => await Heartbeat.SendHeartbeatAsync(Cancellation);
 
         public Segment NextBlob() => new(SegmentKind.Blob, _ids.Next().Value, "local", Locator: "", 10, 42);
 

@@ -80,7 +80,7 @@ public sealed class ReplicationRuleTests
         var bucket = (await source.Metadata.FindBucketAsync(Bucket, Token))!;
         var expire = new BleepStore.Metadata.Commands.ExpireObjects
         {
-            Time = DateTimeOffset.UtcNow,
+            Time = TimeProvider.System.GetUtcNow(),
             Bucket = Bucket,
             BucketId = bucket.BucketId,
             Rules = bucket.Configurations["lifecycle"],

@@ -71,7 +71,7 @@ public abstract class RewindTest : IAsyncDisposable
 
     protected Task DeleteAsync(string key) => S3.DeleteObjectAsync(Bucket, key, Token);
 
-    protected async Task<List<S3ObjectVersion>> ListVersionsAsync() => (await S3.ListVersionsAsync(Bucket, Token)).Versions ?? [];
+    private protected async Task<List<S3ObjectVersion>> ListVersionsAsync() => (await S3.ListVersionsAsync(Bucket, Token)).Versions ?? [];
 
     /// <summary>Describes each current object as a client sees it, without its version ID and time.</summary>
     protected async Task<SortedDictionary<string, string>> DescribeAsync()

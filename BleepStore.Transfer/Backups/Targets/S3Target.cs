@@ -121,9 +121,9 @@ internal sealed class S3Target : IBackupTarget
 
             return filled;
         }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new TimeoutException("The download stalled.");
+            throw new TimeoutException("The download stalled.", e);
         }
     }
 

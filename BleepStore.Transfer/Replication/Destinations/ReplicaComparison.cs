@@ -37,8 +37,8 @@ internal sealed class ReplicaComparison(
     /// <summary>Reports the differences of each key in turn, oldest version first. Holds the versions of one key in memory.</summary>
     public async Task RunAsync(string prefix, Func<List<ReplicaDifference>, ValueTask> report, Delivery delivery)
     {
-        await using var ours = Group(sources.ListAsync(bucket, prefix, RemoteListing.PageSize, delivery.Token)).GetAsyncEnumerator(delivery.Token);
-        await using var theirs = Group(destination.ListAsync(prefix, author, delivery)).GetAsyncEnumerator(delivery.Token);
+        await using var ours = GroupAsync(sources.ListAsync(bucket, prefix, RemoteListing.PageSize, delivery.Token)).GetAsyncEnumerator(delivery.Token);
+        await using var theirs = GroupAsync(destination.ListAsync(prefix, author, delivery)).GetAsyncEnumerator(delivery.Token);
         for (var (hasOurs, hasTheirs) = (await ours.MoveNextAsync(), await theirs.MoveNextAsync()); hasOurs || hasTheirs;)
         {
             var order = !hasTheirs ? -1 : !hasOurs ? 1 : KeyOrder.Compare(ours.Current[0].Key, theirs.Current[0].Key);
@@ -62,7 +62,7 @@ internal sealed class ReplicaComparison(
         }
     }
 
-    private static async IAsyncEnumerable<List<ObjectRecord>> Group(IAsyncEnumerable<ObjectRecord> versions)
+    private static async IAsyncEnumerable<List<ObjectRecord>> GroupAsync(IAsyncEnumerable<ObjectRecord> versions)
     {
         List<ObjectRecord> history = [];
         await foreach (var version in versions)

@@ -18,7 +18,7 @@ namespace BleepStore.Tests.Transfer.Replication.Destinations;
 /// <summary>Replicas on this and on another BleepStore server.</summary>
 public sealed class BleepStoreDestinationTests(SitesFixture sites) : IClassFixture<SitesFixture>
 {
-    private static readonly DateTime Tomorrow = DateTime.UtcNow.Date.AddDays(2);
+    private static readonly DateTime Tomorrow = TimeProvider.System.GetUtcNow().UtcDateTime.Date.AddDays(2);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -74,7 +74,7 @@ public sealed class BleepStoreDestinationTests(SitesFixture sites) : IClassFixtu
     {
         var random = new Random(43);
         var metadata = sites.Home.Services.GetRequiredService<IMetadataStore>();
-        var start = DateTimeOffset.UtcNow.UtcTicks;
+        var start = TimeProvider.System.GetUtcNow().UtcTicks;
         var versions = Enumerable.Range(0, 40).Select(index => new ObjectRecord
         {
             Key = $"key-{index % 4}",
@@ -91,7 +91,7 @@ public sealed class BleepStoreDestinationTests(SitesFixture sites) : IClassFixtu
             random.Shuffle(versions);
             foreach (var version in versions)
             {
-                var command = new BleepStore.Metadata.Commands.AddReplica { Time = DateTimeOffset.UtcNow, Bucket = bucket.Name, BucketId = bucket.BucketId, Version = version };
+                var command = new BleepStore.Metadata.Commands.AddReplica { Time = TimeProvider.System.GetUtcNow(), Bucket = bucket.Name, BucketId = bucket.BucketId, Version = version };
                 (await metadata.ExecuteAsync(command, Token)).IsDone.ShouldBeTrue();
             }
 
@@ -250,7 +250,7 @@ public sealed class BleepStoreDestinationTests(SitesFixture sites) : IClassFixtu
         (await FailAsync("k", version, "dada")).ShouldBe("BadDigest");
         (await FailAsync("other", version, "data")).ShouldBe("InvalidRequest");
         (await FailAsync("k", version with { Checksum = null }, "data")).ShouldBe("InvalidRequest");
-        (await FailAsync("k", version with { Order = DateTime.UtcNow.AddDays(2).Ticks }, "data")).ShouldBe("InvalidRequest");
+        (await FailAsync("k", version with { Order = TimeProvider.System.GetUtcNow().UtcDateTime.AddDays(2).Ticks }, "data")).ShouldBe("InvalidRequest");
         (await FailAsync("k", version with { ContentType = "a\r\nb: c" }, "data")).ShouldBe("InvalidArgument");
         (await link.ListAsync()).ShouldBeEmpty();
         await link.SendAsync("k", job.Version.VersionId);

@@ -150,7 +150,7 @@ public sealed class PlainS3DestinationTests(SitesFixture sites) : IClassFixture<
     private static async Task ReplicateEverythingAsync(ReplicaLink link)
     {
         const string Key = "a/b +é%";
-        var (client, until) = (link.Server.Client, DateTime.UtcNow.Date.AddDays(2));
+        var (client, until) = (link.Server.Client, TimeProvider.System.GetUtcNow().UtcDateTime.Date.AddDays(2));
         var first = await link.PutAsync(Key, "first", put =>
         {
             (put.Metadata["m"], put.ContentType, put.TagSet) = ("two  spaces", "text/x-first", [new Tag { Key = "a b", Value = "c+d" }]);

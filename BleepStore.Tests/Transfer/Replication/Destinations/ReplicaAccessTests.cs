@@ -42,7 +42,7 @@ public sealed class ReplicaAccessTests(SitesFixture sites) : IClassFixture<Sites
         var link = await LinkAsync(await CreateUserAsync(QueryClient.Allow("s3:*")));
         var id = await link.PutAsync("k", "data", put => put.TagSet = [new Tag { Key = "a", Value = "b" }]);
         var policy = QueryClient.Allow("s3:ReplicateObject");
-        var session = new CallerSession(SessionKind.Own, "", DateTimeOffset.UtcNow, DateTimeOffset.MaxValue) { Policies = [policy] };
+        var session = new CallerSession(SessionKind.Own, "", TimeProvider.System.GetUtcNow(), DateTimeOffset.MaxValue) { Policies = [policy] };
 
         await link.SendAsync("k", id, change: job => job with { Author = isKey ? job.Author with { KeyPolicy = policy } : job.Author with { Session = session } });
 
@@ -65,7 +65,7 @@ public sealed class ReplicaAccessTests(SitesFixture sites) : IClassFixture<Sites
                 "s3:PutObjectVersionAcl" => version with { Acl = "\n1 1 tenant" },
                 "s3:PutObjectVersionTagging" => version with { Tags = [new ReplicaPair("a", "b")] },
                 "s3:PutObjectLegalHold" => version with { LegalHold = LegalHold.On },
-                _ => version with { RetentionMode = RetentionMode.Governance, RetainUntil = DateTimeOffset.UtcNow.AddDays(1) },
+                _ => version with { RetentionMode = RetentionMode.Governance, RetainUntil = TimeProvider.System.GetUtcNow().AddDays(1) },
             },
         };
         var replicator = await CreateUserAsync(QueryClient.Allow("s3:ReplicateObject"));
@@ -115,7 +115,7 @@ public sealed class ReplicaAccessTests(SitesFixture sites) : IClassFixture<Sites
     {
         var (bucket, tenant) = (sites.NewName(), new QueryClient(Server, "tenant", "secret-of-the-tenant"));
         (await tenant.S3Async("PUT", "/" + bucket, "", ("x-amz-bucket-object-lock-enabled", "true"))).Status.ShouldBe(200);
-        var now = DateTimeOffset.UtcNow;
+        var now = TimeProvider.System.GetUtcNow();
         await SendAsync("tenant", bucket, ReplicaProtocol.Marker, new ReplicaMessage { Version = new("k", "foreign", now.UtcTicks, now) { IsDeleteMarker = true } });
 
         (await ImportAsync(isTargetNamed: false)).ShouldBe((400, "InvalidRequest"));
