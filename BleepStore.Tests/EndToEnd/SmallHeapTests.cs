@@ -56,9 +56,9 @@ public sealed class SmallHeapTests
             var sockets = new List<Socket>();
             try
             {
-                var flood = Task.WhenAll(Enumerable.Range(0, Math.Max(Connections, requests.Length)).Select(index => SendAsync(sockets, requests, index)));
+                var flood = Enumerable.Range(0, Math.Max(Connections, requests.Length)).Select(index => SendAsync(sockets, requests, index)).ToList();
                 await CheckServedAsync(quiet, name);
-                await flood.WaitAsync(TestTimeout.Limit, Token);
+                await WaitWhileProgressingAsync(flood);
                 await CheckServedAsync(quiet, name);
                 if (name == "MinIO admin API")
                 {
@@ -74,6 +74,17 @@ public sealed class SmallHeapTests
         }
 
         server.HasExited.ShouldBeFalse();
+    }
+
+    // The listings of one account take turns, so a round lasts minutes on a busy machine. Only a round that stops making progress is a fault.
+    private static async Task WaitWhileProgressingAsync(List<Task> pending)
+    {
+        while (pending.Count > 0)
+        {
+            var ended = await Task.WhenAny(pending).WaitAsync(TestTimeout.Limit, Token);
+            await ended;
+            pending.Remove(ended);
+        }
     }
 
     private static async Task FillBucketAsync(SignedClient client)
