@@ -8,7 +8,7 @@
 # Environment variables:
 #   BLEEPSTORE_RELEASE_CACHE=DIRECTORY  Keep intermediate files there, so that the next run is incremental.
 #   ETCD_RELEASES=URL                   Download the images' etcd from a mirror.
-# Requires the .NET SDK, helm, curl, openssl and zip. See docs/releasing.md.
+# Requires the .NET SDK, helm, curl, openssl and zip. See docs/internals/releasing.md.
 set -euo pipefail
 
 fail() {

@@ -152,7 +152,7 @@ finish() {
 }
 
 if [[ $# == 0 ]]; then
-    echo "Running all tests. On two cores, this takes 20 to 35 minutes after the build."
+    echo "Running all tests. On two cores, this takes about 45 minutes after the build."
     echo "For a shorter run, use ./test.sh --quick."
 fi
 

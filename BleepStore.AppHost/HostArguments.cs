@@ -58,7 +58,7 @@ internal static class HostArguments
             throw new SettingException($"Unknown setting {option}. Use --{intended}.");
 
         if (name.AsSpan().IndexOfAny(':', '_') < 0)
-            warnings.WriteLine($"Warning: {option} is not an AppHost setting and is passed to Aspire, which may ignore it. See docs/apphost.md.");
+            warnings.WriteLine($"Warning: {option} is not an AppHost setting and is passed to Aspire, which may ignore it. See docs/reference/apphost.md.");
     }
 
     private static string? FindIntendedSetting(string name)

@@ -1,4 +1,4 @@
-# Runs BleepStore with a persistent data volume. See docs/install.md to build the image.
+# Runs BleepStore with a persistent data volume. See docs/start/install.md to build the image.
 #   echo "BLEEPSTORE_SECRET_KEY=$(openssl rand -hex 20)" > .env
 #   docker compose up -d
 name: bleepstore

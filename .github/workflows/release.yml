@@ -1,4 +1,4 @@
-# Builds a release, tests the built files, and publishes those same files. See docs/releasing.md.
+# Builds a release, tests the built files, and publishes those same files. See docs/internals/releasing.md.
 name: Release
 
 on:

@@ -77,9 +77,10 @@ internal sealed class DiskRoutes(OpenedStore store, BleepStoreOptions options, D
         {
             return store.Pool is not null ? await handler(request, cancellationToken) : AdminResponse.Conflict(
                 $"This store has no disk pool: its object data is in {options.Storage.Location}. " + (options.Storage.Backend == StorageBackend.Local
-                    ? "To use several disks, list that directory and the additional directories in storage.disks. Then restart the server. See docs/disks.md."
+                    ? "To use several disks, list that directory and the additional directories in storage.disks. Then restart the server. "
+                        + "See docs/deploy/disks.md."
                     : "A disk pool requires storage.backend: local. To create a new store with a disk pool, "
-                        + "run 'bleepstore serve /mnt/d1 /mnt/d2 …' or list the directories in storage.disks. See docs/disks.md."));
+                        + "run 'bleepstore serve /mnt/d1 /mnt/d2 …' or list the directories in storage.disks. See docs/deploy/disks.md."));
         }
         catch (PoolChangeException e)
         {

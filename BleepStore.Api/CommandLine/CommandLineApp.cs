@@ -56,7 +56,7 @@ internal static class CommandLineApp
         return await parsed.InvokeAsync(configuration, stop);
     }
 
-    /// <summary>Builds the command tree. <c>docs/cli.md</c> is generated from it.</summary>
+    /// <summary>Builds the command tree. <c>docs/reference/cli.md</c> is generated from it.</summary>
     public static RootCommand BuildRoot(CommandBuilder cli)
     {
         var options = new ServeOptions();

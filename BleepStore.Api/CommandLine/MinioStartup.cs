@@ -31,7 +31,7 @@ internal static class MinioStartup
         {
             warnings.Add(
                 $"{directory} also holds MinIO's data (.minio.sys). BleepStore does not serve that data. "
-                    + "To copy it, run bleepstore import (see docs/minio.md).");
+                    + "To copy it, run bleepstore import (see docs/move-in/minio.md).");
         }
 
         return warnings;

@@ -41,7 +41,7 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
         {
             throw new ConfigurationException(
                 "This command requires a standalone server with the sqlite or local metadata engine. "
-                + "Other servers keep no metadata snapshots. See docs/disaster-recovery.md.");
+                + "Other servers keep no metadata snapshots. See docs/operate/metadata-recovery.md.");
         }
 
         if (parsed.GetValue(_kept) is { } name && (name.Length == 0 || !name.All(char.IsAsciiDigit)))

@@ -88,7 +88,7 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
             : volume;
 
     public static ConfigurationException SeveralVolumes(SourcedValue volume) => new(
-        $"{volume.Origin} = {volume.Value}: must be one local directory. For erasure coding, list the drives in storage.disks (docs/disks.md). "
+        $"{volume.Origin} = {volume.Value}: must be one local directory. For erasure coding, list the drives in storage.disks (docs/deploy/disks.md). "
         + "To copy data from MinIO, run bleepstore import.");
 
     private void AddKeys()
@@ -216,11 +216,11 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
 
     private static string FindAdvice(string name) => name["MINIO_".Length..].Split('_') switch
     {
-        ["NOTIFY", ..] => "configure event targets in queue.targets (docs/event-sinks.md)",
-        ["IDENTITY", ..] => "see docs/identities.md for OpenID Connect; LDAP is not supported",
-        ["KMS", ..] => "configure keys in encryption.kms (docs/configuration.md)",
-        ["PROMETHEUS", ..] => "metrics are served at /metrics (docs/monitoring.md)",
+        ["NOTIFY", ..] => "configure event targets in queue.targets (docs/reference/event-sinks.md)",
+        ["IDENTITY", ..] => "see docs/use/openid-connect.md for OpenID Connect; LDAP is not supported",
+        ["KMS", ..] => "configure keys in encryption.kms (docs/use/encryption.md)",
+        ["PROMETHEUS", ..] => "metrics are served at /metrics (docs/operate/monitoring.md)",
         ["DEFAULT", "BUCKETS"] => "list the buckets in BLEEPSTORE__SERVER__BUCKETS",
-        _ => "docs/minio.md lists the supported variables",
+        _ => "docs/reference/minio.md lists the supported variables",
     };
 }

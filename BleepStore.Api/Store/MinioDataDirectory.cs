@@ -11,7 +11,7 @@ namespace BleepStore.Api.Store;
 internal static class MinioDataDirectory
 {
     private const string Advice = "Keep MinIO running on that directory, start BleepStore on an empty one, and copy the data with bleepstore import. "
-        + "Use MinIO's MINIO_ROOT_USER and MINIO_ROOT_PASSWORD as the source credentials (see docs/minio.md).";
+        + "Use MinIO's MINIO_ROOT_USER and MINIO_ROOT_PASSWORD as the source credentials (see docs/move-in/minio.md).";
 
     /// <summary>Returns the configured directory that holds MinIO's data, or null if there is none.</summary>
     public static string? Find(BleepStoreOptions options)

@@ -24,7 +24,7 @@ internal static class AzureDeployment
         (null, _) when FindVolumeEnvironment(azdDirectory) is { } name => throw new SettingException(
             $"The azd environment '{name}' stores its data on a volume, which the default deployment does not use. "
             + $"Set the environment variable AZURE__DEPLOYMENT to {SingleVolume} to update '{name}', "
-            + $"or to {Stateless} to deploy another azd environment. See docs/azure.md."),
+            + $"or to {Stateless} to deploy another azd environment. See docs/deploy/azure.md."),
         (null or Stateless, _) => Stateless,
         _ => throw new SettingException($"Invalid value '{settings.AzureDeployment}' for azure:deployment. Use {Stateless} or {SingleVolume}."),
     };

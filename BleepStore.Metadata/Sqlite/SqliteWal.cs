@@ -64,7 +64,7 @@ internal sealed class SqliteWal(SqliteDatabase database, bool isMarked)
         {
             throw new MetadataFormatException(
                 $"The write-ahead log {PathOf(path)} is corrupt, and opening it would discard acknowledged commits. "
-                + "Restore a backup, or see docs/metadata-integrity.md.");
+                + "Restore a backup, or see docs/operate/metadata-recovery.md.");
         }
 
         if (!SqliteDatabase.HasWal(path) && IsNeededBy(path))

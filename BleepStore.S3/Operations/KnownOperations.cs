@@ -12,7 +12,7 @@ internal sealed record KnownOperation(string Name, string Method, S3Resource Res
 
 /// <summary>
 /// The operations on general purpose buckets that BleepStore does not implement. They return 501 and appear in the support table in
-/// docs/operations.md. See https://docs.aws.amazon.com/AmazonS3/latest/API/API_Operations_Amazon_Simple_Storage_Service.html
+/// docs/reference/operations.md. See https://docs.aws.amazon.com/AmazonS3/latest/API/API_Operations_Amazon_Simple_Storage_Service.html
 /// </summary>
 internal static class KnownOperations
 {

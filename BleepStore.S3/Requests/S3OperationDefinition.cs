@@ -42,7 +42,7 @@ internal sealed record S3Body(S3BodyKind Kind, string Root = "")
 }
 
 /// <summary>
-/// Declares an S3 operation. Routing, authorization, metrics, traces, events, auditing, the OpenAPI document and <c>docs/operations.md</c> are all
+/// Declares an S3 operation. Routing, authorization, metrics, traces, events, auditing, the OpenAPI document and <c>docs/reference/operations.md</c> are all
 /// derived from it.
 /// </summary>
 /// <param name="Name">

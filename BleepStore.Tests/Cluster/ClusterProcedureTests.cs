@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Cluster;
 
-/// <summary>Runs the procedures in docs/cluster.md on a one-node cluster with encrypted objects.</summary>
+/// <summary>Runs the procedures in docs/operate/cluster.md on a one-node cluster with encrypted objects.</summary>
 [Slow]
 public sealed class ClusterProcedureTests : IAsyncDisposable
 {

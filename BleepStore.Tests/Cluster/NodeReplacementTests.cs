@@ -5,7 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Cluster;
 
-/// <summary>Runs the replacement procedure in docs/cluster.md with real etcd members.</summary>
+/// <summary>Runs the replacement procedure in docs/operate/cluster.md with real etcd members.</summary>
 [Slow]
 public sealed class NodeReplacementTests
 {

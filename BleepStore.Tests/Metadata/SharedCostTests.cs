@@ -12,7 +12,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>Verifies the database request counts and DynamoDB capacity units in docs/engines.md.</summary>
+/// <summary>Verifies the database request counts and DynamoDB capacity units in docs/reference/engines.md.</summary>
 public sealed class SharedCostTests
 {
     private const string Bucket = "bucket";
@@ -61,7 +61,7 @@ public sealed class SharedCostTests
             table.Add(string.Create(CultureInfo.InvariantCulture, $"| {request} | {rows.Take()} | {server.ReadUnits - read:0.#} | {server.WriteUnits - written:0.#} |"));
         }
 
-        var document = await File.ReadAllTextAsync(Path.Combine(RepositoryPaths.Root, "docs", "engines.md"), Token);
+        var document = await File.ReadAllTextAsync(Path.Combine(RepositoryPaths.Root, "docs", "reference", "engines.md"), Token);
         document.ShouldContain(string.Join('\n', table));
     }
 

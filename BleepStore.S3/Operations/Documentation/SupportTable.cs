@@ -5,7 +5,7 @@ using BleepStore.S3.Requests;
 namespace BleepStore.S3.Operations.Documentation;
 
 /// <summary>
-/// Generates the table of supported operations in docs/operations.md. The table is built from the operation definitions, so it always
+/// Generates the table of supported operations in docs/reference/operations.md. The table is built from the operation definitions, so it always
 /// matches the implementation.
 /// </summary>
 internal static class SupportTable

@@ -5,7 +5,7 @@ using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Api.Configuration;
 
-/// <summary>docs/configuration.md names every key with its default, and nothing that does not exist.</summary>
+/// <summary>docs/reference/configuration.md names every key with its default, and nothing that does not exist.</summary>
 public sealed class ConfigurationDocumentTests
 {
     private static readonly string[] DependentDefaults = ["auth.users[].id", "auth.users[].display_name"];
@@ -59,11 +59,11 @@ public sealed class ConfigurationDocumentTests
         (await RowsAsync()).Select(row => row[0]).Where(cell => cell.All(char.IsAsciiDigit)).ShouldBe(codes, ignoreOrder: true);
     }
 
-    /// <summary>Broker-specific keys are documented in docs/events.md.</summary>
+    /// <summary>Broker-specific keys are documented in docs/reference/event-sinks.md.</summary>
     private static bool IsOfSink(string key)
         => key.StartsWith("queue.redis.", StringComparison.Ordinal) || (key.StartsWith("queue.targets[].", StringComparison.Ordinal) && key is not ("queue.targets[].name" or "queue.targets[].type" or "queue.targets[].accounts"));
 
-    private static string DocumentPath => Path.Combine(RepositoryPaths.Root, "docs", "configuration.md");
+    private static string DocumentPath => Path.Combine(RepositoryPaths.Root, "docs", "reference", "configuration.md");
 
     private static async Task<List<string[]>> RowsAsync()
     {

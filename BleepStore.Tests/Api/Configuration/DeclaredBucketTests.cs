@@ -26,7 +26,7 @@ public sealed class DeclaredBucketTests(TestServerFixture fixture) : IClassFixtu
     [Fact]
     public async Task The_documented_example_is_applied_once_even_by_concurrent_servers()
     {
-        var page = await File.ReadAllTextAsync(Path.Combine(RepositoryPaths.Root, "docs", "bucket-setup.md"), Token);
+        var page = await File.ReadAllTextAsync(Path.Combine(RepositoryPaths.Root, "docs", "reference", "bucket-setup.md"), Token);
         var options = Load(page.Split("```yaml")[1].Split("```")[0]);
 
         await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => Task.Run(() => SeedAsync(options), Token)));

@@ -7,7 +7,7 @@ using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Api.Hosting;
 
-/// <summary>Every route has a limit on its request body, which the server enforces and docs/multi-tenancy.md states.</summary>
+/// <summary>Every route has a limit on its request body, which the server enforces and docs/reference/multi-tenancy.md states.</summary>
 public sealed partial class RouteLimitTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -16,7 +16,7 @@ public sealed partial class RouteLimitTests
     public async Task Every_route_that_takes_a_body_has_a_documented_limit()
     {
         await using var server = await StartAsync();
-        var rows = (await File.ReadAllLinesAsync(RepositoryFiles.Absolute("docs/multi-tenancy.md"), Token))
+        var rows = (await File.ReadAllLinesAsync(RepositoryFiles.Absolute("docs/reference/multi-tenancy.md"), Token))
             .SkipWhile(line => line != "## Request limits").Skip(1).TakeWhile(line => !line.StartsWith('#'))
             .Where(line => line.StartsWith('|')).Select(line => line.Split('|', StringSplitOptions.TrimEntries)).ToList();
         var routes = LimitedRoute.ListAll(server.Services).FindAll(route => route.MaxBytes != 0);

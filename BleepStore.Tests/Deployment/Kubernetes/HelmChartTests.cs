@@ -246,7 +246,7 @@ public sealed class HelmChartTests(KubernetesApi api) : IClassFixture<Kubernetes
     public void The_values_schema_lists_every_documented_configuration_section()
     {
         var schema = JsonNode.Parse(File.ReadAllText(Path.Join(HelmRelease.Chart, "values.schema.json")))!;
-        var documented = File.ReadLines(RepositoryFiles.Absolute("docs/configuration.md"))
+        var documented = File.ReadLines(RepositoryFiles.Absolute("docs/reference/configuration.md"))
             .Where(line => line is ['|', ' ', '`', >= 'a' and <= 'z', ..])
             .Select(line => line.Split('`', '.')[1])
             .Distinct(StringComparer.Ordinal);

@@ -115,7 +115,7 @@ public sealed class RunningImageTests(ReleaseBuild release, PodmanHost host) : I
     public async Task The_MinIO_image_runs_the_documented_Compose_file_and_serves_mc()
     {
         TestRequirement.Program("mc", "conda-forge's minio-client");
-        var page = await File.ReadAllTextAsync(RepositoryFiles.Absolute("docs/minio.md"), Token);
+        var page = await File.ReadAllTextAsync(RepositoryFiles.Absolute("docs/move-in/minio.md"), Token);
         await File.WriteAllTextAsync(Path.Join(host.Directory, "minio.yaml"), page.Split("## Compose")[1].Split("```yaml")[1].Split("```")[0], Token);
         string[] compose = ["docker-compose", "--file", "minio.yaml", "--project-name", "moved"];
         await UpAsync(compose, "moved-minio-1");

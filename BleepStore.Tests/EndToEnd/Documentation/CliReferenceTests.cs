@@ -8,7 +8,7 @@ using BleepStore.Tests.Support.Repository;
 
 namespace BleepStore.Tests.EndToEnd.Documentation;
 
-/// <summary>Generates <c>docs/cli.md</c> from the command tree. Run with <c>UPDATE_GOLDEN=1</c> after changing a command.</summary>
+/// <summary>Generates <c>docs/reference/cli.md</c> from the command tree. Run with <c>UPDATE_GOLDEN=1</c> after changing a command.</summary>
 public sealed class CliReferenceTests
 {
     private const string Introduction = """
@@ -43,7 +43,7 @@ public sealed class CliReferenceTests
             .. Table("Code", ExitCodes.Help.Split('\n').Skip(1).Select(line => line.Trim().Split(' ', 2)).Select(parts => $"| {parts[0]} | {Markdown(parts[1].Trim())} |")),
         ];
 
-        GoldenFile.ShouldMatchAt(RepositoryFiles.Absolute("docs/cli.md"), string.Join('\n', lines));
+        GoldenFile.ShouldMatchAt(RepositoryFiles.Absolute("docs/reference/cli.md"), string.Join('\n', lines));
     }
 
     [Fact]

@@ -27,7 +27,7 @@ internal sealed class OperationEvidence
     public string Links(string operation) => string.Join(' ', Links(operation, _documented, "aws", "Aws").Concat(Links(operation, _commands, "cli", "Cli")));
 
     private static IEnumerable<string> Links(string operation, Dictionary<string, string> files, string text, string folder)
-        => files.TryGetValue(operation, out var file) ? [$"[{text}](../{Golden}/{folder}/{file}.txt)"] : [];
+        => files.TryGetValue(operation, out var file) ? [$"[{text}](../../{Golden}/{folder}/{file}.txt)"] : [];
 
     private static Dictionary<string, string> MostOf(IEnumerable<(string? Operation, string Area)> seen)
         => seen.Where(one => one.Operation is not null)

@@ -27,7 +27,7 @@ public sealed class SupportTableTests
     [Fact]
     public void The_operations_page_contains_the_generated_table()
     {
-        var path = RepositoryFiles.Absolute("docs/operations.md");
+        var path = RepositoryFiles.Absolute("docs/reference/operations.md");
         var page = File.ReadAllText(path);
         var begin = page.IndexOf(Begin, StringComparison.Ordinal);
         var end = page.IndexOf(End, StringComparison.Ordinal);

@@ -9,7 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Storage.Gateways;
 
-/// <summary>Verifies the provider request counts in docs/storage.md.</summary>
+/// <summary>Verifies the provider request counts in docs/reference/storage.md.</summary>
 public sealed class AwsCostTests
 {
     private const string Bucket = "bucket";
@@ -62,7 +62,7 @@ public sealed class AwsCostTests
             rows.Add($"| {request} | {(asked.IsEmpty ? "nothing" : string.Join(", ", calls))} |");
         }
 
-        var document = await File.ReadAllTextAsync(Path.Combine(RepositoryPaths.Root, "docs", "storage.md"), Token);
+        var document = await File.ReadAllTextAsync(Path.Combine(RepositoryPaths.Root, "docs", "reference", "storage.md"), Token);
         document.ShouldContain(string.Join('\n', rows));
     }
 

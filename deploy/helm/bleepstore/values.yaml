@@ -1,4 +1,4 @@
-# See docs/kubernetes.md for examples and procedures.
+# See docs/deploy/kubernetes.md for examples and procedures.
 
 # The mode cannot be changed after installation.
 #   single:    one pod with a persistent volume
@@ -25,7 +25,7 @@ keys:
   existingSecret: ""
 
 # Server settings, as in bleepstore.yaml. They are stored in a ConfigMap, so pass secrets in extraEnv and refer to them as ${NAME},
-# or mount them with extraVolumes and use the setting's _file form. server.buckets creates and configures buckets; see docs/bucket-setup.md.
+# or mount them with extraVolumes and use the setting's _file form. server.buckets creates and configures buckets; see docs/reference/bucket-setup.md.
 config:
   server:
     # Keep serving while Kubernetes removes a terminating pod from its Services.
@@ -73,7 +73,7 @@ ingress:
   className: ""
   annotations: {}
   # Makes ingress-nginx forward header names with underscores and dots, such as x-amz-meta-file_name. Off by default, because this adds a
-  # server-snippet annotation, and the controller rejects the Ingress unless it allows snippets. See docs/kubernetes.md.
+  # server-snippet annotation, and the controller rejects the Ingress unless it allows snippets. See docs/deploy/kubernetes.md.
   allowUnderscoresInHeaders: false
   # Setting a host creates its Ingress. tlsSecret names the Secret that holds its certificate.
   s3:

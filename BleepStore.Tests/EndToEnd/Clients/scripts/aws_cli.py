@@ -38,4 +38,5 @@ def main():
         print(json.dumps(run(command["arguments"], command["environment"], models)), flush=True)
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -1,4 +1,4 @@
-# Prometheus alert rules for every kind of deployment. See docs/monitoring.md.
+# Prometheus alert rules for every kind of deployment. See docs/operate/monitoring.md.
 # Keep the same job matcher in every selector: the Helm chart replaces it with the job of its release.
 groups:
   - name: bleepstore

@@ -64,7 +64,7 @@ mode={{ .Values.mode }}{{ if eq .Values.mode "cluster" }}, cluster.domain={{ .Va
       {{- $current := len (get .data "bleepstore.yaml" | fromYaml).cluster.peers -}}
       {{- $change := sub $.Values.cluster.replicas $current -}}
       {{- if or (gt $change 1) (lt $change -1) -}}
-        {{- fail (printf "The cluster has %d nodes. Change cluster.replicas by one at a time, as described in docs/kubernetes.md." $current) -}}
+        {{- fail (printf "The cluster has %d nodes. Change cluster.replicas by one at a time, as described in docs/deploy/kubernetes.md." $current) -}}
       {{- end -}}
     {{- end -}}
   {{- end -}}

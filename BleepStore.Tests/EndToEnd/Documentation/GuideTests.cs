@@ -1,0 +1,59 @@
+using System.Security.Cryptography;
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Repository;
+
+namespace BleepStore.Tests.EndToEnd.Documentation;
+
+/// <summary>Runs the commands of the guides with the real AWS CLI, against one server that has the guides' configuration.</summary>
+public sealed class GuideTests
+{
+    private static readonly string[] Pages = ["start/aws-cli.md", "use/versioning.md", "use/encryption.md", "use/sharing.md", "deploy/sizing.md"];
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task The_commands_in_the_guides_have_the_documented_results()
+    {
+        TestRequirement.Program("aws", "Debian's awscli");
+        TestRequirement.Program("curl", "Debian's curl");
+        using var directory = new TemporaryDirectory();
+        File.Copy(RepositoryFiles.Absolute("LICENSE"), directory.Join("LICENSE"));
+        await File.WriteAllTextAsync(directory.Join("server.yaml"), string.Concat(Pages.SelectMany(page => Guide.ListBlocks(page, "yaml"))), Token);
+        var options = new ServerProcessOptions
+        {
+            Arguments = ["--config", directory.Join("server.yaml")],
+            Environment = new Dictionary<string, string?>(StringComparer.Ordinal)
+            {
+                ["BLEEPSTORE__SERVER__ADMIN_PORT"] = "0",
+                ["BLEEPSTORE__ENCRYPTION__ALLOW_CUSTOMER_KEYS_OVER_HTTP"] = "true",
+                ["DOCUMENTS_KEY"] = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)),
+            },
+        };
+        await using var server = await ServerProcess.StartAsync(options, Token);
+        var script = string.Concat(Pages.Select(Guide.ReadScript)).Replace(":9000", $":{server.S3Url.Port}", StringComparison.Ordinal);
+
+        var command = new ToolCommand("/usr/bin/python3", "-B", RepositoryFiles.Absolute("BleepStore.Tests/EndToEnd/Clients/scripts/aws_shell.py"))
+        {
+            WorkingDirectory = directory.Path,
+            StandardInput = """bleepstore() { "$SERVER" "$@" --url "$ADMIN"; }""" + "\n" + script,
+            Environment = new Dictionary<string, string>(StringComparer.Ordinal)
+            {
+                ["PATH"] = "/usr/bin:/bin",
+                ["HOME"] = directory.Path,
+                ["LANG"] = "C.UTF-8",
+                ["DOTNET_ROOT"] = Environment.GetEnvironmentVariable("DOTNET_ROOT") ?? "",
+                ["SERVER"] = RepositoryPaths.ServerExecutable,
+                ["ADMIN"] = server.AdminUrl!.ToString(),
+                ["ENDPOINT"] = server.S3Url.GetLeftPart(UriPartial.Authority),
+                ["AWS_ACCESS_KEY_ID"] = ServerProcess.AccessKey,
+                ["AWS_SECRET_ACCESS_KEY"] = ServerProcess.SecretKey,
+                ["AWS_DEFAULT_REGION"] = ServerProcess.Region,
+                ["AWS_EC2_METADATA_DISABLED"] = "true",
+                ["AWS_PAGER"] = "",
+            },
+        };
+        var result = await ToolProcess.RunAsync(command, Token);
+
+        result.ExitCode.ShouldBe(0, result.Describe());
+    }
+}

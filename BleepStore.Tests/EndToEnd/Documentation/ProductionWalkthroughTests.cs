@@ -1,0 +1,72 @@
+using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Repository;
+
+namespace BleepStore.Tests.EndToEnd.Documentation;
+
+/// <summary>Runs the production walkthrough as root, in private namespaces whose drives are loop devices.</summary>
+[Release]
+public sealed class ProductionWalkthroughTests
+{
+    // Every directory that the walkthrough changes is private. A loop device that is detached while open disappears with the last process.
+    private const string Host = """
+        set -e
+        ip link set lo up
+        for directory in /etc /opt /usr/local/bin; do
+            mkdir -p "$TMPDIR/changes$directory" "$TMPDIR/scratch$directory"
+            mount -t overlay overlay -o "lowerdir=$directory,upperdir=$TMPDIR/changes$directory,workdir=$TMPDIR/scratch$directory" $directory
+        done
+        mkdir -p /opt/bleepstore /etc/systemd/system
+        mount --bind "$SERVER_DIRECTORY" /opt/bleepstore
+        host=localhost
+        for n in 1 2 3 4 5 6; do
+            truncate --size 3G "$TMPDIR/drive$n"
+            drive=$(losetup --find --show "$TMPDIR/drive$n")
+            exec {held}< "$drive"
+            losetup --detach "$drive"
+            drives+=" $drive"
+        done
+        for directory in /mnt /run /var/lib /var/tmp; do mount -t tmpfs -o size=4G,mode=755 tmpfs $directory; done
+        chmod 1777 /var/tmp
+        unset TMPDIR
+
+        dotnet() { test -x /opt/bleepstore/bleepstore; }
+        setting() { sed -n "s/^$1=//p" /etc/systemd/system/bleepstore.service; }
+        systemctl() (
+            [[ $* == 'enable --now bleepstore' ]]
+            cd "$(setting WorkingDirectory)"
+            umask "$(setting UMask)"
+            runuser -u "$(setting User)" -- $(setting ExecStart) --ready-file started.json >&2 &
+            until [[ -s started.json ]]; do kill -0 $!; sleep 0.5; done
+        )
+
+        """;
+
+    [Fact]
+    public async Task The_walkthrough_leads_from_empty_drives_to_a_tested_restore()
+    {
+        TestRequirement.Program("aws", "Debian's awscli");
+        if (!OperatingSystem.IsLinux() || !Environment.IsPrivilegedProcess)
+            TestRequirement.Missing("The walkthrough must run as root on Linux.");
+        var script = Guide.ReadScript("deploy/production.md");
+        script.ShouldNotContain("drives=", Case.Sensitive, "The test must format only its own loop devices.");
+        using var directory = new TemporaryDirectory();
+
+        var command = new ToolCommand("unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child", "bash", "-c", Host + script)
+        {
+            WorkingDirectory = RepositoryFiles.Root,
+            Environment = new Dictionary<string, string>(StringComparer.Ordinal)
+            {
+                ["PATH"] = "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+                ["HOME"] = directory.Path,
+                ["TMPDIR"] = directory.Path,
+                ["DOTNET_ROOT"] = Environment.GetEnvironmentVariable("DOTNET_ROOT") ?? "",
+                ["DOTNET_EnableDiagnostics"] = "0",
+                ["SERVER_DIRECTORY"] = Path.GetDirectoryName(RepositoryPaths.ServerExecutable)!,
+                ["AWS_EC2_METADATA_DISABLED"] = "true",
+            },
+        };
+        var result = await ToolProcess.RunAsync(command, TestContext.Current.CancellationToken);
+
+        result.ExitCode.ShouldBe(0, result.Describe());
+    }
+}
