@@ -24,10 +24,11 @@ internal static class ClusterAssessment
             .Concat(status.Nodes.SelectMany(node => FindProblems(status, node, hasPoolProblems: pool is { Problems.IsEmpty: false })))
             .Concat(FindProblems(pool));
         var warnings = status.Nodes.Length == 1 ? [] : FindRejoinWarnings(status);
+        var outage = status.UsesDatabase ? "No node can reach the metadata database." : "The cluster has no quorum. Start the unreachable nodes.";
         return status with
         {
             HasQuorum = hasQuorum,
-            Problems = [.. hasQuorum ? problems : problems.Prepend("The cluster has no quorum. Start the unreachable nodes.")],
+            Problems = [.. hasQuorum ? problems : problems.Prepend(outage)],
             Warnings = [.. warnings.Concat([pool?.HeldCodeNote, status.EtcdWarning]).OfType<string>()],
             UnderReplicatedBlobs = pool?.UnderReplicated.Blobs,
             UnderReplicatedBytes = pool?.UnderReplicated.Bytes,
@@ -38,7 +39,12 @@ internal static class ClusterAssessment
 
     /// <summary>Returns a warning for each node that would be unable to find its peers if it lost its disks.</summary>
     public static ImmutableArray<string> FindRejoinWarnings(ClusterStatus status)
-        => [.. status.Nodes.Where(node => node.Health is { CanRejoin: false }).Select(node => NoPeerWarning(node.Id.Length > 0 ? node.Id : node.Addr))];
+        => [.. status.Nodes.Where(node => node.Health is { CanRejoin: false }).Select(node => node.Id.Length > 0 ? node.Id : node.Addr)
+            .Select(node => status.UsesDatabase ? FounderWarning(node) : NoPeerWarning(node))];
+
+    private static string FounderWarning(string node)
+        => $"The cluster.peers of node {node} lists only that node, which allows it to create a new store in an empty database. "
+            + "Add the other nodes to the list and restart it.";
 
     private static string NoPeerWarning(string node)
         => $"The configuration of node {node} names no other node. If {node} loses its disks, it will start a separate, empty store. "
@@ -80,7 +86,8 @@ internal static class ClusterAssessment
         var voters = status.Nodes.Count(other => other.State is not ("expected" or "learner"));
         return others.Count > voters / 2
             && others.TrueForAll(
-                other => other is { State: "leader" or "follower", Health: { IsReady: true, MetadataLag: not null } } && !MayLackReplicas(status, other));
+                other => other is { State: "leader" or "follower" or ClusterNodeStatus.Member, Health: { IsReady: true, MetadataLag: not null } }
+                    && !MayLackReplicas(status, other));
     }
 
     private static bool MayLackReplicas(ClusterStatus status, ClusterNodeStatus node)

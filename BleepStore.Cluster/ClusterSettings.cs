@@ -47,6 +47,12 @@ public sealed record ClusterSettings
     /// <summary>The external etcd cluster, or null if each node runs its own etcd member.</summary>
     internal EtcdOptions? Etcd { get; init; }
 
+    /// <summary>True if the nodes share a metadata database instead of replicating the metadata with Raft.</summary>
+    internal bool UsesDatabase { get; init; }
+
+    /// <summary>True if the configured peers include this node.</summary>
+    internal bool IsListed { get; init; }
+
     /// <summary>The address to listen on.</summary>
     public required string BindHost { get; init; }
 

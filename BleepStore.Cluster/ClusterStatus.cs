@@ -5,11 +5,16 @@ namespace BleepStore.Cluster;
 /// <summary>The current status of a cluster node.</summary>
 /// <param name="Id">The node ID.</param>
 /// <param name="Addr">The advertised address.</param>
-/// <param name="State"><c>leader</c>, <c>follower</c>, <c>learner</c> (catching up), <c>unreachable</c>, or <c>expected</c> (added but not started).</param>
+/// <param name="State">
+/// <c>leader</c>, <c>follower</c>, <c>learner</c> (catching up), <c>member</c> (of a cluster that shares a database), <c>unreachable</c>, or
+/// <c>expected</c> (added but not started).
+/// </param>
 /// <param name="AppliedIndex">The last log index that the node has applied.</param>
 /// <param name="MetadataBytes">The size of the node's metadata replica.</param>
 public sealed record ClusterNodeStatus(string Id, string Addr, string State, ulong AppliedIndex, long MetadataBytes)
 {
+    internal const string Member = "member";
+
     /// <summary>The node's configured failure domain, or null.</summary>
     public string? Zone { get; init; }
 
@@ -33,7 +38,7 @@ public sealed record ClusterNodeStatus(string Id, string Addr, string State, ulo
 /// <param name="Nodes">All members.</param>
 public sealed record ClusterStatus(string NodeId, string? LeaderId, ulong Term, ulong CommitIndex, ImmutableArray<ClusterNodeStatus> Nodes)
 {
-    /// <summary>True if any reachable node is in contact with a quorum.</summary>
+    /// <summary>True if any reachable node is in contact with a quorum, or with the shared database.</summary>
     public bool HasQuorum { get; init; }
 
     /// <summary>True if there are any <see cref="Problems"/>.</summary>
@@ -56,6 +61,9 @@ public sealed record ClusterStatus(string NodeId, string? LeaderId, ulong Term, 
 
     /// <summary>The entry of <see cref="Warnings"/> about etcd versions with a known fault, or null.</summary>
     internal string? EtcdWarning { get; init; }
+
+    /// <summary>True if the nodes share a database. The reporting node is then always listed in that state.</summary>
+    internal bool UsesDatabase => Nodes.Any(node => node.State == ClusterNodeStatus.Member);
 }
 
 /// <summary>A snapshot of a node's metadata, stored in its cluster directory.</summary>

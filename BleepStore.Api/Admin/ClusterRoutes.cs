@@ -18,9 +18,9 @@ internal sealed class ClusterRoutes(OpenedStore store, ClusterMonitor? monitor =
         new("POST", "/admin/cluster/nodes", AddAsync),
         new("DELETE", "/admin/cluster/nodes/{}", RemoveAsync),
         new("GET", "/admin/cluster/nodes/{}/removal-plan", PlanRemovalAsync),
-        new("GET", "/admin/cluster/raft/stats", (_, token)
-            => WithClusterAsync(async cluster => AdminResponse.Ok(StatsOf(await cluster.GetStatusAsync(token))))),
-        new("POST", "/admin/cluster/raft/snapshot", (_, token) => WithClusterAsync(async cluster => AdminResponse.Ok(await cluster.TakeSnapshotAsync(token)))),
+        new("GET", "/admin/cluster/raft/stats", (_, token) => WithRaftAsync((_, status) => Task.FromResult(AdminResponse.Ok(StatsOf(status))), token)),
+        new("POST", "/admin/cluster/raft/snapshot", (_, token)
+            => WithRaftAsync(async (raft, status) => AdminResponse.Ok(await raft.TakeSnapshotAsync(status, token)), token)),
     ];
 
     private static RaftStats StatsOf(ClusterStatus status)
@@ -32,7 +32,7 @@ internal sealed class ClusterRoutes(OpenedStore store, ClusterMonitor? monitor =
     private ValueTask<AdminResponse> AddAsync(AdminRequest request, CancellationToken cancellationToken) => WithClusterAsync(async cluster =>
     {
         var body = await request.ReadJsonAsync<AddNodeRequest>(cancellationToken);
-        if (!ClusterOptions.TryParse(body.Addr, out var host, out var port))
+        if (!ClusterOptions.TryParse(body.Addr, out var host, out var port) || Uri.CheckHostName(host) == UriHostNameType.Unknown)
         {
             return AdminResponse.BadRequest("addr must be an address and a port, such as 10.0.0.4:9100.");
         }
@@ -54,6 +54,11 @@ internal sealed class ClusterRoutes(OpenedStore store, ClusterMonitor? monitor =
             request.Argument, isForced: request.Query("force") == "true", isReplaced: request.Query("replace") == "true", cancellationToken);
         return AdminResponse.Ok(new PlanResponse(plan is null ? null : PlanView.Of(plan, isCluster: true)));
     });
+
+    private ValueTask<AdminResponse> WithRaftAsync(Func<RaftCoordinator, ClusterStatus, Task<AdminResponse>> handler, CancellationToken cancellationToken)
+        => WithClusterAsync(async cluster => cluster.Raft is { } raft
+            ? await handler(raft, await cluster.GetStatusAsync(cancellationToken))
+            : AdminResponse.NotFound("This cluster does not use Raft. Its metadata is stored in PostgreSQL."));
 
     private async ValueTask<AdminResponse> WithClusterAsync(Func<ClusterNode, Task<AdminResponse>> handler)
     {

@@ -46,6 +46,7 @@ internal sealed record RedundancySummary(string Level, string Summary)
         var disks = Math.Min(survives.Disks, survives.Devices);
         return disks == 0 ? new("none", survives.Disks == 0 ? "No redundancy" : "No redundancy, because disks share a device")
             : options.Metadata.Engine == MetadataEngine.Memory ? InMemory
+            : nodes > 0 && options.Metadata.HoldsCluster ? new("protected", $"Object data survives the loss of any {RedundancyText.Count(nodes, "node")}")
             : nodes > 0 ? SurvivesNodes(nodes)
             : new("protected", $"{(view.MetadataLog is null ? "Object data" : "The store")} survives the loss of any {RedundancyText.Count(disks, "disk")}");
     }
@@ -74,8 +75,8 @@ internal sealed record RedundancySummary(string Level, string Summary)
     {
         var voters = cluster?.Nodes.Where(node => node.State is not ("learner" or "expected")).ToList() ?? [];
 
-        // An external etcd keeps its quorum without the nodes.
-        var needed = options.Cluster?.Etcd is null ? (voters.Count / 2) + 1 : 1;
+        // An external etcd or database is available without the nodes.
+        var needed = options.Cluster is { Etcd: not null } or { UsesDatabase: true } ? 1 : (voters.Count / 2) + 1;
         return Math.Max(0, voters.Count(node => node.State != "unreachable") - needed);
     }
 }

@@ -37,7 +37,7 @@ internal sealed class ClusterGauges : IGaugeSet
             () => Self()?.Health?.MetadataLag);
         _meter.CreateObservableCounter<long>(
             "bleepstore_cluster_reads_total",
-            () => cluster.ReadIndex is { } index ? [Reads("peers", index.PeerReads), Reads("etcd", index.LogReads)] : [],
+            () => cluster.Raft?.ReadIndex is { } index ? [Reads("peers", index.PeerReads), Reads("etcd", index.LogReads)] : [],
             description: "Batches of linearizable metadata reads, by the source that confirmed the latest commit.");
         if (replicas is null)
         {

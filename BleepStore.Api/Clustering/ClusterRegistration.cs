@@ -17,7 +17,11 @@ internal static class ClusterRegistration
         services.AddHostedService(provider => provider.GetRequiredService<ClusterMonitor>());
         services.AddSingleton<IGaugeSet, ClusterGauges>();
         services.AddSingleton<IHealthCondition, MembersCondition>();
-        services.AddSingleton(provider => new ElectionGrace(() => node.Replicas?.ReachesMajority != false, provider.GetRequiredService<TimeProvider>()));
+        if (node.Raft is not null)
+        {
+            services.AddSingleton(provider => new ElectionGrace(() => node.Replicas?.ReachesMajority != false, provider.GetRequiredService<TimeProvider>()));
+        }
+
         if (node is { Pool: { } pool, Replicas: { } replicas })
         {
             services.AddSingleton(replicas);

@@ -41,8 +41,12 @@ internal sealed class ClusterCommands(CommandBuilder cli)
         cli.CreateConfigured("to-standalone", "Convert the last node of a cluster to a standalone server (offline).", [_discardEvents], ConvertAsync),
     };
 
-    private static ClusterSettings Require(ClusterSettings? settings)
-        => settings ?? throw new StartException(ExitCodes.Usage, "This server is not a cluster node: cluster.enabled is not true.");
+    private static ClusterSettings Require(ClusterSettings? settings) => settings switch
+    {
+        null => throw new StartException(ExitCodes.Usage, "This server is not a cluster node: cluster.enabled is not true."),
+        { UsesDatabase: true } => throw new StartException(ExitCodes.Usage, "This command needs a Raft cluster, but metadata.engine is postgres."),
+        _ => settings,
+    };
 
     private async Task<int> ConvertAsync(ParseResult parsed, BleepStoreOptions options, CancellationToken cancellationToken)
     {
@@ -114,7 +118,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
         {
             // Either an interrupted command is being repeated, or the address is mistyped and the cluster would shrink.
             var message = DiskTable.Escape($"{address} is already the member {atAddress.Id}, so no node would be added.");
-            await (old.State is "leader" or "follower"
+            await (old.State is "leader" or "follower" or ClusterNodeStatus.Member
                 ? throw new StartException(
                     ExitCodes.Failure, $"{message} Check the address. If that node is the replacement, use 'bleepstore cluster remove'. Nothing was changed.")
                 : cli.Errors.WriteLineAsync($"bleepstore: warning: {message} If that node is not the replacement, also run 'bleepstore cluster add'."));

@@ -64,6 +64,11 @@ internal static class RestoreCommand
 
             await destination.FinishAsync();
             isRestored = true;
+            if (newKey is not null && options.Cluster is { UsesDatabase: true })
+            {
+                await errors.WriteLineAsync($"bleepstore: Copy {options.RootKeyPath} to every node, and set encryption.root_key_file to it on all of them.");
+            }
+
             if (options.Cluster is not null)
             {
                 await errors.WriteLineAsync(
@@ -110,7 +115,7 @@ internal static class RestoreCommand
 
             // A cluster node can have two root keys: the key that the cluster uses, and a different key in the node's key file. The
             // snapshot may need either key. At its first startup, the node re-encrypts the secrets with the cluster's key.
-            var fileKey = options.Cluster is not null && File.Exists(options.RootKeyPath)
+            var fileKey = options.Cluster is { UsesDatabase: false } && File.Exists(options.RootKeyPath)
                 ? RootKeyFile.Open(options.RootKeyPath, fromEnvironment: null, mayCreate: false)
                 : null;
             if (key.Includes(needed) || fileKey?.Includes(needed) == true)
@@ -119,7 +124,7 @@ internal static class RestoreCommand
             }
 
             found = $"the configured key is {key.Id}";
-            if (options.Cluster is null || fileKey is not null)
+            if (options.Cluster is null || File.Exists(options.RootKeyPath))
             {
                 throw Missing();
             }

@@ -54,7 +54,8 @@ internal static class StatusScreen
         : [.. messages.Take(MaxMessages - 1), $"... and {messages.Length - MaxMessages + 1} more. Use --json to see all."];
 
     private static string Describe(ClusterStatus cluster)
-        => $"{cluster.Nodes.Count(node => node.IsReachable)} of {cluster.Nodes.Length} online, {(cluster.HasQuorum ? "quorum" : "NO QUORUM")}: "
+        => $"{cluster.Nodes.Count(node => node.IsReachable)} of {cluster.Nodes.Length} online, "
+            + (cluster.UsesDatabase ? (cluster.HasQuorum ? "shared database: " : "NO DATABASE: ") : cluster.HasQuorum ? "quorum: " : "NO QUORUM: ")
             + string.Join(", ", cluster.Nodes.Select(node => $"{(string.IsNullOrEmpty(node.Id) ? node.Addr : node.Id)} ({node.State})"));
 
     private static IEnumerable<string> Describe(DisksView pool)

@@ -64,10 +64,11 @@ internal sealed record BleepStoreOptions
         ?? Path.Join(Path.GetDirectoryName(Path.GetFullPath(Metadata.SqlitePath)), "root.key");
 
     /// <summary>
-    /// Returns a copy of these options with clustering turned off. The copy uses the same directories and keeps its metadata in SQLite.
+    /// Returns a copy of these options with clustering turned off. The copy uses the same directories. It keeps a shared database,
+    /// and uses SQLite instead of the Raft log.
     /// </summary>
     public BleepStoreOptions AsStandalone()
-        => Cluster is null
-            ? this
+        => Cluster is null or { UsesDatabase: true }
+            ? this with { Cluster = null }
             : this with { Cluster = null, Metadata = Metadata with { Engine = MetadataEngine.Sqlite, Etcd = Metadata.Etcd with { Cluster = null } } };
 }

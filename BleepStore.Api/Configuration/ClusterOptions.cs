@@ -48,12 +48,21 @@ internal static class ClusterOptions
         }
 
         var zone = settings.Read("cluster.zone", "", SettingTypes.TextWhere(text => text.Length == 0 || IsName(text), "letters, digits and hyphens"));
+        var usesDatabase = settings.Has("metadata.engine", "postgres");
+        var etcd = EtcdSettings.Read(settings, "cluster.etcd", "bleepstore-cluster/");
+        if (usesDatabase && etcd is not null)
+        {
+            settings.Reject("cluster.etcd.endpoints", "conflicts with metadata.engine = postgres: a cluster that shares a database uses no etcd.");
+        }
+
         return new ClusterSettings
         {
+            UsesDatabase = usesDatabase,
+            IsListed = peers.Any(peer => peer.Id == id),
             Self = self with { Zone = zone.Length == 0 ? null : zone },
             Others = peers.RemoveAll(peer => peer.Id == id),
-            Discovery = ReadDiscovery(settings),
-            Etcd = EtcdSettings.Read(settings, "cluster.etcd", "bleepstore-cluster/"),
+            Discovery = ReadDiscovery(settings, maxNodes: usesDatabase ? 256 : 7),
+            Etcd = etcd,
             BindHost = HostOf(bind),
             Directory = folder.ReadClusterPath(),
             Secret = settings.Read(
@@ -102,13 +111,13 @@ internal static class ClusterOptions
         return new ClusterPeer(id, "localhost", DefaultPort);
     }
 
-    private static DnsDiscovery? ReadDiscovery(SettingReader settings)
+    private static DnsDiscovery? ReadDiscovery(SettingReader settings, int maxNodes)
     {
         var isUsed = settings.Read("cluster.discovery", false, SettingTypes.OneOf(("static", false), ("dns", true)));
         var found = new DnsDiscovery(
             settings.Read("cluster.dns.name", "", SettingTypes.OptionalText) ?? "",
             settings.Read("cluster.dns.port", DefaultPort, SettingTypes.Number(1, ushort.MaxValue - 2)),
-            settings.Read("cluster.dns.machines", 3, SettingTypes.Number(1, 7)),
+            settings.Read("cluster.dns.machines", 3, SettingTypes.Number(1, maxNodes)),
             TimeSpan.FromSeconds(settings.Read("cluster.dns.refresh_interval_s", 5, SettingTypes.Number(1, 3600))));
         if (isUsed && found.Name.Length == 0)
         {

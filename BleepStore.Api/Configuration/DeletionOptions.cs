@@ -9,7 +9,7 @@ internal static class DeletionOptions
     {
         // With an external database or cloud storage, a failover or point-in-time recovery can roll back the metadata but not the object
         // data. The older metadata then references blobs that were deleted recently. The grace period keeps those blobs available.
-        var hasExternalDatabase = options is { Cluster: null, Metadata: { IsOnDisk: false, Engine: not MetadataEngine.Memory } };
+        var hasExternalDatabase = options is { Metadata: { IsOnDisk: false, Engine: not MetadataEngine.Memory, Etcd.Cluster: null } };
         var needsGrace = (hasExternalDatabase || options.Storage.IsRemote)
             && options is { Metadata.Engine: not MetadataEngine.Memory, Storage.Backend: not StorageBackend.Memory };
         return new DeletionSettings(

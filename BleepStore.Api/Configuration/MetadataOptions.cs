@@ -35,6 +35,9 @@ internal sealed record MetadataOptions
 
     public EtcdMetadataOptions Etcd { get; init; } = new(External: null, Cluster: null);
 
+    /// <summary>True if the database holds the metadata of a cluster, whose object data is on the nodes' disks.</summary>
+    public bool HoldsCluster { get; init; }
+
     /// <summary>Whether the engine stores metadata on a local disk.</summary>
     public bool IsOnDisk => Engine is MetadataEngine.Sqlite or MetadataEngine.Local;
 
@@ -82,9 +85,9 @@ internal sealed record MetadataOptions
                 ("cosmos", MetadataEngine.Cosmos),
                 ("etcd", MetadataEngine.Etcd),
                 (ClusterOptions.EngineName, MetadataEngine.Etcd)));
-        if (cluster is not null && engine != MetadataEngine.Etcd)
+        if (cluster is { UsesDatabase: false } && engine != MetadataEngine.Etcd)
         {
-            settings.Reject("metadata.engine", "must be omitted in a cluster, which manages its own metadata.");
+            settings.Reject("metadata.engine", "must be omitted in a cluster, which then replicates its own metadata, or be postgres.");
         }
 
         // This section is accepted but ignored, so that configuration files written for other implementations still load.
@@ -95,12 +98,13 @@ internal sealed record MetadataOptions
         return new MetadataOptions
         {
             Engine = engine,
+            HoldsCluster = cluster is { UsesDatabase: true },
             SqlitePath = folder.ReadMetadataPath(isUsed: engine == MetadataEngine.Sqlite),
             LocalRoot = folder.ReadJournalPath(isUsed: engine == MetadataEngine.Local),
             Postgres = PostgresOptions.Read(settings, environment, isUsed: engine == MetadataEngine.Postgres),
             DynamoDb = DynamoDbOptions.Read(settings),
             Firestore = FirestoreMetadataOptions.Read(settings, environment, isUsed: engine == MetadataEngine.Firestore),
-            Etcd = EtcdMetadataOptions.Read(settings, isUsed: engine == MetadataEngine.Etcd, cluster),
+            Etcd = EtcdMetadataOptions.Read(settings, isUsed: engine == MetadataEngine.Etcd, cluster is { UsesDatabase: true } ? null : cluster),
             Cosmos = CosmosDbOptions.Read(settings, environment, isUsed: engine == MetadataEngine.Cosmos),
         };
     }

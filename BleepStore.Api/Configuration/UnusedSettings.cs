@@ -55,10 +55,16 @@ internal static class UnusedSettings
             return;
         }
 
-        settings.WarnUnused("cluster.snapshot_interval", "cluster.snapshot_threshold controls log compaction");
-        settings.WarnUnused("cluster.max_append_entries", "the server sizes its replication batches itself");
-        settings.WarnUnused("storage.metadata_snapshot_interval", "a cluster replicates its metadata");
-        settings.WarnUnused("storage.metadata_log", "a cluster replicates its metadata");
+        var shared = options.Cluster.UsesDatabase ? "the metadata is stored in PostgreSQL" : null;
+        settings.WarnUnused("cluster.snapshot_interval", shared ?? "cluster.snapshot_threshold controls log compaction");
+        settings.WarnUnused("cluster.max_append_entries", shared ?? "the server sizes its replication batches itself");
+        settings.WarnUnused("storage.metadata_snapshot_interval", shared ?? "a cluster replicates its metadata");
+        settings.WarnUnused("storage.metadata_log", shared ?? "a cluster replicates its metadata");
+        foreach (var key in shared is null ? [] : (string[])["consistency", "snapshot_threshold", "election_timeout_ms", "heartbeat_interval_ms", "etcd"])
+        {
+            settings.WarnUnused("cluster." + key, shared!);
+        }
+
         if (options.Cluster.Discovery is null)
         {
             settings.WarnUnused("cluster.dns", "cluster.discovery is static");
@@ -68,14 +74,15 @@ internal static class UnusedSettings
     private static void CheckMetadata(BleepStoreOptions options, SettingReader settings)
     {
         settings.WarnUnused("metadata.raft", "the cluster section configures replication");
-        foreach (var engine in Enum.GetValues<MetadataEngine>().Where(engine => engine != options.Metadata.Engine || options.Cluster is not null))
+        var isRaft = options.Cluster is { UsesDatabase: false };
+        foreach (var engine in Enum.GetValues<MetadataEngine>().Where(engine => engine != options.Metadata.Engine || isRaft))
         {
             // With every persistent engine, metadata.sqlite.path still determines where the root key and the disk list are stored.
             if (engine != MetadataEngine.Sqlite || options.Metadata.Engine == MetadataEngine.Memory)
             {
                 settings.WarnUnused(
                     $"metadata.{NameOf(engine)}",
-                    options.Cluster is null ? $"metadata.engine is not {NameOf(engine)}" : "a cluster manages its own metadata");
+                    isRaft ? "a cluster manages its own metadata" : $"metadata.engine is not {NameOf(engine)}");
             }
         }
 

@@ -97,7 +97,7 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
         {
             { Cluster.Etcd: not null }
                 => "It is stored in the external etcd, which survives the loss of a minority of the etcd members. Every node has a replica.",
-            { Cluster: not null } => RedundancyText.OfQuorum(ListVoters()),
+            { Cluster.UsesDatabase: false } => RedundancyText.OfQuorum(ListVoters()),
             { Metadata.Engine: MetadataEngine.Memory } => "It is kept in memory and is lost when the server stops.",
             { Metadata.IsOnDisk: false } => $"It is stored in {options.Metadata.Location}, so its durability depends on that database.",
             _ when snapshots is null => $"It has one copy, in {options.Metadata.Location}, and does not survive the loss of that disk without a backup.",

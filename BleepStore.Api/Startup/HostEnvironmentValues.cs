@@ -2,6 +2,7 @@ using BleepStore.Api.Configuration;
 using BleepStore.Cluster;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.Storage;
+using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Api.Startup;
@@ -15,6 +16,9 @@ internal sealed record HostEnvironmentValues
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     public ICrashPoints CrashPoints { get; init; } = NoCrashPoints.Instance;
+
+    /// <summary>Ends the process when the server must not continue, for example after its removal from the cluster.</summary>
+    public Action<string> Leave { get; init; } = ProcessFatalErrors.Instance.Leave;
 
     /// <summary>The disk space that the SQLite engine reserves so that deletes work on a full disk.</summary>
     public long MetadataReserveBytes { get; init; } = SqliteMetadataOptions.DefaultReserveBytes;

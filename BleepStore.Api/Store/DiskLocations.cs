@@ -53,20 +53,28 @@ internal sealed class DiskLocations(BleepStoreOptions options)
     /// Returns true if any directory belongs to a store. The directories are checked in parallel, so a hung disk does not delay finding the
     /// store on another disk.
     /// </summary>
-    public async Task<bool> HasStoreAsync(CancellationToken cancellationToken)
+    public Task<bool> HasStoreAsync(CancellationToken cancellationToken) => AnyAsync(StorageRoot.IsThere, cancellationToken);
+
+    /// <summary>Throws if directories belong to other stores, and none to the given one. Changes nothing.</summary>
+    /// <exception cref="IOException">The directories belong to another store.</exception>
+    public async Task RequireStoreAsync(string storeId, CancellationToken cancellationToken)
     {
-        var checks = All.Select(
-            path => Task.Factory.StartNew(() => StorageRoot.IsThere(path), cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default));
-        await foreach (var check in Task.WhenEach(checks.Select(check => check.WaitAsync(Timeout, cancellationToken))))
+        string? foreign = null;
+        if (!await AnyAsync(IsOwn, cancellationToken) && foreign is not null)
         {
-            if (check.IsCompletedSuccessfully && await check)
-            {
-                return true;
-            }
+            throw new IOException($"{foreign}, but the metadata database contains store {storeId}. Check the metadata and storage settings.");
         }
 
-        cancellationToken.ThrowIfCancellationRequested();
-        return false;
+        bool IsOwn(string path)
+        {
+            var found = StorageRoot.ReadIdentity(new PhysicalFileSystem(), path)?.StoreId;
+            if (found is not null)
+            {
+                foreign = $"{path} belongs to store {found}";
+            }
+
+            return found == storeId;
+        }
     }
 
     /// <summary>
@@ -83,6 +91,22 @@ internal sealed class DiskLocations(BleepStoreOptions options)
 
         var known = remembered.FirstOrDefault(disk => disk.Path == SingleDirectory) ?? FindMovedDisk(remembered);
         return remembered.IsEmpty || (known is not null && !drained.Contains(known.Id)) ? [SingleDirectory] : [];
+    }
+
+    private async Task<bool> AnyAsync(Func<string, bool> test, CancellationToken cancellationToken)
+    {
+        var checks = All.Select(
+            path => Task.Factory.StartNew(() => test(path), cancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default));
+        await foreach (var check in Task.WhenEach(checks.Select(check => check.WaitAsync(Timeout, cancellationToken))))
+        {
+            if (check.IsCompletedSuccessfully && await check)
+            {
+                return true;
+            }
+        }
+
+        cancellationToken.ThrowIfCancellationRequested();
+        return false;
     }
 
     private KnownDisk? FindMovedDisk(ImmutableArray<KnownDisk> remembered)

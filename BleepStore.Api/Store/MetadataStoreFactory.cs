@@ -53,12 +53,13 @@ internal static class MetadataStoreFactory
             MetadataEngine.Sqlite => OpenSqlite(options, environment, isReadOnly, newStoreId),
             MetadataEngine.Memory => new MemoryMetadataStore(),
             _ => await SharedMetadataStore.OpenAsync(
-                await (options.Etcd.Cluster is null ? StartupRetries : QuorumRetries)
-                    .ReadAsync(token => OpenRowsOnceAsync(options, environment, node, isReadOnly, warn, token), cancellationToken),
+                await ConnectAsync(options, environment, node, isReadOnly, warn, cancellationToken),
                 new SharedStoreOptions
                 {
                     NewStoreId = newStoreId,
                     IsReadOnly = isReadOnly,
+                    IsCluster = options.HoldsCluster,
+                    OnRollback = node?.Database is { } database ? database.ClaimRequest.TrySave : null,
                     OpenTimeout = options.Etcd.Cluster is null ? null : QuorumTimeout,
                     OnWaiting = message => (log ?? WriteToStandardError)(LogLevel.Warning, message),
                     OnMigrated = message => (log ?? WriteToStandardError)(LogLevel.Information, message),
@@ -67,11 +68,30 @@ internal static class MetadataStoreFactory
                     ChecksClock = environment.Time == TimeProvider.System,
                 },
                 environment.CrashPoints.Hit,
-                ProcessFatalErrors.Instance.Leave,
+                environment.Leave,
                 cancellationToken),
         };
 
     private static void WriteToStandardError(LogLevel level, string message) => Console.Error.WriteLine($"bleepstore: {LogText.EscapeControls(message)}");
+
+    private static async ValueTask<IRowStore> ConnectAsync(
+        MetadataOptions options, HostEnvironmentValues environment, ClusterNode? node, bool isReadOnly, Action<string>? warn,
+        CancellationToken cancellationToken)
+    {
+        var rows = await (options.Etcd.Cluster is null ? StartupRetries : QuorumRetries)
+            .ReadAsync(token => OpenRowsOnceAsync(options, environment, node, isReadOnly, warn, token), cancellationToken);
+        try
+        {
+            // Opening an empty database creates a store, which a cluster node may do only with the consent of its peers.
+            await (node?.Database?.PrepareAsync(rows, cancellationToken) ?? Task.CompletedTask);
+            return rows;
+        }
+        catch
+        {
+            await rows.DisposeAsync();
+            throw;
+        }
+    }
 
     private static async ValueTask<IRowStore> OpenRowsOnceAsync(
         MetadataOptions options, HostEnvironmentValues environment, ClusterNode? node, bool isReadOnly, Action<string>? warn,
@@ -207,9 +227,9 @@ internal static class MetadataStoreFactory
     [SuppressMessage("Reliability", "CA2000", Justification = "The metadata store owns the row store.")]
     private static async ValueTask<IRowStore> OpenEtcdAsync(
         EtcdMetadataOptions options, TimeProvider time, ClusterNode? node, CancellationToken cancellationToken)
-        => node?.OpenRows(time)
+        => node?.Raft?.OpenRows(time)
             ?? (options.Cluster is { } cluster
-                ? ClusterNode.OpenRowsForCommand(cluster, time)
+                ? RaftCoordinator.OpenRowsForCommand(cluster, time)
                 : await EtcdRowStore.OpenAsync(options.External!, time, cancellationToken));
 
     // The Google and Cosmos DB SDKs require dynamic code. The check for dynamic code support cannot move into this helper: Native AOT trims

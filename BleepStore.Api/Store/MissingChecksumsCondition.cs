@@ -8,5 +8,5 @@ internal sealed class MissingChecksumsCondition(OpenedStore store) : IHealthCond
 {
     public string Name => "metadata_checksums";
 
-    public string? FindProblem() => (store.Metadata as SqliteMetadataStore)?.ChecksumProblem ?? store.Cluster?.ChecksumProblem;
+    public string? FindProblem() => (store.Metadata as SqliteMetadataStore)?.ChecksumProblem ?? store.Cluster?.Raft?.ChecksumProblem;
 }

@@ -13,7 +13,6 @@ using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage;
-using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 
@@ -49,7 +48,7 @@ internal sealed partial class StoreStartup
     {
         RequireRestored(options.Metadata);
         MetadataRecovery.RequireMetadata(options);
-        await using var conversion = options.Cluster is null
+        await using var conversion = options.Cluster is not { UsesDatabase: false }
             ? null
             : await ClusterConversion.BeginAsync(options.Cluster, options.Metadata, options.Storage.IsRemote);
         var startup = new StoreStartup(options, environment, conversion);
@@ -60,7 +59,7 @@ internal sealed partial class StoreStartup
             var singleServer = await startup.RequireAloneAsync(metadata, cancellationToken);
             var (pairing, storage) = await startup.LockStorageAsync(metadata, cancellationToken);
             var rootKey = await startup.VerifyKeysAsync(metadata, cancellationToken);
-            var ownership = await VerifyOwnershipAsync(pairing, storage, cancellationToken);
+            var ownership = await startup.VerifyOwnershipAsync(pairing, storage, cancellationToken);
             startup._protection = pairing.Protection;
             if (ownership.Mismatch is null && pairing.Protection?.Start(isUnchanged: true) is { } tail && mayReplay)
             {
@@ -100,13 +99,6 @@ internal sealed partial class StoreStartup
             throw new StartException(
                 ExitCodes.StoreUnavailable, $"The restore to {Path.GetFullPath(options.SqlitePath)} is incomplete. Run 'bleepstore restore' again.");
         }
-    }
-
-    private static async Task<StorageOwnership> VerifyOwnershipAsync(StoragePairing pairing, StorageFactory storage, CancellationToken cancellationToken)
-    {
-        var ownership = await pairing.CreateOwnershipAsync(storage, cancellationToken);
-        await ownership.InitializeAsync(isNewStorage: storage.StoreId is null, cancellationToken);
-        return ownership;
     }
 
     private static async Task RenewOwnershipAsync(StorageOwnership ownership, CancellationToken cancellationToken)
@@ -163,7 +155,7 @@ internal sealed partial class StoreStartup
         var hasBlobs = await new DiskLocations(_options).HasStoreAsync(cancellationToken);
         var loggers = _environment.CreateLoggers(_options);
         _cluster = await ClusterNode.StartAsync(
-            settings, hasBlobs, isConverting: _conversion is not null, _environment.Time, loggers, ProcessFatalErrors.Instance.Leave, cancellationToken);
+            settings, hasBlobs, isConverting: _conversion is not null, _environment.Time, loggers, _environment.Leave, cancellationToken);
     }
 
     private async Task<IMetadataStore> OpenMetadataAsync(CancellationToken cancellationToken)
@@ -177,6 +169,12 @@ internal sealed partial class StoreStartup
 
         MetadataRecovery.DeleteWorkspace(_options.Metadata);
         await StoreOpener.RequireCompleteAsync(_metadata, _options, cancellationToken);
+        if (_cluster?.Database is { } database)
+        {
+            await new DiskLocations(_options).RequireStoreAsync(_metadata.StoreId, cancellationToken);
+            await database.JoinAsync(_metadata, cancellationToken);
+        }
+
         return _metadata;
     }
 
@@ -226,6 +224,19 @@ internal sealed partial class StoreStartup
         };
         _storageFactory = await pairing.OpenAsync(DiskAccess.Serve, cancellationToken);
         return (pairing, _storageFactory);
+    }
+
+    private async Task<StorageOwnership> VerifyOwnershipAsync(StoragePairing pairing, StorageFactory storage, CancellationToken cancellationToken)
+    {
+        var ownership = await pairing.CreateOwnershipAsync(storage, cancellationToken);
+        await ownership.InitializeAsync(isNewStorage: storage.StoreId is null, cancellationToken);
+        if (_cluster?.Database?.ClaimRequest is { Exists: true } request)
+        {
+            await ownership.DisownAsync(cancellationToken);
+            request.Delete();
+        }
+
+        return ownership;
     }
 
     // The root key encrypts stored secrets. The key must be saved durably before its first use, and must never be regenerated afterward.

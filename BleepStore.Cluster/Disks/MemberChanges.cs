@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using BleepStore.Cluster.Coordination;
-using BleepStore.Cluster.Log;
 using BleepStore.Metadata.Shared;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Planning;
@@ -10,14 +9,12 @@ namespace BleepStore.Cluster.Disks;
 
 /// <summary>Adds and removes cluster members, after checking that the change is safe.</summary>
 /// <param name="pool">Null with a cloud storage backend.</param>
-/// <param name="replica">This node's metadata replica, or null if it is not open yet.</param>
-internal sealed class MemberChanges(ClusterPeer self, IMembership membership, PeerReplicas replicas, PoolObjectStorage? pool, MetadataReplica? replica)
+internal sealed class MemberChanges(ClusterPeer self, ICoordinator coordinator, PoolObjectStorage? pool)
 {
     // The disks of a node that has just stopped count as online for two to three seconds.
     private const int OfflinePolls = 10;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Adds a node to the member list. The node joins the cluster when it starts.</summary>
     /// <exception cref="ClusterChangeException">The node cannot be added.</exception>
@@ -30,12 +27,7 @@ internal sealed class MemberChanges(ClusterPeer self, IMembership membership, Pe
             throw new ClusterChangeException($"{peer.Addr} is already a cluster member.");
         }
 
-        if (members.FirstOrDefault(member => !member.HasStarted) is { } expected)
-        {
-            throw new ClusterChangeException($"{expected.Peer.Addr} was added but has not started. Start or remove it first.");
-        }
-
-        await ChangeAsync(() => membership.AddAsync(peer, cancellationToken));
+        await ChangeAsync(() => coordinator.AddAsync(peer, members, cancellationToken));
     }
 
     /// <summary>
@@ -55,9 +47,7 @@ internal sealed class MemberChanges(ClusterPeer self, IMembership membership, Pe
             ImmutableArray<string> incomplete = pool is not null && !hasFailed && !await pool.TryDrainAsync(leaving.Peer.Id, cancellationToken)
                 ? [.. members.Where(member => member != leaving).Select(member => member.Peer.Id.Length == 0 ? member.Peer.Addr : member.Peer.Id)]
                 : [];
-            incomplete = incomplete.IsEmpty && replica is not null
-                ? await replicas.FindBehindAsync(replica.Sync(), leaving.Peer, cancellationToken)
-                : incomplete;
+            incomplete = incomplete.IsEmpty ? await coordinator.FindBehindAsync(leaving.Peer, cancellationToken) : incomplete;
             if (!incomplete.IsEmpty)
             {
                 return new ClusterRemoval("copying", incomplete);
@@ -67,7 +57,7 @@ internal sealed class MemberChanges(ClusterPeer self, IMembership membership, Pe
         await ChangeAsync(async () =>
         {
             await (hasFailed && !isForced ? pool!.Vacancies.RequireDispensableAsync(leaving.Peer.Id, cancellationToken) : ValueTask.CompletedTask);
-            await membership.RemoveAsync(leaving, cancellationToken);
+            await coordinator.RemoveAsync(leaving, cancellationToken);
         });
         try
         {
@@ -130,27 +120,13 @@ internal sealed class MemberChanges(ClusterPeer self, IMembership membership, Pe
             return false;
         }
 
-        var isReachable = await IsReachableAsync(peer, cancellationToken);
+        var isReachable = await coordinator.IsReachableAsync(peer, cancellationToken);
         for (var poll = 0; !isReachable && poll < OfflinePolls && pool.Context.Layout.HasOnlineDisk(peer.Id); poll++)
         {
             await Task.Delay(PollInterval, pool.Context.Time, cancellationToken);
         }
 
         return pool.Vacancies.HasFailed(peer.Id, isReachable);
-    }
-
-    private async Task<bool> IsReachableAsync(ClusterPeer peer, CancellationToken cancellationToken)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(ProbeTimeout);
-        try
-        {
-            return await replicas.FindAsync(peer, limit.Token) is not null;
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            return false;
-        }
     }
 
     private ClusterMember FindLeaving(ImmutableArray<ClusterMember> members, string name)
@@ -173,5 +149,5 @@ internal sealed class MemberChanges(ClusterPeer self, IMembership membership, Pe
     }
 
     private async Task<ImmutableArray<ClusterMember>> FindMembersAsync(CancellationToken cancellationToken)
-        => await membership.FindAsync(cancellationToken) ?? throw new ClusterChangeException("No cluster node is reachable.");
+        => await coordinator.FindMembersAsync(cancellationToken) ?? throw new ClusterChangeException("No cluster node is reachable.");
 }

@@ -52,6 +52,24 @@ internal sealed class PeerClient : IDisposable
         }
     }
 
+    /// <summary>Returns null if the peer does not respond, or is not a node of a database cluster.</summary>
+    /// <param name="from">The ID of the calling node.</param>
+    public async Task<DatabaseReport?> FindDatabaseAsync(string from, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Get, $"{PeerProtocol.Database}?from={Uri.EscapeDataString(from)}");
+            using var response = await SendAsync(request, cancellationToken);
+            response.EnsureSuccessStatusCode();
+            await using var content = await ReadAsync(response, cancellationToken);
+            return await JsonSerializer.DeserializeAsync(content, DatabaseReportJson.Default.DatabaseReport, cancellationToken);
+        }
+        catch (Exception e) when (e is HttpRequestException or IOException or JsonException)
+        {
+            return null;
+        }
+    }
+
     public async Task<ClusterNodeHealth?> GetHealthAsync(CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, PeerProtocol.Health);

@@ -24,6 +24,7 @@ internal sealed class PeerServer : IAsyncDisposable
     private volatile RequestDelegate _rows = Respond(StatusCodes.Status404NotFound);
     private volatile RequestDelegate _health = Respond(StatusCodes.Status503ServiceUnavailable);
     private volatile RequestDelegate _position = Respond(StatusCodes.Status503ServiceUnavailable);
+    private volatile RequestDelegate _database = Respond(StatusCodes.Status503ServiceUnavailable);
     private bool _isDisposed;
 
     private PeerServer(ClusterSettings settings, ClusterCertificates certificates, Func<bool> isNew)
@@ -87,6 +88,9 @@ internal sealed class PeerServer : IAsyncDisposable
     /// <summary>Sets the handler for <see cref="PositionProtocol"/> connections.</summary>
     public void MapPosition(RequestDelegate handler) => _position = handler;
 
+    /// <summary>Sets the handler that returns a <see cref="DatabaseReport"/>.</summary>
+    public void MapDatabase(RequestDelegate handler) => _database = handler;
+
     /// <summary>Sets the handler for health requests.</summary>
     public void MapHealth(RequestDelegate handler) => _health = handler;
 
@@ -126,6 +130,7 @@ internal sealed class PeerServer : IAsyncDisposable
         PeerProtocol.State => WriteStateAsync(context),
         PeerProtocol.Rows => _rows(context),
         PeerProtocol.Health => _health(context),
+        PeerProtocol.Database => _database(context),
         PositionProtocol.Path => _position(context),
         { } path when path.StartsWith(DiskProtocol.Root, StringComparison.Ordinal) => _disks(context),
 

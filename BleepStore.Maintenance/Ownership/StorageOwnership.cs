@@ -108,6 +108,17 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
         },
         cancellationToken);
 
+    /// <summary>Gives the storage a token that the metadata does not accept, so that nothing is deleted until an operator claims it.</summary>
+    public ValueTask<bool> DisownAsync(CancellationToken cancellationToken) => ExclusivelyAsync(
+        async () =>
+        {
+            var marker = await ReadMarkerAsync(cancellationToken);
+            var newest = TokensOf(await _ledger.ReadAsync(cancellationToken), marker).Append(marker.Token).Max(token => token.Generation);
+            await file!.WriteAsync((marker with { Token = OwnershipToken.Create(newest + 1) }).ToBytes(), cancellationToken);
+            return await CheckAsync(cancellationToken) is not null;
+        },
+        cancellationToken);
+
     /// <summary>Updates <see cref="Mismatch"/>. Returns the owner file's contents, or null on a mismatch.</summary>
     private async ValueTask<OwnerMarker?> CheckAsync(CancellationToken cancellationToken)
     {

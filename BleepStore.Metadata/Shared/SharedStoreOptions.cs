@@ -11,6 +11,12 @@ internal sealed record SharedStoreOptions
     /// <summary>True to reject all commands. Opening an empty database then fails instead of creating a store.</summary>
     public bool IsReadOnly { get; init; }
 
+    /// <summary>True if the store must have the <see cref="Lanes.SharedHead.ClusterFormat"/>; false if it must not. Ignored if read-only.</summary>
+    public bool IsCluster { get; init; }
+
+    /// <summary>Called when the database has lost commits, just before the process is told to exit.</summary>
+    public Action? OnRollback { get; init; }
+
     /// <summary>How long to retry a database request before failing.</summary>
     public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromSeconds(8);
 

@@ -76,14 +76,14 @@ public sealed class DnsDiscoveryTests : IAsyncLifetime
         using var directory = new TemporaryDirectory();
         var settings = SettingsOf(0) with { Directory = directory.Path };
         Directory.CreateDirectory(settings.ReplicaDirectory);
-        ClusterNode.MustFindCluster(settings).ShouldBeTrue();
+        RaftCoordinator.MustFindCluster(settings).ShouldBeTrue();
 
         if (isRecovering)
             new ReplicaDirectory(settings.ReplicaDirectory).Recover();
         else
             Directory.CreateDirectory(Path.Join(directory.Path, "etcd", "member", "wal"));
 
-        ClusterNode.MustFindCluster(settings).ShouldBeFalse();
+        RaftCoordinator.MustFindCluster(settings).ShouldBeFalse();
     }
 
     private async Task StartAsync(int machine, bool isNew = true)

@@ -51,7 +51,7 @@ internal sealed class ClusterConversion : IAsyncDisposable
             return null;
         }
 
-        if ((Directory.Exists(EtcdDirectoryOf(cluster)) || !ClusterNode.IsNew(cluster)) && !File.Exists(markerPath))
+        if ((Directory.Exists(EtcdDirectoryOf(cluster)) || !RaftCoordinator.IsNew(cluster)) && !File.Exists(markerPath))
         {
             // The cluster already has its own metadata, and there is no marker file (see MarkDatabaseAsCurrent). The standalone database is
             // therefore a leftover and must not be converted.

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
+using BleepStore.Cluster.Coordination;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Storage;
@@ -30,13 +31,14 @@ internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage st
         BleepStoreOptions options, HostEnvironmentValues environment, string storeId, uint highestBoot, CancellationToken cancellationToken)
     {
         MinioDataDirectory.Reject(options);
-        if (options.Cluster is { } cluster && (Directory.Exists(cluster.ReplicaDirectory) || Directory.Exists(Path.Join(cluster.Directory, "etcd"))))
+        if (options.Cluster is { } cluster
+            && Array.Exists([cluster.ReplicaDirectory, Path.Join(cluster.Directory, "etcd"), MemberFile.PathOf(cluster)], Path.Exists))
         {
             throw new StartException(
                 ExitCodes.StoreUnavailable, $"A cluster node already exists at {cluster.Directory}. Restore to an empty location, or move that directory.");
         }
 
-        // On a cluster node, the restore creates a standalone store. The node converts that store to a cluster at its first startup.
+        // On a cluster node, the restore creates a store without members. The node makes it a cluster at its first startup.
         options = options.AsStandalone();
         try
         {

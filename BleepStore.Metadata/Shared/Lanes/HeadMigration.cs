@@ -33,7 +33,14 @@ internal static class HeadMigration
             var head = row is null
                 ? new SharedHead { StoreId = options.NewStoreId ?? Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(16)) }
                 : SharedHead.Decode(row.Value.Span);
-            if (row is not null && (options.IsReadOnly || head.Format == SharedHead.CurrentFormat))
+            if (row is not null && !options.IsReadOnly && options.IsCluster != (head.Format == SharedHead.ClusterFormat))
+            {
+                throw new MetadataFormatException(options.IsCluster
+                    ? $"The {store.Name} database contains a store that is not a cluster. Check the metadata settings. A new cluster needs an empty database."
+                    : $"The {store.Name} database belongs to a cluster. Add the cluster section to the configuration, or use another database.");
+            }
+
+            if (row is not null && (options.IsReadOnly || head.Format >= SharedHead.CurrentFormat))
             {
                 return;
             }
@@ -42,7 +49,7 @@ internal static class HeadMigration
             if (running.IsEmpty || silence.Observe(slot: 0, running.Sum(server => server.Batch)) >= SilenceBeforeMigrating)
             {
                 // If another process writes the head first, the next iteration reads that head.
-                var next = (head with { Format = SharedHead.CurrentFormat }).Encode();
+                var next = (head with { Format = options.IsCluster ? SharedHead.ClusterFormat : SharedHead.CurrentFormat }).Encode();
                 if (await retries.ReadAsync(token => store.TryReplaceHeadAsync(row?.Version ?? 0, next, token), cancellationToken))
                 {
                     if (row is not null)

@@ -22,6 +22,12 @@ internal sealed record SharedHead
     /// </summary>
     public const int MovedToLogFormat = 2;
 
+    /// <summary>
+    /// The <see cref="CurrentFormat"/>, for a store whose object data is on the disks of cluster nodes. A server that is not one of those
+    /// nodes would consider their disks lost. Earlier releases reject this number.
+    /// </summary>
+    public const int ClusterFormat = 4;
+
     public int Format { get; init; } = CurrentFormat;
 
     public required string StoreId { get; init; }
@@ -68,8 +74,8 @@ internal sealed record SharedHead
         {
             MovedToLogFormat => throw new MetadataFormatException(
                 "These rows are outdated, because a cluster has moved the metadata to its log. Start the server as a cluster node."),
-            > CurrentFormat => throw new MetadataFormatException(
-                $"The shared metadata uses format {head.Format} from a newer release. This release supports formats up to {CurrentFormat}."),
+            > ClusterFormat => throw new MetadataFormatException(
+                $"The shared metadata uses format {head.Format} from a newer release. This release supports formats up to {ClusterFormat}."),
             _ => head,
         };
     }

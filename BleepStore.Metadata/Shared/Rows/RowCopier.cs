@@ -34,7 +34,7 @@ internal sealed class RowCopier(IRowStore store, LaneCoordinator lanes, RowStore
         {
             _copy.Head = await retries.ReadAsync(store.ReadHeadAsync, cancellationToken)
                 ?? throw new MetadataUnavailableException(StoreState.MissingStore, outcomeUnknown: false);
-            if (SharedHead.Decode(_copy.Head.Value.Span).Format != SharedHead.CurrentFormat)
+            if (SharedHead.Decode(_copy.Head.Value.Span).Format < SharedHead.CurrentFormat)
             {
                 await CopyUnmigratedAsync(cancellationToken);
                 return _copy;

@@ -6,6 +6,8 @@ namespace BleepStore.Tests.Api.Configuration;
 public sealed class AcceptedKeyTests
 {
     private const string Cluster = "metadata: {engine: raft}\ncluster: {secret: 0123456789abcdef0123456789abcdef, node_id: a, ";
+    private const string DatabaseCluster = "metadata: {engine: postgres, postgres: {connection_string: 'host=hush'}}\n"
+        + "cluster: {enabled: true, secret: 0123456789abcdef0123456789abcdef, node_id: a, advertise_addr: 'a:1', ";
 
     [Theory]
     [InlineData("server: {port: 1}\nqueue: {enabled: false}\ncluster: {enabled: false}", "")]
@@ -20,6 +22,7 @@ public sealed class AcceptedKeyTests
     [InlineData("queue: {enabled: true, backend: kafka, kafka: {acks: all, partitions: 3, replication_factor: 1, password: hush}}", "queue.kafka.password")]
     [InlineData("cluster: {node_id: a, peers: [{id: b, addr: 'b:1'}]}", "cluster.node_id cluster.peers")]
     [InlineData(Cluster + "advertise_addr: 'a:1', snapshot_interval: 1, bind_port: 2}", "cluster.bind_port cluster.snapshot_interval")]
+    [InlineData(DatabaseCluster + "discovery: dns, dns: {name: a, machines: 16}, consistency: local}", "cluster.consistency")]
     [InlineData("metadata: {postgres: {connection_string: hush}, raft: {node_id: a}}", "metadata.postgres.connection_string metadata.raft.node_id")]
     [InlineData("storage: {aws: {bucket: a}, memory: {persistence: snapshot}}", "storage.aws.bucket storage.memory.persistence")]
     [InlineData("storage: {backend: memory, memory: {snapshot_path: a}}", "storage.memory.snapshot_path")]
@@ -68,6 +71,16 @@ public sealed class AcceptedKeyTests
     [InlineData("peers: [{id: b, addr: 'other.example:7000'}]}", "cluster.advertise_addr")]
     public void An_ambiguous_cluster_is_rejected(string settings, string error)
         => Should.Throw<ConfigurationException>(() => Load(Cluster + settings)).Message.ShouldContain(error);
+
+    [Fact]
+    public void A_database_cluster_keeps_deleted_data_for_an_hour_and_takes_neither_etcd_nor_cloud_storage()
+    {
+        Load(DatabaseCluster + "}").Deletion.GracePeriod.ShouldBe(TimeSpan.FromHours(1));
+        Load(Cluster + "advertise_addr: 'a:1'}").Deletion.GracePeriod.ShouldBe(TimeSpan.Zero);
+        Should.Throw<ConfigurationException>(() => Load(DatabaseCluster + "etcd: {endpoints: ['http://a:1']}}")).Message.ShouldContain("uses no etcd");
+        Should.Throw<StartException>(() => StoreRequirements.Check(Load(DatabaseCluster + "}\nstorage: {backend: aws, aws: {bucket: a}}")))
+            .Message.ShouldContain("storage.backend must be local");
+    }
 
     private static BleepStoreOptions Load(string yaml, Dictionary<string, string>? environment = null)
     {

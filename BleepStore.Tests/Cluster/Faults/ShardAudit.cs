@@ -52,7 +52,7 @@ internal sealed class ShardAudit(string home, IReadOnlyList<string[]> disks, boo
             try
             {
                 await using var metadata = await SharedMetadataStore.OpenAsync(
-                    ClusterNode.OpenRowsForCommand(_settings, TimeProvider.System), new SharedStoreOptions { IsReadOnly = true, ChecksClock = false }, crashPoint: null, fatal: static _ => { }, CancellationToken.None);
+                    RaftCoordinator.OpenRowsForCommand(_settings, TimeProvider.System), new SharedStoreOptions { IsReadOnly = true, ChecksClock = false }, crashPoint: null, fatal: static _ => { }, CancellationToken.None);
                 var (catalog, blobs) = (new MetadataPoolCatalog(metadata, TimeProvider.System), new List<StoredBlob>());
                 BlobId? cursor = null;
                 do

@@ -34,6 +34,9 @@ internal sealed class TestDeployment(string home) : IAsyncDisposable
     /// <summary>Environment variables for the server.</summary>
     public Dictionary<string, string> Variables { get; } = [];
 
+    /// <summary>Adjusts the options at each start.</summary>
+    public Action<TestServerOptions>? Configure { get; set; }
+
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     public static void CopyDirectory(string from, string to)
@@ -77,6 +80,8 @@ internal sealed class TestDeployment(string home) : IAsyncDisposable
             {
                 options.Set(key, value);
             }
+
+            Configure?.Invoke(options);
         });
     }
 

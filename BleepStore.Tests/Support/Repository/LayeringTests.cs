@@ -16,7 +16,7 @@ public sealed class LayeringTests
     [InlineData("BleepStore.Transfer", "BleepStore.Transfer", "Backups,Import,Migration,Rewind", "Replication", ".")]
     [InlineData("BleepStore.Metadata", "BleepStore.Metadata", "Records,RecordEncoding,Commands,Listing,Snapshots,.", "Files", "Engines", "Memory,Sqlite,Shared", "Local,Postgres,DynamoDb,Cosmos,Firestore,Etcd")]
     [InlineData("BleepStore.Storage", "BleepStore.Storage", "Checksums", ".", "FileSystem", "Local,Memory", "Pool", "Gateways", "Aws,Azure,Gcp,Sqlite", "CloudCredentials")]
-    [InlineData("BleepStore.Cluster", "BleepStore.Cluster", "Members", ".", "Peers", "Log", "Coordination", "Disks", "ClusterRecovery", "ClusterNode", "Monitoring")]
+    [InlineData("BleepStore.Cluster", "BleepStore.Cluster", "Members", ".", "Peers", "Log", "Coordination", "Disks", "ClusterRecovery", "RaftCoordinator", "ClusterNode", "Monitoring")]
     [InlineData("BleepStore.Events", "BleepStore.Events", ".", "Http", "Messages", "Dispatch", "Kafka,Nats,RabbitMq,Redis,Webhook", "EventSinks", "Delivery")]
     public void No_type_depends_on_a_higher_layer(string assembly, string root, params string[] layers)
     {

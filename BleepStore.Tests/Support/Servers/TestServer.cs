@@ -87,7 +87,7 @@ public sealed class TestServer : IAsyncDisposable
         var owned = options is { IsDurable: true, DataDirectory: null } ? Directory.CreateTempSubdirectory("bleepstore-test-").FullName : null;
         try
         {
-            var server = await ServerHost.StartAsync(options.Load(owned), options.ToEnvironment(), TestContext.Current.CancellationToken);
+            var server = await ServerHost.StartAsync(options.Load(owned), options.ToEnvironment(), options.Cancellation);
             return new TestServer(server, options, owned);
         }
         catch

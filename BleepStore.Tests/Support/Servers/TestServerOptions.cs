@@ -32,7 +32,13 @@ public sealed class TestServerOptions
 
     internal Func<LocalDiskSettings, LocalDiskSettings> ConfigureDisks { get; set; } = static settings => settings;
 
-    internal TestLog Log { get; } = new();
+    /// <summary>Replaces the exit of the process, for a test that expects it.</summary>
+    internal Action<string> Leave { get; set; } = new HostEnvironmentValues().Leave;
+
+    /// <summary>Cancels the startup.</summary>
+    internal CancellationToken Cancellation { get; set; } = TestContext.Current.CancellationToken;
+
+    internal TestLog Log { get; set; } = new();
 
     internal string AccessKey => _settings.GetValueOrDefault("auth.access_key", CredentialOptions.DefaultAccessKey);
 
@@ -95,6 +101,7 @@ public sealed class TestServerOptions
         Variables = Variables,
         Time = Time,
         CrashPoints = CrashPoints,
+        Leave = Leave,
         ConfigureDisks = ConfigureDisks,
         MetadataReserveBytes = 64 << 10,
         ConfigureServices = ConfigureServices,

@@ -8,6 +8,7 @@ const REFRESH_MS = 5000;
 const ROLES = {
   leader: ['Leader', 'good'],
   follower: ['Follower', 'good'],
+  member: ['Member', 'good'],
   learner: ['Joining'],
   expected: ['Not started'],
   unreachable: ['Unreachable', 'bad'],
@@ -24,12 +25,13 @@ export async function cluster({ admin, signal }) {
 
 function render(status) {
   const online = status.nodes.filter(n => n.state !== 'unreachable' && n.health).length, blobs = status.under_replicated_blobs;
+  const hasDatabase = status.nodes.some(n => n.state === 'member');
   return [
     h('section', { class: 'lines', 'aria-label': 'Cluster' },
-      !status.has_quorum ? verdict('bad', 'alert', 'No quorum') : status.is_degraded ? verdict('warn', 'alert', 'Degraded') : verdict('good', 'check', 'Healthy'),
+      !status.has_quorum ? verdict('bad', 'alert', hasDatabase ? 'No database' : 'No quorum') : status.is_degraded ? verdict('warn', 'alert', 'Degraded') : verdict('good', 'check', 'Healthy'),
       figures(
         ['Nodes online', `${number(online)} of ${number(status.nodes.length)}`, undefined, online < status.nodes.length ? 'warn' : ''],
-        ['Quorum', status.has_quorum ? 'Yes' : 'No', undefined, status.has_quorum ? '' : 'bad'],
+        [hasDatabase ? 'Database reachable' : 'Quorum', status.has_quorum ? 'Yes' : 'No', undefined, status.has_quorum ? '' : 'bad'],
         status.leader_id && ['Leader', status.leader_id],
         typeof blobs === 'number' && ['Under-replicated', count(blobs, 'blob'), blobs > 0 ? bytes(status.under_replicated_bytes) : online < status.nodes.length && 'May be too low', blobs > 0 ? 'warn' : ''],
       )),
@@ -48,7 +50,7 @@ function node({ id, addr, zone, state, safe_to_stop: isSafe, health }) {
       ['Address', addr],
       ['Zone', zone],
       ['Safe to stop', isSafe ? 'Yes' : badge('No', 'bad')],
-      ['Metadata lag', optional(health?.metadata_lag, lag => count(lag, 'commit'))],
+      ['Metadata lag', state === 'member' ? undefined : optional(health?.metadata_lag, lag => count(lag, 'commit'))],
       ['Free space', optional(health?.free_bytes, bytes)],
       ['Replicas', optional(health?.replicas, replicaState)],
       ['Repaired since startup', optional(health?.replicas?.repaired, number)],

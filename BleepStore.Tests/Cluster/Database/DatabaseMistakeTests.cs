@@ -1,0 +1,115 @@
+using BleepStore.Api.Startup;
+using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Tests.Maintenance.Ownership;
+using BleepStore.Tests.Storage;
+using static BleepStore.Tests.Cluster.Database.DatabaseCluster;
+
+namespace BleepStore.Tests.Cluster.Database;
+
+/// <summary>A wiped or mistyped node of a database cluster must never start a second store, or displace a member.</summary>
+public sealed class DatabaseMistakeTests
+{
+    private const string SchemaKey = "metadata.postgres.schema";
+    private const string NewSecret = "another-secret-of-at-least-32-characters";
+
+    [Fact]
+    public async Task A_node_with_data_and_a_wrong_setting_does_not_start()
+    {
+        await using var cluster = await CreateAsync(count: 2);
+        await using var other = await CreateAsync(count: 1);
+        var (first, node, empty, copy) = (cluster.Nodes[0], cluster.Nodes[1], NewSchema(), NewSchema());
+        await Task.WhenAll(cluster.StartAsync(), other.StartAsync());
+        await other.StopAsync();
+        await first.PutAsync("key", TestBytes.Make(50_000));
+        await node.StopAsync();
+        ListPeers(node);
+
+        await ShouldFailAsync(With(node, SchemaKey, empty), "The metadata database is empty, but this node's disks belong to a store");
+        (await CountStoresAsync(cluster, empty)).ShouldBe(0);
+        await ShouldFailAsync(With(node, SchemaKey, other.Schema), "but the metadata database contains store");
+        await ShouldFailAsync(With(node, "cluster.secret", NewSecret), "cluster.secret is not the secret");
+        await ShouldFailAsync(With(node, "cluster.node_id", "n7"), "belongs to node n1, but cluster.node_id is n7");
+        await ShouldFailAsync(With(node, "cluster.enabled", "false"), "database belongs to a cluster");
+        await ShouldFailAsync(With(node, "metadata.engine", "raft"), "Set metadata.engine to postgres");
+        await cluster.CopyAsync(cluster.Schema, copy);
+        await ShouldWaitAsync(With(node, SchemaKey, copy), "uses another copy of the metadata database");
+
+        // The previous release opens formats up to 3.
+        SharedHead.Decode((byte[])(await cluster.Postgres.QueryAsync($"SELECT value FROM {cluster.Schema}.head ORDER BY id"))!).Format.ShouldBe(4);
+
+        // The secret changes, and the database moves, only while all nodes are stopped.
+        foreach (var member in cluster.Nodes)
+        {
+            (member.Settings["cluster.previous_secret"], member.Settings["cluster.secret"]) = (InProcessCluster.Secret, NewSecret);
+        }
+
+        await ShouldWaitAsync(node, "Waiting for n0 to stop");
+        await first.StopAsync();
+        await cluster.CopyAsync(cluster.Schema, copy);
+        Array.ForEach(cluster.Nodes, member => member.Settings[SchemaKey] = copy);
+        await cluster.StartAsync();
+        await node.ShouldHaveAsync("key", TestBytes.Make(50_000));
+        (await node.RunAsync("storage", "status")).Output.ShouldContain("\"owned\": false");
+        (await node.RunSuccessfullyAsync("storage", "claim")).ShouldContain("\"owned\": true");
+        cluster.ListExits().ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_wiped_node_with_a_wrong_setting_waits()
+    {
+        await using var cluster = await CreateAsync(count: 2);
+        var (node, running, empty) = (cluster.Nodes[0], cluster.Nodes[1], NewSchema());
+        await cluster.StartAsync();
+        await WipeAsync(node);
+
+        await ShouldWaitAsync(With(node, SchemaKey, empty), "belongs to a running cluster");
+        ListPeers(node, node);
+        await ShouldWaitAsync(With(node, SchemaKey, empty), "belongs to a running cluster");
+        ListPeers(node);
+        await ShouldWaitAsync(With(node, SchemaKey, empty), "contains no cluster");
+        (await CountStoresAsync(cluster, empty)).ShouldBe(0);
+        await ShouldWaitAsync(With(node, "cluster.node_id", "n7"), "is the address of node n0");
+
+        var impostor = With(cluster.CreateNode(), "cluster.node_id", "n1");
+        await ShouldWaitAsync(impostor, "Node n1 already exists");
+
+        // The same configuration on another host, where the port is free.
+        (impostor.Settings["cluster.advertise_addr"], impostor.Settings["cluster.bind_addr"]) = (AddressOf(running), "127.0.0.2");
+        await ShouldWaitAsync(impostor, "Another server is running at");
+        cluster.ListExits().ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task New_nodes_create_no_store_until_all_of_them_name_the_same_empty_database()
+    {
+        await using var cluster = await CreateAsync(count: 2);
+        var (first, second, wrong) = (cluster.Nodes[0], cluster.Nodes[1], NewSchema());
+        await ShouldWaitAsync(first, "Waiting for " + AddressOf(second));
+
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
+        var mistyped = With(second, SchemaKey, wrong);
+        mistyped.Configure += options => options.Cancellation = cancellation.Token;
+        var start = mistyped.StartAsync();
+        await ShouldWaitAsync(first, "Node n1 uses another metadata database");
+        await cancellation.CancelAsync();
+        await Should.ThrowAsync<OperationCanceledException>(() => start);
+        (await CountStoresAsync(cluster, wrong) + await CountStoresAsync(cluster, cluster.Schema)).ShouldBe(0);
+
+        await using var standalone = With(cluster.CreateNode(), "cluster.enabled", "false");
+        await standalone.StartAsync();
+        await ShouldFailAsync(first, "contains a store that is not a cluster");
+    }
+
+    private static TestDeployment With(TestDeployment node, string key, string value)
+        => new(node.Home) { Settings = new(node.Settings, StringComparer.Ordinal) { [key] = value }, Configure = node.Configure };
+
+    private static async Task ShouldFailAsync(TestDeployment node, string reason)
+    {
+        var error = await Should.ThrowAsync<StartException>(node.StartAsync);
+        error.Message.ShouldContain(reason);
+        error.ExitCode.ShouldBe(ExitCodes.StoreUnavailable);
+    }
+
+    private static async Task<long> CountStoresAsync(DatabaseCluster cluster, string schema)
+        => (long)(await cluster.Postgres.QueryAsync($"SELECT count(*) FROM {schema}.head"))!;
+}
