@@ -1,4 +1,6 @@
 using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
 
 namespace BleepStore.Tests.Api.Configuration;
 
