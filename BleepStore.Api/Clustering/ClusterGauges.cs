@@ -62,6 +62,8 @@ internal sealed class ClusterGauges : IGaugeSet
             "bleepstore_cluster_repaired_replicas_total",
             () => [Repairs("missing", replicas.Repairs.Added), Repairs("corrupt", replicas.Repairs.Replaced)],
             description: "Shards that repair has written to this node, by reason.");
+        _meter.CreateObservableCounter(
+            "bleepstore_cluster_peer_requests_total", () => replicas.ReceivedRequests, description: "Requests that this node has received from its peers.");
 
         ClusterNodeStatus? Self() => monitor.Latest is { } status ? status.Nodes.FirstOrDefault(node => node.Id == status.NodeId) : null;
     }

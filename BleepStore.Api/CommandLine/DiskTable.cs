@@ -62,6 +62,11 @@ internal static class DiskTable
             lines.Add($"Rebalancing: {Describe(rebalancing)}");
         }
 
+        if (view.SuggestedCode is { } suggestion)
+        {
+            lines.Add($"Suggestion:  {suggestion.Text}");
+        }
+
         return string.Join(Environment.NewLine, lines.Concat(view.Problems.Select(problem => $"Problem:     {problem}")).Select(Escape));
     }
 

@@ -7,6 +7,7 @@ using BleepStore.Metadata;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Repair;
 using BleepStore.Storage.Pool.Status;
 
@@ -40,7 +41,7 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
                 [.. problems.Append(only.Problem).OfType<string>()]);
         }
 
-        var (rebalancing, obstacle) = (default(RebalanceStatus), default(string));
+        var (rebalancing, obstacles) = (default(RebalanceStatus), Array.Empty<string>());
 
         // If another node finishes its check during the recount, the recount may have missed what that node found.
         var status = pool.Status;
@@ -48,7 +49,7 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
         {
             status = await pool.RefreshStatusAsync(cancellationToken) is var current && status.IsChecking ? current with { IsChecking = true } : current;
             rebalancing = await RebalanceStatus.ReadAsync(pool.Context, cancellationToken);
-            obstacle = await MoveObstacles.FindAsync(pool.Context, cancellationToken);
+            obstacles = await MoveObstacles.ListAsync(pool.Context, cancellationToken);
         }
         catch (IOException e)
         {
@@ -78,7 +79,7 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
             [
                 .. problems,
                 .. isCounting && status.Problems.IsEmpty ? [PoolStatus.Unconfirmed] : status.Problems,
-                .. obstacle is null ? [] : new[] { obstacle },
+                .. obstacles,
                 .. unusable.Select(directory => $"{directory.Path} is not used: {directory.Problem}{AdviseIfDrained(pool, directory)}"),
                 .. snapshots?.ListProblems() ?? [],
             ])
@@ -87,6 +88,7 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
             MetadataNotes = notes,
             ShardsCheckedAt = pool.Inventory.SearchedAt,
             Rebalancing = rebalancing,
+            SuggestedCode = WiderCodes.Suggest(pool.Context.Layout),
         };
     }
 

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Repair;
 using BleepStore.Storage.Pool.Status;
 
@@ -22,6 +23,9 @@ internal sealed record DisksView(
 
     /// <summary>Null if the store has no pool, or if the metadata is unavailable.</summary>
     public RebalanceStatus? Rebalancing { get; init; }
+
+    /// <summary>A wider erasure code that would save space, or null.</summary>
+    public CodeSuggestion? SuggestedCode { get; init; }
 }
 
 /// <summary>

@@ -98,6 +98,7 @@ internal static class ObservabilityServiceCollectionExtensions
         services.AddSingleton<ProcessInstruments>();
         services.AddSingleton<StoreGauges>();
         services.AddSingleton<StorageGauges>();
+        services.AddSingleton<IGaugeSet, DatabaseGauges>();
         services.AddSingleton<IntegrityGauges>();
         services.AddSingleton<BackupGauges>();
         services.TryAddSingleton<LifecycleCounts>();

@@ -3,6 +3,7 @@ using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Repair;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Cluster.Disks;
@@ -43,6 +44,19 @@ internal sealed class ClusterDisks(
 
     /// <summary>The IDs of the members that this node cannot send shards to.</summary>
     public ImmutableArray<string> OfflinePeers => [.. _links.Where(static link => !link.IsOnline).Select(static link => link.Peer.Id)];
+
+    /// <summary>The handler from <see cref="AcceptRepairs"/>, or null.</summary>
+    public Func<RepairJob, CancellationToken, ValueTask<bool>>? RunRepair { get; private set; }
+
+    /// <summary>A hash of the parts of this node's <see cref="Report"/> that its peers need to learn promptly.</summary>
+    public int Fingerprint => Current.Local.Aggregate(
+        HashCode.Combine(RunRepair is null),
+        static (hash, disk) => HashCode.Combine(hash, disk.Id, disk.Status.IsOnline, disk.Status.IsWritable, disk.Status.IsUnchecked));
+
+    /// <inheritdoc cref="PeerServer.Requests"/>
+    public long ReceivedRequests => server.Requests;
+
+    internal ImmutableArray<PeerLink> Links => _links;
 
     private Snapshot Current => _snapshot is var snapshot && snapshot.Source == local.Disks ? snapshot : Refresh();
 
@@ -101,7 +115,13 @@ internal sealed class ClusterDisks(
         return null;
     }
 
-    public NodeDisks Report() => new(self.Id, StoreId, [.. Current.Local.Select(static disk => new ReportedDisk(disk.Id, disk.Status))]);
+    public NodeDisks Report() => new(self.Id, StoreId, [.. Current.Local.Select(static disk => new ReportedDisk(disk.Id, disk.Status))])
+    {
+        RunsRepairs = RunRepair is not null,
+        DeletesMany = true,
+    };
+
+    public void AcceptRepairs(Func<RepairJob, CancellationToken, ValueTask<bool>>? run) => RunRepair = run;
 
     /// <summary>
     /// Returns true if a disk report comes from the expected peer. The peer's address might instead be in use by a different node, or by a

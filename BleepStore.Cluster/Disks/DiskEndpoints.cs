@@ -6,6 +6,8 @@ using BleepStore.Storage;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
 using Microsoft.AspNetCore.Http;
 
 namespace BleepStore.Cluster.Disks;
@@ -23,6 +25,8 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
             {
                 ["", "disks"] => ReportAsync(context),
                 ["", "disks", var disk] => ListAsync(context, GetDisk(disk)),
+                ["", "disks", var disk, DiskProtocol.Repairs] when HttpMethods.IsPost(context.Request.Method) => RepairAsync(context, GetDisk(disk)),
+                ["", "disks", var disk, DiskProtocol.Deletions] when HttpMethods.IsPost(context.Request.Method) => DeleteAsync(context, GetDisk(disk)),
                 ["", "disks", var disk, var shard] when BlobId.TryParse(shard, out var id) => HandleShardAsync(context, GetDisk(disk), id),
                 _ => throw new BadHttpRequestException("The path is unknown.", StatusCodes.Status404NotFound),
             });
@@ -131,6 +135,19 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
         await context.Response.WriteAsync(lines.ToString(), context.RequestAborted);
     }
 
+    private static async Task DeleteAsync(HttpContext context, IDisk disk)
+    {
+        // Read the whole list first, so that a truncated request deletes nothing.
+        var shards = new List<Shard>();
+        using var reader = new StreamReader(context.Request.Body, leaveOpen: true);
+        while (await reader.ReadLineAsync(context.RequestAborted) is { } line)
+        {
+            shards.Add(shards.Count < PoolDeleter.MaxShardsPerRequest ? DiskProtocol.Read(line) : throw new BadHttpRequestException("The list is too long."));
+        }
+
+        await PoolDeleter.DeleteEachAsync(disk, shards, context.RequestAborted);
+    }
+
     private static long GetNumber(HttpRequest request, string name)
         => long.TryParse(request.Query[name], NumberStyles.None, CultureInfo.InvariantCulture, out var number)
             ? number
@@ -146,6 +163,25 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
 
     private IDisk GetDisk(string name)
         => (DiskId.TryParse(name, out var id) ? disks.FindLocal(id) : null) ?? throw new StorageUnavailableException("The node does not have this disk.");
+
+    private async Task RepairAsync(HttpContext context, IDisk target)
+    {
+        var (request, run) = (context.Request, disks.RunRepair ?? throw new StorageUnavailableException("The node is not running its background work."));
+        if (!BlobId.TryParse(request.Query["blob"].ToString(), out var id)
+            || !ulong.TryParse(request.Query["seed"], NumberStyles.None, CultureInfo.InvariantCulture, out var seed))
+        {
+            throw new BadHttpRequestException("The blob or the seed is invalid.");
+        }
+
+        var length = GetNumber(request, "length");
+        var job = new RepairJob(new StoredBlob(id, Placement.BackendName, request.Query["locator"].ToString(), length, length), GetNumber(request, "epoch"))
+        {
+            Target = target.Id,
+            Source = DiskId.TryParse(request.Query["source"].ToString(), out var source) ? source : default,
+            Seed = seed,
+        };
+        SetResult(context, (await run(job, context.RequestAborted)).ToString());
+    }
 
     private async Task ReportAsync(HttpContext context)
     {

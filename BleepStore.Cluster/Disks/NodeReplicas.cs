@@ -12,6 +12,9 @@ internal sealed class NodeReplicas(ClusterDisks disks, PoolObjectStorage pool)
 
     public RepairCounter Repairs => _disks.Repairs;
 
+    /// <inheritdoc cref="ClusterDisks.ReceivedRequests"/>
+    public long ReceivedRequests => _disks.ReceivedRequests;
+
     /// <summary>True if this node and the peers that it can reach are more than half of the cluster.</summary>
     public bool ReachesMajority => 2 * _disks.OfflinePeers.Length < _disks.Nodes.Length;
 

@@ -17,8 +17,9 @@ internal sealed class PeerCall(PeerLink link, PeerConnection connection) : IDisp
     private readonly CancellationTokenSource _limit = CancellationTokenSource.CreateLinkedTokenSource(connection.Closed);
     private HttpResponseMessage? _response;
     private Stream? _body;
+    private PollSchedule? _counted;
 
-    /// <summary>Sends the request and returns the response, which this instance owns.</summary>
+    /// <summary>Sends the request and returns the response, which this instance owns. Call it only once.</summary>
     /// <exception cref="StorageUnavailableException">The peer did not respond.</exception>
     public async ValueTask<HttpResponseMessage> SendAsync(
         HttpMethod method, string path, HttpContent? content, TimeSpan timeout, CancellationToken cancellationToken)
@@ -27,6 +28,7 @@ internal sealed class PeerCall(PeerLink link, PeerConnection connection) : IDisp
         using var registration = CancelWith(cancellationToken);
         try
         {
+            (_counted = link.Schedule).OnCallStarted();
             _limit.CancelAfter(timeout);
             _response = await connection.Http.SendAsync(request, _limit.Token);
             StopTimeout();
@@ -76,6 +78,7 @@ internal sealed class PeerCall(PeerLink link, PeerConnection connection) : IDisp
 
     public void Dispose()
     {
+        Interlocked.Exchange(ref _counted, null)?.OnCallEnded();
         _body?.Dispose();
         _response?.Dispose();
         _limit.Dispose();
@@ -88,5 +91,9 @@ internal sealed class PeerCall(PeerLink link, PeerConnection connection) : IDisp
         => cancellationToken.UnsafeRegister(static limit => ((CancellationTokenSource)limit!).Cancel(), _limit);
 
     private StorageUnavailableException Unavailable(Exception error)
-        => new(IsAborted ? $"Node {link.Peer.Id} is not responding." : $"The request to node {link.Peer.Id} failed: {error.Message}", innerException: error);
+    {
+        link.Schedule.OnTrouble();
+        return new(
+            IsAborted ? $"Node {link.Peer.Id} is not responding." : $"The request to node {link.Peer.Id} failed: {error.Message}", innerException: error);
+    }
 }

@@ -6,6 +6,7 @@ using System.Text.Json;
 using BleepStore.Cluster.Members;
 using BleepStore.Cluster.Peers;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Cluster.Disks;
@@ -15,7 +16,7 @@ internal sealed partial class PeerLink : IAsyncDisposable
 {
     // The wait for a response is measured in timer ticks, not elapsed time. No ticks occur while this process is paused, so a local pause
     // does not make the peer appear unresponsive.
-    private const int TicksPerPoll = 3;
+    private const int TicksPerRound = 3;
     private const int SilentTicks = 8;
     private const string Silent = "is not responding";
     private const string Starting = "is starting";
@@ -37,6 +38,10 @@ internal sealed partial class PeerLink : IAsyncDisposable
     private volatile string? _problem = "has not responded yet";
     private volatile int _ticksWaited;
     private Task _poll = Task.CompletedTask;
+    private Task _scheduled = Task.CompletedTask;
+    private Task _announcement = Task.CompletedTask;
+    private long _ticks;
+    private int _announced;
 
     [SuppressMessage("Reliability", "CA2000", Justification = "The client disposes it.")]
     public PeerLink(ClusterPeer peer, ClusterDisks owner, ClusterCertificates certificates, TimeProvider time, ILogger logger)
@@ -47,6 +52,7 @@ internal sealed partial class PeerLink : IAsyncDisposable
         // node.
         var handler = new SocketsHttpHandler { SslOptions = certificates.ClientOptions, ActivityHeadersPropagator = null, ConnectTimeout = PollTimeout };
         _http = new HttpClient(handler) { BaseAddress = peer.Blobs, Timeout = PollTimeout };
+        Schedule = new PollSchedule(unchecked((uint)HashCode.Combine(owner.Self, peer)));
         _loop = RunAsync();
     }
 
@@ -54,6 +60,11 @@ internal sealed partial class PeerLink : IAsyncDisposable
 
     /// <summary>The scheme and authority of the peer API.</summary>
     public string Address { get; }
+
+    public PollSchedule Schedule { get; }
+
+    /// <summary>The peer's latest report, or null if it has not sent one.</summary>
+    public NodeDisks? Report { get; private set; }
 
     /// <summary>The disks in the peer's latest report.</summary>
     public ImmutableArray<RemoteDisk> Disks { get; private set; } = [];
@@ -80,7 +91,11 @@ internal sealed partial class PeerLink : IAsyncDisposable
     }
 
     /// <summary>Records a response from the peer. A peer that serves requests stays online, even if it responds to a poll late.</summary>
-    public void OnResponse() => _ticksWaited = 0;
+    public void OnResponse()
+    {
+        _ticksWaited = 0;
+        Schedule.OnResponse();
+    }
 
     /// <summary>Fetches the peer's report, or waits for the poll in progress. Never throws.</summary>
     public Task PollAsync()
@@ -109,18 +124,35 @@ internal sealed partial class PeerLink : IAsyncDisposable
         _shutdown.Dispose();
     }
 
+    /// <summary>Handles one timer tick, and returns the requests that are in progress afterward. Only one caller at a time.</summary>
+    internal Task TickAsync()
+    {
+        if (!_scheduled.IsCompleted && ++_ticksWaited >= SilentTicks)
+        {
+            SetOffline(Silent);
+        }
+
+        if (++_ticks % TicksPerRound == 0)
+        {
+            var nodes = _owner.Nodes.Length;
+            _scheduled = Schedule.NextRound(nodes) ? PollAsync() : _scheduled;
+
+            // The peers of a large cluster poll rarely, so notify them when a disk of this node changes its state.
+            if (PollingScale.StretchOf(nodes) > 1 && IsOnline && _announcement.IsCompleted && _owner.Fingerprint is var current && current != _announced)
+            {
+                (_announced, _announcement) = (current, AnnounceAsync());
+            }
+        }
+
+        return Task.WhenAll(_scheduled, _announcement);
+    }
+
     private async Task RunAsync()
     {
-        var poll = Task.CompletedTask;
-        for (var tick = 1L; ; tick++)
+        while (true)
         {
             await Task.Delay(Tick, _time, _stopping);
-            if (!poll.IsCompleted && ++_ticksWaited >= SilentTicks)
-            {
-                SetOffline(Silent);
-            }
-
-            poll = tick % TicksPerPoll == 0 ? PollAsync() : poll;
+            _ = TickAsync();
         }
     }
 
@@ -180,7 +212,7 @@ internal sealed partial class PeerLink : IAsyncDisposable
             }
 
             _connection ??= new PeerConnection(_certificates);
-            _problem = null;
+            (_problem, Report) = (null, report);
             Disks = [.. report.Disks.Select(reported =>
             {
                 var disk = Disks.FirstOrDefault(known => known.Id == reported.Id) ?? new RemoteDisk(reported.Id, this, reported.Status);
@@ -200,6 +232,7 @@ internal sealed partial class PeerLink : IAsyncDisposable
             if (_problem is null && !_stopping.IsCancellationRequested)
             {
                 Log.Offline(_logger, Peer.Id, problem);
+                Schedule.OnTrouble();
             }
 
             (connection, _connection, _problem) = (_connection, null, problem);

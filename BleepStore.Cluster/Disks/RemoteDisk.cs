@@ -4,20 +4,28 @@ using BleepStore.Cluster.Peers;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Repair;
 
 namespace BleepStore.Cluster.Disks;
 
 /// <summary>A disk of another node, accessed through the peer API.</summary>
-internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : IDisk
+internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : IRemoteDisk
 {
     // The timeout for verifying a shard assumes that the peer reads at least this fast.
     private const long VerifiedBytesPerSecond = 1 << 20;
+
+    // The timeout for a repair assumes that the peer rebuilds each of its concurrent jobs at least this fast.
+    private const long RepairedBytesPerSecond = 256 << 10;
 
     private volatile DiskStatus _status = status;
 
     public DiskId Id => id;
 
     public DiskStatus Status { get => _status; set => _status = value; }
+
+    public bool RunsRepairs => link.Report?.RunsRepairs == true;
+
+    public bool DeletesMany => link.Report?.DeletesMany == true;
 
     public async ValueTask<string> WriteAsync(BlobId shard, Stream content, long? length, bool isRepair, CancellationToken cancellationToken)
     {
@@ -62,6 +70,22 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
         GetResult(await call.SendAsync(HttpMethod.Delete, DiskProtocol.PathOf(id, shard), content: null, PeerCall.StallTimeout, cancellationToken), shard.Id);
     }
 
+    public async ValueTask DeleteManyAsync(IReadOnlyList<Shard> shards, CancellationToken cancellationToken)
+    {
+        using var call = await BeginAsync(cancellationToken);
+        using var list = new StringContent(string.Concat(shards.Select(DiskProtocol.Write)));
+        var path = $"{DiskProtocol.Root}/{id}/{DiskProtocol.Deletions}";
+        GetResult(await call.SendAsync(HttpMethod.Post, path, list, PeerCall.StallTimeout, cancellationToken), default);
+    }
+
+    public async ValueTask<bool> RunAsync(RepairJob job, CancellationToken cancellationToken)
+    {
+        using var call = await BeginAsync(cancellationToken);
+        var timeout = PeerCall.StallTimeout + TimeSpan.FromSeconds(job.Blob.Length / RepairedBytesPerSecond);
+        var result = GetResult(await call.SendAsync(HttpMethod.Post, DiskProtocol.PathOf(job), content: null, timeout, cancellationToken), job.Blob.Id);
+        return bool.TryParse(result, out var isDone) ? isDone : throw new StorageUnavailableException($"Node {link.Peer.Id} sent an invalid repair result.");
+    }
+
     public async IAsyncEnumerable<Shard> ListAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var call = await BeginAsync(cancellationToken);
@@ -104,6 +128,11 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
     private string GetResult(HttpResponseMessage response, BlobId shard)
     {
         var result = DiskProtocol.ReadResult(response);
+        if (!response.IsSuccessStatusCode)
+        {
+            link.Schedule.OnTrouble();
+        }
+
         return response.StatusCode switch
         {
             _ when response.IsSuccessStatusCode => result,

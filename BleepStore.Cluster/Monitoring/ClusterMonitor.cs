@@ -29,12 +29,16 @@ internal sealed partial class ClusterMonitor(ClusterNode node, TimeProvider time
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
+        var schedule = new MonitorSchedule();
         for (var delay = InitialDelay; ; delay = PollInterval)
         {
             await Task.Delay(delay, time, stoppingToken);
             try
             {
-                await RefreshAsync(stoppingToken);
+                if (schedule.NextRound(_latest?.Nodes.Length ?? 0, node.Pool?.Context.Layout.Fingerprint ?? 0))
+                {
+                    await RefreshAsync(stoppingToken);
+                }
             }
             catch (Exception e) when (!stoppingToken.IsCancellationRequested)
             {

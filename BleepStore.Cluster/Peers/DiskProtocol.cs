@@ -5,12 +5,13 @@ using System.Text.Json.Serialization;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Repair;
 
 namespace BleepStore.Cluster.Peers;
 
 /// <summary>
 /// The part of the peer API that serves a node's disks. <c>/disks/{disk}</c> lists a disk's shards. <c>/disks/{disk}/{shard}</c> writes (PUT),
-/// reads (GET), verifies (POST) or deletes (DELETE) one shard.
+/// reads (GET), verifies (POST) or deletes (DELETE) one shard. <see cref="Repairs"/> and <see cref="Deletions"/> give work to a disk's node.
 /// </summary>
 internal static class DiskProtocol
 {
@@ -19,6 +20,12 @@ internal static class DiskProtocol
     /// so that the receiver fetches the sender's disk list.
     /// </summary>
     public const string Root = "/disks";
+
+    /// <summary>A POST to <c>/disks/{disk}/repairs</c> runs the <see cref="RepairJob"/> in its query. The result is a Boolean.</summary>
+    public const string Repairs = "repairs";
+
+    /// <summary>A POST to <c>/disks/{disk}/deletions</c> deletes the shards in its body, which has the format of a shard list.</summary>
+    public const string Deletions = "deletions";
 
     /// <summary>
     /// The response header that carries a URL-encoded result. After a write, the result is the shard's locator (its address on the disk).
@@ -41,6 +48,11 @@ internal static class DiskProtocol
     public static string PathOf(DiskId disk, Shard shard)
         => string.Create(CultureInfo.InvariantCulture, $"{Root}/{disk}/{shard.Id}?total={shard.Length}&locator={Uri.EscapeDataString(shard.Locator)}");
 
+    public static string PathOf(RepairJob job) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"{Root}/{job.Target}/{Repairs}?blob={job.Blob.Id}&length={job.Blob.Length}&locator={Uri.EscapeDataString(job.Blob.Locator)}"
+            + $"&epoch={job.Epoch}&seed={job.Seed}&source={job.Source}");
+
     public static string ReadResult(HttpResponseMessage response)
         => response.Headers.NonValidated.TryGetValues(ResultHeader, out var values) ? Uri.UnescapeDataString(values.ToString()) : "";
 
@@ -58,7 +70,14 @@ internal static class DiskProtocol
 
 /// <summary>A node's report of its disks.</summary>
 /// <param name="StoreId">The ID of the node's metadata store, if known.</param>
-internal sealed record NodeDisks(string Node, string? StoreId, ImmutableArray<ReportedDisk> Disks);
+internal sealed record NodeDisks(string Node, string? StoreId, ImmutableArray<ReportedDisk> Disks)
+{
+    /// <inheritdoc cref="IRemoteDisk.RunsRepairs"/>
+    public bool RunsRepairs { get; init; }
+
+    /// <inheritdoc cref="IRemoteDisk.DeletesMany"/>
+    public bool DeletesMany { get; init; }
+}
 
 /// <summary>One disk in a report.</summary>
 internal sealed record ReportedDisk(DiskId Id, DiskStatus Status);

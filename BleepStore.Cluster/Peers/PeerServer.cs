@@ -26,6 +26,7 @@ internal sealed class PeerServer : IAsyncDisposable
     private volatile RequestDelegate _position = Respond(StatusCodes.Status503ServiceUnavailable);
     private volatile RequestDelegate _database = Respond(StatusCodes.Status503ServiceUnavailable);
     private bool _isDisposed;
+    private long _requests;
 
     private PeerServer(ClusterSettings settings, ClusterCertificates certificates, Func<bool> isNew)
     {
@@ -63,11 +64,18 @@ internal sealed class PeerServer : IAsyncDisposable
         builder.Services.AddSingleton<IMemoryPoolFactory<byte>>(static _ => new PeerMemoryPool());
         _server = builder.Build();
         _server.Use(PeerTracing.NameSpanAsync);
-        _server.Run(HandleAsync);
+        _server.Run(context =>
+        {
+            Interlocked.Increment(ref _requests);
+            return HandleAsync(context);
+        });
     }
 
     /// <summary>The callback that takes the value of a request's <see cref="PeerProtocol.GreetingHeader"/> and returns the reply.</summary>
     public Func<string, string>? OnGreeting { get; set; }
+
+    /// <summary>The number of requests that this node has received from its peers.</summary>
+    public long Requests => Interlocked.Read(ref _requests);
 
     /// <summary>Starts listening.</summary>
     /// <param name="isNew">Returns true if the node has never belonged to a cluster.</param>

@@ -27,19 +27,13 @@ internal sealed partial class BackgroundWork(
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.WhenAll(
         RunAsync("orphan cleanup", async () => await sweeper.SweepAsync(stoppingToken) < 0, SweepInterval, stoppingToken),
-        RunAsync("garbage collection", () => CollectAsync(stoppingToken), deletion.CollectionInterval, stoppingToken),
+        RunAsync("garbage collection", () => collector.CollectBatchAsync(heartbeat, stoppingToken), deletion.CollectionInterval, stoppingToken),
         RunAsync(
             "upload expiration",
             async () => await reaper.ReapBatchAsync(stoppingToken) || await reaper.ForgetResultsAsync(stoppingToken),
             ReapInterval,
             stoppingToken),
         RunAsync("lifecycle processing", () => lifecycle.RunBatchAsync(stoppingToken), lifecycle.Interval, stoppingToken));
-
-    private async ValueTask<bool> CollectAsync(CancellationToken cancellationToken)
-    {
-        await heartbeat.RefreshPeersAsync(cancellationToken);
-        return await collector.CollectBatchAsync(cancellationToken);
-    }
 
     /// <summary>Runs <paramref name="batch"/> until it reports no more work, waits for the interval, and repeats.</summary>
     private async Task RunAsync(string name, Func<ValueTask<bool>> batch, TimeSpan interval, CancellationToken cancellationToken)

@@ -1,11 +1,12 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using BleepStore.Maintenance.Ownership;
+using BleepStore.Maintenance.Presence;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
-using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool;
 
 namespace BleepStore.Maintenance.Background;
 
@@ -24,7 +25,8 @@ internal sealed partial class GarbageCollector(
     ReaderRegistry readers,
     ICrashPoints crashPoints,
     TimeProvider time,
-    ILogger<GarbageCollector> logger)
+    ILogger<GarbageCollector> logger,
+    PoolObjectStorage? pool = null)
 {
     // A batch of garbage rows is committed together with client writes, so a large batch delays those writes. At 3,000 PUT/s, batches of
     // 256 rows stalled writes for half a second. The deletions of one batch run concurrently and share their fsync calls.
@@ -34,16 +36,38 @@ internal sealed partial class GarbageCollector(
     // Batches grow to this size while there is a backlog, so that the collecting server can keep up.
     private const int MaxSharedRowsPerCommand = 768;
 
+    // The nodes of a cluster delete their own shards, so the batches grow with the number of nodes that produce and delete the garbage.
+    private const int RowsPerNode = 256;
+    private const int MaxClusterRowsPerCommand = 8192;
+    private const int UploadsPerNode = 4;
+
     // A failure such as an unavailable node recurs on every retry, so its warning is rate limited.
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(10);
 
     private readonly GarbageScheduler _scheduler = new(metadata, time);
     private readonly DeletionGrace _grace = new(metadata, settings.GracePeriod, time);
+    private readonly BlobDeleter _deleter = new(storage, pool, RowsPerCommand);
     private readonly SemaphoreSlim _gate = new(1);
     private int _batchSize = RowsPerCommand;
     private int _failedRows;
     private Exception? _failure;
     private long? _warnedAt;
+
+    private int Nodes => pool?.Context.DiskSet.Nodes.Length ?? 1;
+
+    private int MaxBatchSize => Math.Clamp(RowsPerNode * Nodes, MaxSharedRowsPerCommand, MaxClusterRowsPerCommand);
+
+    /// <summary>Collects one batch, after learning which data the other servers are reading now.</summary>
+    public async ValueTask<bool> CollectBatchAsync(Heartbeat heartbeat, CancellationToken cancellationToken)
+    {
+        // The refresh writes to the lane of every idle server, so an idle store skips it.
+        if (metadata.IsShared && !(await metadata.ReadGarbageAsync(after: null, long.MaxValue, limit: 1, cancellationToken)).IsEmpty)
+        {
+            await heartbeat.RefreshPeersAsync(cancellationToken);
+        }
+
+        return await CollectBatchAsync(cancellationToken);
+    }
 
     /// <summary>Collects one batch. Returns false when no more garbage is eligible.</summary>
     public async ValueTask<bool> CollectBatchAsync(CancellationToken cancellationToken)
@@ -63,7 +87,7 @@ internal sealed partial class GarbageCollector(
             var upTo = Math.Min(readers.Oldest(published), graceLimit);
             var held = readers.Held();
             var (entries, hasMore) = await _scheduler.NextAsync(upTo, held, _batchSize, cancellationToken);
-            _batchSize = metadata.IsShared && entries.Count == _batchSize ? Math.Min(4 * _batchSize, MaxSharedRowsPerCommand) : RowsPerCommand;
+            _batchSize = metadata.IsShared && entries.Count == _batchSize ? Math.Min(4 * _batchSize, MaxBatchSize) : RowsPerCommand;
             if (entries.Count > 0)
             {
                 // CollectAsync is a separate method, so that a server without garbage never loads or JIT-compiles that code.
@@ -98,12 +122,19 @@ internal sealed partial class GarbageCollector(
                 return;
             }
 
-            await CollectBlobsAsync(entries, held, done, cancellationToken);
-            foreach (var entry in entries.Where(entry => entry.Segment is null && ownership.Mismatch is null))
-            {
-                await CollectAsync(entry, held, done, cancellationToken);
-            }
+            await CollectBlobsAsync(entries.FindAll(entry => entry.Segment is not null), done, cancellationToken);
 
+            // The entries of one upload must keep their order, because an earlier one needs the part list that a later one deletes.
+            await Parallel.ForEachAsync(
+                entries.Where(entry => entry.Segment is null).GroupBy(entry => Nodes > 1 ? entry.UploadId : null, StringComparer.Ordinal),
+                new ParallelOptions { MaxDegreeOfParallelism = UploadsPerNode * Nodes, CancellationToken = cancellationToken },
+                async (upload, token) =>
+                {
+                    foreach (var entry in upload.Where(_ => ownership.Mismatch is null))
+                    {
+                        await CollectAsync(entry, held, done, token);
+                    }
+                });
             if (!done.IsEmpty)
             {
                 await DeleteRowsAsync(done, cancellationToken);
@@ -121,11 +152,28 @@ internal sealed partial class GarbageCollector(
         }
     }
 
-    private Task CollectBlobsAsync(List<GarbageEntry> entries, HeldContents held, ConcurrentBag<GarbageEntry> done, CancellationToken cancellationToken)
-        => Parallel.ForEachAsync(
-            entries.Where(entry => entry.Segment is not null),
-            new ParallelOptions { MaxDegreeOfParallelism = RowsPerCommand, CancellationToken = cancellationToken },
-            async (entry, token) => await CollectAsync(entry, held, done, token));
+    private async Task CollectBlobsAsync(List<GarbageEntry> entries, ConcurrentBag<GarbageEntry> done, CancellationToken cancellationToken)
+    {
+        var failures = await _deleter.DeleteAsync(entries.Select(entry => entry.Segment!), cancellationToken);
+        foreach (var entry in entries)
+        {
+            if (failures.TryGetValue(entry.Segment!.BlobId, out var failure))
+            {
+                OnFailed(failure);
+            }
+            else
+            {
+                done.Add(entry);
+            }
+        }
+    }
+
+    // The garbage row remains and is retried later.
+    private void OnFailed(Exception error)
+    {
+        _failure = error;
+        Interlocked.Increment(ref _failedRows);
+    }
 
     private async ValueTask DeleteRowsAsync(ConcurrentBag<GarbageEntry> done, CancellationToken cancellationToken)
     {
@@ -151,9 +199,7 @@ internal sealed partial class GarbageCollector(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The garbage row remains and is retried later.
-            _failure = e;
-            Interlocked.Increment(ref _failedRows);
+            OnFailed(e);
         }
     }
 
@@ -162,9 +208,6 @@ internal sealed partial class GarbageCollector(
     {
         switch (entry.Kind)
         {
-            case GarbageKind.Segment:
-                await DeleteAsync(entry.Segment!, cancellationToken);
-                return true;
             case GarbageKind.Upload:
                 return await TryCollectPartsAsync(entry, held, keep: ImmutableHashSet<int>.Empty, withManifest: true, cancellationToken);
             case GarbageKind.UnlistedParts:
@@ -239,22 +282,8 @@ internal sealed partial class GarbageCollector(
     /// <summary>Deletes as many of the parts as possible, and returns one of the errors if any deletion failed.</summary>
     private async ValueTask<Exception?> DeletePartsAsync(string uploadId, ImmutableArray<PartRecord> deletable, CancellationToken cancellationToken)
     {
-        var left = new ConcurrentDictionary<int, Exception>();
-        await Parallel.ForEachAsync(
-            deletable.SelectMany(part => part.Segments, (part, segment) => (part.PartNumber, Segment: segment)),
-            new ParallelOptions { MaxDegreeOfParallelism = RowsPerCommand, CancellationToken = cancellationToken },
-            async (piece, token) =>
-            {
-                try
-                {
-                    await DeleteAsync(piece.Segment, token);
-                }
-                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-                {
-                    left[piece.PartNumber] = e;
-                }
-            });
-        deletable = deletable.RemoveAll(part => left.ContainsKey(part.PartNumber));
+        var left = await _deleter.DeleteAsync(deletable.SelectMany(part => part.Segments), cancellationToken);
+        deletable = deletable.RemoveAll(part => part.Segments.Any(segment => left.ContainsKey(segment.BlobId)));
         if (deletable.IsEmpty)
         {
             return left.Values.FirstOrDefault();
@@ -271,9 +300,6 @@ internal sealed partial class GarbageCollector(
         await metadata.ExecuteAsync(command, cancellationToken);
         return left.Values.FirstOrDefault();
     }
-
-    private ValueTask DeleteAsync(Segment segment, CancellationToken cancellationToken)
-        => segment.Kind == SegmentKind.Blob ? storage.DeleteAsync(ContentWriter.ToBlob(segment), cancellationToken) : ValueTask.CompletedTask;
 
     private static partial class Log
     {

@@ -1,5 +1,6 @@
 using BleepStore.S3.Pipeline;
 using BleepStore.Storage;
+using BleepStore.Storage.Pool;
 
 namespace BleepStore.Maintenance.Ownership;
 
@@ -7,7 +8,8 @@ namespace BleepStore.Maintenance.Ownership;
 /// Replaces the ownership token after writes and at shutdown. The token is stored in both the metadata database and the storage backend, to
 /// show that the two belong together. This service also logs when the tokens stop matching and when they match again.
 /// </summary>
-internal sealed partial class OwnershipRenewal(StorageOwnership ownership, BlobIdSource ids, TimeProvider time, ILogger<OwnershipRenewal> logger)
+internal sealed partial class OwnershipRenewal(
+    StorageOwnership ownership, BlobIdSource ids, TimeProvider time, ILogger<OwnershipRenewal> logger, PoolObjectStorage? pool = null)
     : BackgroundService, IRequestObserver
 {
     private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
@@ -62,7 +64,10 @@ internal sealed partial class OwnershipRenewal(StorageOwnership ownership, BlobI
         {
             await Task.Delay(Tick, time, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var age = time.GetElapsedTime(renewedAt);
-            var renew = HasChanges ? age >= interval : ownership.Settings.IsRemote && age >= IdleRemoteInterval;
+
+            // The tokens of all nodes are in one row, and any node's token reveals outdated metadata. A large cluster therefore takes turns.
+            var stretch = PollingScale.StretchOf(pool?.Context.DiskSet.Nodes.Length ?? 1);
+            var renew = HasChanges ? age >= stretch * interval : ownership.Settings.IsRemote && age >= IdleRemoteInterval;
             if (renew || time.GetElapsedTime(checkedAt) >= CheckInterval)
             {
                 await RunAsync(renew, stoppingToken);

@@ -27,6 +27,19 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
         return await metadata.FindPropertyAsync(PoolRows.Map, cancellationToken);
     }
 
+    public async ValueTask<long> ReadEpochAsync(CancellationToken cancellationToken)
+    {
+        ReadConsistency.IsLocal = false;
+        return PoolRows.DecodeEpoch(await metadata.FindPropertyAsync(PoolRows.Epoch, cancellationToken));
+    }
+
+    public async ValueTask<(TimeSpan Ahead, TimeSpan Behind)> MeasureClockErrorAsync(CancellationToken cancellationToken)
+    {
+        var now = time.GetUtcNow();
+        var (earliest, latest) = await metadata.CheckTimeAsync(now, cancellationToken);
+        return (now - earliest, latest - now);
+    }
+
     public ValueTask<bool> UpdateMapAsync(string? expected, string value, long epoch, CancellationToken cancellationToken)
         => metadata.ExecuteAsync(new UpdatePoolMap { Time = time.GetUtcNow(), Expected = expected, Value = value, Epoch = epoch }, cancellationToken);
 
@@ -46,13 +59,19 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
     }
 
     public async ValueTask<Dictionary<DiskId, long>> ReadGenerationsAsync(CancellationToken cancellationToken)
-        => (await ReadGenerationRowsAsync(node: "", cancellationToken)).Highest;
+    {
+        ReadConsistency.IsLocal = false;
+        var rows = await metadata.ListPropertiesAsync(PoolRows.GenerationsPrefix, after: null, MaxGenerationRows, cancellationToken);
+        return DecodeHighest(rows.Select(row => row.Value));
+    }
 
     public async ValueTask RecordGenerationsAsync(string node, IReadOnlyDictionary<DiskId, long> generations, CancellationToken cancellationToken)
     {
+        ReadConsistency.IsLocal = false;
         while (true)
         {
-            var (highest, own) = await ReadGenerationRowsAsync(node, cancellationToken);
+            var own = await metadata.FindPropertyAsync(PoolRows.GenerationsPrefix + node, cancellationToken);
+            var highest = DecodeHighest(own is null ? [] : [own]);
             var raised = generations.Where(disk => disk.Value > highest.GetValueOrDefault(disk.Key)).ToList();
             if (raised.Count == 0)
             {
@@ -156,6 +175,14 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
         return [.. rows.Select(row => ToRelease(disk, PoolRows.DecodeRelease(row.Key, row.Value)))];
     }
 
+    public async ValueTask<bool> IsQueuedAsync(ShardRelease release, CancellationToken cancellationToken)
+    {
+        ReadConsistency.IsLocal = false;
+        var row = ToRows([release])[0];
+        return await metadata.FindPropertyAsync(PoolRows.ReleasePrefix + row.Name, cancellationToken) is { } value
+            && PoolRows.DecodeRelease(row.Name, value).Time == release.Time;
+    }
+
     public async ValueTask RemoveReleasesAsync(ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken)
     {
         if (!releases.IsEmpty)
@@ -181,18 +208,9 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
     private static BlobId ParseId(string text)
         => BlobId.TryParse(text, out var id) ? id : throw new MetadataFormatException($"A record of the disk pool has the invalid blob ID '{text}'.");
 
-    /// <summary>
-    /// Returns the highest <see cref="DiskGeneration"/> (write counter) that any node has recorded for each disk. Each node records these
-    /// counters in its own row. <c>Own</c> is the row of <paramref name="node"/>, or null if that node has none.
-    /// </summary>
-    private async ValueTask<(Dictionary<DiskId, long> Highest, string? Own)> ReadGenerationRowsAsync(string node, CancellationToken cancellationToken)
-    {
-        ReadConsistency.IsLocal = false;
-        var rows = await metadata.ListPropertiesAsync(PoolRows.GenerationsPrefix, after: null, MaxGenerationRows, cancellationToken);
-        var highest = rows.SelectMany(row => PoolRows.DecodeGenerations(row.Value)).GroupBy(entry => new DiskId(entry.Disk))
+    private static Dictionary<DiskId, long> DecodeHighest(IEnumerable<string> rows)
+        => rows.SelectMany(PoolRows.DecodeGenerations).GroupBy(entry => new DiskId(entry.Disk))
             .ToDictionary(disk => disk.Key, disk => disk.Max(entry => entry.Generation));
-        return (highest, rows.Where(row => row.Key == node).Select(row => row.Value).FirstOrDefault());
-    }
 
     private async Task<StoredBlob?> FindBlobAsync(BlobOwner owner, CancellationToken cancellationToken)
     {

@@ -17,6 +17,7 @@ internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRo
     // The newest known value of the control row and of each lane (the row that records one process's commits).
     private ImmutableDictionary<RowKey, ReadOnlyMemory<byte>> _known = ImmutableDictionary<RowKey, ReadOnlyMemory<byte>>.Empty;
     private string? _failure;
+    private long _requests;
 
     public string Name => inner.Name;
 
@@ -38,7 +39,8 @@ internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRo
 
     public IRowReader? LocalReplica => inner.LocalReplica;
 
-    private IRowStore Store => Volatile.Read(ref _failure) is { } failure ? throw new RowStoreException(RowStoreFault.Rejected, failure + ".") : inner;
+    /// <summary>The number of requests that have passed through this guard.</summary>
+    public long Requests => Interlocked.Read(ref _requests);
 
     /// <summary>
     /// Adds rollback detection to an external database. A cluster node does not need it, because the node verifies its replica against the
@@ -47,24 +49,24 @@ internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRo
     public static IRowStore Wrap(IRowStore store, Action<string> fatal)
         => store.IsExclusive || store.LocalReplica is not null ? store : new RollbackGuard(store, fatal);
 
-    public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => Store.ReadHeadAsync(cancellationToken);
+    public ValueTask<HeadRow?> ReadHeadAsync(CancellationToken cancellationToken) => BeginRequest().ReadHeadAsync(cancellationToken);
 
     public ValueTask<bool> TryReplaceHeadAsync(long expectedVersion, ReadOnlyMemory<byte> head, CancellationToken cancellationToken)
-        => Store.TryReplaceHeadAsync(expectedVersion, head, cancellationToken);
+        => BeginRequest().TryReplaceHeadAsync(expectedVersion, head, cancellationToken);
 
     // Compare the result with what was known before the read started. Responses can arrive out of order: a later request may return a newer
     // row while this read is still in flight. This read's older row must not be mistaken for a rollback.
     public ValueTask<IReadOnlyList<FoundRow>> ReadAsync(IReadOnlyList<RowKey> keys, bool withCompanions, CancellationToken cancellationToken)
         => keys.Any(IsTracked)
-            ? VerifyAsync(Volatile.Read(ref _known), keys, Store.ReadAsync(keys, withCompanions, cancellationToken), cancellationToken)
-            : Store.ReadAsync(keys, withCompanions, cancellationToken);
+            ? VerifyAsync(Volatile.Read(ref _known), keys, BeginRequest().ReadAsync(keys, withCompanions, cancellationToken), cancellationToken)
+            : BeginRequest().ReadAsync(keys, withCompanions, cancellationToken);
 
     public ValueTask<IReadOnlyList<FoundRow>> ReadDurableAsync(IReadOnlyList<RowKey> keys, CancellationToken cancellationToken)
-        => VerifyAsync(Volatile.Read(ref _known), keys, Store.ReadDurableAsync(keys, cancellationToken), cancellationToken);
+        => VerifyAsync(Volatile.Read(ref _known), keys, BeginRequest().ReadDurableAsync(keys, cancellationToken), cancellationToken);
 
     public async ValueTask<bool> TryCommitAsync(RowCommit commit, CancellationToken cancellationToken)
     {
-        var (store, known) = (Store, Volatile.Read(ref _known));
+        var (store, known) = (BeginRequest(), Volatile.Read(ref _known));
         if (commit.Conditions.Any(
             condition => known.TryGetValue(condition.Key, out var newest) && VersionOf(condition.Key, newest) > VersionOf(condition.Key, condition.Expected)))
         {
@@ -87,20 +89,20 @@ internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRo
     }
 
     public ValueTask<RowPage> ScanAsync(RowKey from, RowKey to, int limit, CancellationToken cancellationToken)
-        => Store.ScanAsync(from, to, limit, cancellationToken);
+        => BeginRequest().ScanAsync(from, to, limit, cancellationToken);
 
     public ValueTask<IReadOnlyList<RowPage>> ScanManyAsync(IReadOnlyList<RowRange> ranges, CancellationToken cancellationToken)
-        => Store.ScanManyAsync(ranges, cancellationToken);
+        => BeginRequest().ScanManyAsync(ranges, cancellationToken);
 
-    public ValueTask PrepareAsync(CancellationToken cancellationToken) => Store.PrepareAsync(cancellationToken);
+    public ValueTask PrepareAsync(CancellationToken cancellationToken) => BeginRequest().PrepareAsync(cancellationToken);
 
-    public ValueTask<string> ReadIdentityAsync(CancellationToken cancellationToken) => Store.ReadIdentityAsync(cancellationToken);
+    public ValueTask<string> ReadIdentityAsync(CancellationToken cancellationToken) => BeginRequest().ReadIdentityAsync(cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask<DateTimeOffset?> ReadTimeAsync(CancellationToken cancellationToken)
-        => (Store as IReferenceClock)?.ReadTimeAsync(cancellationToken) ?? default;
+        => (BeginRequest() as IReferenceClock)?.ReadTimeAsync(cancellationToken) ?? default;
 
-    public ValueTask<IRowReader> OpenSnapshotAsync(CancellationToken cancellationToken) => Store.OpenSnapshotAsync(cancellationToken);
+    public ValueTask<IRowReader> OpenSnapshotAsync(CancellationToken cancellationToken) => BeginRequest().OpenSnapshotAsync(cancellationToken);
 
     public ValueTask DisposeAsync() => inner.DisposeAsync();
 
@@ -160,6 +162,12 @@ internal sealed class RollbackGuard(IRowStore inner, Action<string> fatal) : IRo
         }
 
         return found;
+    }
+
+    private IRowStore BeginRequest()
+    {
+        Interlocked.Increment(ref _requests);
+        return Volatile.Read(ref _failure) is { } failure ? throw new RowStoreException(RowStoreFault.Rejected, failure + ".") : inner;
     }
 
     private string Fail()

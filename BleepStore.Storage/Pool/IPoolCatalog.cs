@@ -22,6 +22,12 @@ internal interface IPoolCatalog
     /// <summary>Returns the serialized pool map, or null if there is none.</summary>
     ValueTask<string?> ReadMapAsync(CancellationToken cancellationToken);
 
+    /// <summary>Returns the epoch of the pool map, without reading the map.</summary>
+    ValueTask<long> ReadEpochAsync(CancellationToken cancellationToken);
+
+    /// <summary>Returns how far this node's clock is ahead of or behind the clock of the database or cluster. Zero while they agree.</summary>
+    ValueTask<(TimeSpan Ahead, TimeSpan Behind)> MeasureClockErrorAsync(CancellationToken cancellationToken);
+
     /// <summary>
     /// Compares and swaps the pool map. The map's epoch increases with every change that can require blobs to move. Each blob's locator
     /// (its stored <see cref="Placement"/>) also contains an epoch. After this method returns true, <see cref="ListBlobsAsync"/> sees every
@@ -75,6 +81,9 @@ internal interface IPoolCatalog
     ValueTask AddReleasesAsync(ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken);
 
     ValueTask<ImmutableArray<ShardRelease>> ListReleasesAsync(DiskId disk, Shard? after, int limit, CancellationToken cancellationToken);
+
+    /// <summary>Returns true if a shard deletion is still queued with the same time.</summary>
+    ValueTask<bool> IsQueuedAsync(ShardRelease release, CancellationToken cancellationToken);
 
     /// <summary>Removes queued shard deletions, but keeps any that have since been queued again with a different time.</summary>
     ValueTask RemoveReleasesAsync(ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken);

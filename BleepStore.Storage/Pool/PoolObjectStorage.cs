@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Repair;
@@ -27,6 +26,8 @@ internal sealed class PoolObjectStorage : IObjectStorage
         Context = context;
         Damage = new DamageReports(context);
         Repairer = new BlobRepairer(context);
+        Dispatcher = new RepairDispatcher(context, Repairer);
+        Deleter = new PoolDeleter(context);
         Supervisor = new DiskSupervisor(context);
         Vacancies = new Vacancies(context, Supervisor);
         Inventory = new ShardInventory(this);
@@ -68,6 +69,10 @@ internal sealed class PoolObjectStorage : IObjectStorage
     public DamageReports Damage { get; }
 
     public BlobRepairer Repairer { get; }
+
+    public RepairDispatcher Dispatcher { get; }
+
+    public PoolDeleter Deleter { get; }
 
     public DiskSupervisor Supervisor { get; }
 
@@ -154,36 +159,9 @@ internal sealed class PoolObjectStorage : IObjectStorage
     /// <remarks>If a shard's disk is offline, the deletion is queued in the metadata and runs when the disk returns.</remarks>
     public async ValueTask DeleteAsync(StoredBlob blob, CancellationToken cancellationToken)
     {
-        cancellationToken.ThrowIfCancellationRequested();
-        var layout = Context.Layout;
-        if (blob.Backend != Name && !layout.SilentNodes.IsEmpty)
+        if ((await Deleter.DeleteAsync([blob], cancellationToken)).TryGetValue(blob.Id, out var failure))
         {
-            throw new StorageUnavailableException($"Blob {blob.Id} may be on a node that is offline: {string.Join(", ", layout.SilentNodes)}.");
-        }
-
-        var results = await Task.WhenAll(layout.PlacementOf(blob).ListShards(blob.Id, blob.Length).Select(place => TryDeleteAsync(place.Disk, place.Shard)));
-        ImmutableArray<ShardRelease> deferred = [.. results.OfType<ShardRelease>()];
-        if (!deferred.IsEmpty)
-        {
-            await Context.Catalog.AddReleasesAsync(deferred, cancellationToken);
-        }
-
-        async Task<ShardRelease?> TryDeleteAsync(DiskId id, Shard shard)
-        {
-            try
-            {
-                if (layout.Find(id) is { Status.IsOnline: true } disk)
-                {
-                    await disk.DeleteAsync(shard, cancellationToken);
-                    return null;
-                }
-            }
-            catch (IOException)
-            {
-                // The deletion is queued below, and the disk's node retries it.
-            }
-
-            return layout.MayBeReadable(id) ? new ShardRelease(id, shard, Context.Time.GetUtcNow()) : null;
+            throw failure;
         }
     }
 

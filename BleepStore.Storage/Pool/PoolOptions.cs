@@ -17,7 +17,7 @@ internal sealed record PoolOptions
     /// <summary>How long a request in a cluster is retried while too few disks are online.</summary>
     public TimeSpan PeerTimeout { get; init; } = TimeSpan.FromSeconds(8);
 
-    /// <summary>The maximum repair rate in bytes of blob data per second, or 0 for no limit.</summary>
+    /// <summary>The maximum repair rate of each node in bytes of blob data per second, or 0 for no limit.</summary>
     public long RepairBytesPerSecond { get; init; } = 200L << 20;
 
     /// <summary>

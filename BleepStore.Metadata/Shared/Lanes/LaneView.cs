@@ -11,7 +11,10 @@ internal sealed class LaneView(long owner, TimeProvider timers)
     // How often a busy process reads the other lanes. After each read, the process raises its own sequence number to the highest one that
     // it found. The lowest sequence number of any lane in use is the watermark: all commands up to that number have committed. This
     // interval therefore limits how far a busy lane can hold back the watermark.
-    private static readonly TimeSpan SurveyInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MinSurveyInterval = TimeSpan.FromMilliseconds(50);
+
+    // With more than eight processes, the interval grows, so that each process reads a constant number of lanes per second.
+    private static readonly TimeSpan SurveyIntervalPerMember = MinSurveyInterval / 8;
 
     private readonly List<Versioned<LaneRow>> _lanes = [];
     private long? _surveyedAt;
@@ -47,6 +50,8 @@ internal sealed class LaneView(long owner, TimeProvider timers)
 
     /// <summary>True if the other lanes must be read before the next commit.</summary>
     public bool NeedsSurvey => _surveyedAt is null && _lanes.Count > 1;
+
+    private TimeSpan SurveyInterval => TimeSpan.FromTicks(Math.Max(MinSurveyInterval.Ticks, Control.Value.Members.Length * SurveyIntervalPerMember.Ticks));
 
     public Versioned<LaneRow> this[int lane]
     {

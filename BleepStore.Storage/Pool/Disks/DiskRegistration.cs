@@ -14,7 +14,9 @@ internal static class DiskRegistration
     {
         var (updated, affectsBlobs) = (map, false);
         var online = disks.Disks.Where(disk => disk.Status.IsOnline && disks.Nodes.Contains(disk.Status.Node)).ToList();
-        foreach (var added in online.Where(disk => map.Find(disk.Id) is null).Select(disk => disk.Status).DistinctBy(disk => disk.Node, StringComparer.Ordinal))
+        var entries = map.Disks.ToDictionary(entry => entry.Id);
+        var unknown = online.Where(disk => !entries.ContainsKey(disk.Id)).Select(disk => disk.Status);
+        foreach (var added in unknown.DistinctBy(disk => disk.Node, StringComparer.Ordinal))
         {
             updated = map.Disks.Any(entry => entry.Node == added.Node && !entry.IsGone) ? updated : Welcome(updated, added, online);
         }
@@ -23,7 +25,7 @@ internal static class DiskRegistration
         {
             var status = disk.Status;
             var reported = new DiskEntry(disk.Id.Value, status.Node, status.Zone, status.Path, status.Device, status.HasLegacyBlobs);
-            if (map.Find(disk.Id) is not { } known)
+            if (!entries.TryGetValue(disk.Id, out var known))
             {
                 (updated, affectsBlobs) = (RetireReplaced(updated, status, disks).With(reported), true);
                 continue;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using BleepStore.Storage.Pool.Repair;
 
 namespace BleepStore.Storage.Pool.Disks;
 
@@ -129,4 +130,9 @@ internal interface IDiskSet : IAsyncDisposable
 
     /// <summary>True if a node has been added to the cluster but has not started. Such a node has no ID yet.</summary>
     bool IsExpectingNode => false;
+
+    /// <summary>Sets the handler for the jobs that other nodes send with <see cref="IRemoteDisk.RunAsync"/>. Null stops accepting them.</summary>
+    void AcceptRepairs(Func<RepairJob, CancellationToken, ValueTask<bool>>? run)
+    {
+    }
 }

@@ -86,6 +86,9 @@ internal sealed class PoolLayout
 
     public IDisk? Find(DiskId id) => _disks.GetValueOrDefault(id);
 
+    /// <summary>Like <see cref="PoolMap.Find"/>, but takes constant time.</summary>
+    public DiskEntry? FindEntry(DiskId id) => _members.GetValueOrDefault(id)?.Entry;
+
     public bool IsOnline(DiskId id) => Find(id)?.Status.IsOnline == true;
 
     public bool HasOnlineDisk(string node) => Disks.Any(disk => disk.Status is { IsOnline: true } status && status.Node == node);

@@ -43,8 +43,19 @@ internal sealed class BlobRepairer(PoolContext pool)
         return plan.HasWrites ? layout.MarginOf(placement) >= 0 : plan.IsFinal || (plan.IsComplete && plan.Code != placement.Code);
     }
 
+    /// <summary>Runs a job. Returns true if a repair changed the locator or found no blob, or if a move succeeded.</summary>
+    public async ValueTask<bool> RunAsync(RepairJob job, CancellationToken cancellationToken)
+    {
+        var layout = pool.Layout.Map.Epoch < job.Epoch ? await pool.RefreshAsync(cancellationToken) : pool.Layout;
+        return job.Source.IsNone
+            ? await RepairAsync(job.Blob.Id, job.Seed, cancellationToken)
+            : layout.Map.Epoch == job.Epoch && layout.Find(job.Target) is { } target && await MoveAsync(job.Blob, job.Source, target, cancellationToken);
+    }
+
     /// <summary>Repairs a blob. Returns true if its locator changed or the blob no longer exists.</summary>
-    public async ValueTask<bool> RepairAsync(BlobId id, CancellationToken cancellationToken)
+    public ValueTask<bool> RepairAsync(BlobId id, CancellationToken cancellationToken) => RepairAsync(id, pool.SeedFor(id), cancellationToken);
+
+    private async ValueTask<bool> RepairAsync(BlobId id, ulong seed, CancellationToken cancellationToken)
     {
         Interlocked.Increment(ref _repairsStarted);
         if ((await pool.Catalog.FindAsync(id, cancellationToken)).Blob is not { } blob)
@@ -58,12 +69,12 @@ internal sealed class BlobRepairer(PoolContext pool)
         var (source, _) = await VerifyAsync(layout, blob, before, slot => slot.IsSuspect, cancellationToken);
 
         // If the plan would discard a readable shard, first verify the blob's shards by reading them in full, and then plan again.
-        var (plan, areKeepersIntact) = (RepairPlan.Create(layout, source, blob.Length, pool.SeedFor(id)), false);
+        var (plan, areKeepersIntact) = (RepairPlan.Create(layout, source, blob.Length, seed), false);
         if (plan.Existing.Index().Any(slot => !slot.Item.IsMissing && plan.Keepers.ElementAtOrDefault(slot.Index).IsNone
             && (slot.Index >= plan.Code.Width || (slot.Item.IsConfirmed && layout.IsOnline(slot.Item.Disk)))))
         {
             (source, var unreachable) = await VerifyAsync(layout, blob, source, slot => slot.IsConfirmed, cancellationToken);
-            plan = RepairPlan.Create(layout, source, blob.Length, pool.SeedFor(id));
+            plan = RepairPlan.Create(layout, source, blob.Length, seed);
             areKeepersIntact = !plan.Keepers.Any(unreachable.Contains);
         }
 
@@ -159,14 +170,17 @@ internal sealed class BlobRepairer(PoolContext pool)
         var hasChanged = after.Epoch != 0 || before.Epoch != 0 || blob.Backend != Placement.BackendName
             || after.DataShards != before.DataShards || !after.Slots.ToHashSet().SetEquals(before.Slots);
         var locator = (after with { Revision = before.Revision + 1 }).ToString();
+
+        // A slow clock must not shorten the time for which the old shards are kept.
+        var lag = pool.Options.ReleaseDelay > TimeSpan.Zero ? await pool.Catalog.MeasureClockErrorAsync(cancellationToken) : default;
         var isCommitted = hasChanged
             && await pool.ReleaseClock.CommitAsync(
-                now => pool.Catalog.RelocateAsync(blob, locator, ToReleases(oldShards.Except(newShards), now), cancellationToken));
+                now => pool.Catalog.RelocateAsync(blob, locator, ToReleases(oldShards.Except(newShards), now + lag.Behind), cancellationToken));
 
         // Queue the deletion of the shards that this repair wrote but did not record in the blob's locator. Another repair may have
         // recorded the same shards, so ShardReleaser checks the current locator before it deletes them.
         var surplus = ToReleases(
-            (unused?.ListShards(blob.Id, blob.Length) ?? []).Concat(isCommitted ? [] : newShards.Except(oldShards)), pool.Time.GetUtcNow());
+            (unused?.ListShards(blob.Id, blob.Length) ?? []).Concat(isCommitted ? [] : newShards.Except(oldShards)), pool.Time.GetUtcNow() + lag.Behind);
         if (!surplus.IsEmpty)
         {
             await pool.Catalog.AddReleasesAsync(surplus, cancellationToken);

@@ -8,6 +8,14 @@ internal static class MoveObstacles
 {
     private const int MaxNamedDisks = 4;
 
+    /// <summary>Returns the result of <see cref="FindAsync"/>, if any. If space is short, also says which space the grace period is holding.</summary>
+    public static async ValueTask<string[]> ListAsync(PoolContext pool, CancellationToken cancellationToken)
+    {
+        var (layout, obstacle) = (pool.Layout, await FindAsync(pool, cancellationToken));
+        var isShort = obstacle is not null || layout.Disks.Any(disk => disk.Status.IsFull && layout.FindActive(disk.Id) is not null);
+        return [.. new[] { obstacle, isShort ? await FindHeldSpaceAsync(pool, cancellationToken) : null }.OfType<string>()];
+    }
+
     /// <summary>
     /// Returns the reason why a queued move cannot progress, or null. Reads only the first page of the repair queue. The blobs that can
     /// move leave the queue, so the blocked ones end up on that page.
@@ -19,6 +27,30 @@ internal static class MoveObstacles
             .Where(blob => IsBlocked(layout, layout.PlacementOf(blob), blob.Length))
             .Select(blob => $"Some blobs cannot be moved or rebuilt. {Explain(layout, blob.Length)}")
             .FirstOrDefault();
+    }
+
+    /// <summary>
+    /// Returns a sentence about old copies that take up the space of the fullest disks during the grace period, or null if there are none.
+    /// Reads one page of the deletion queue for each of a few disks.
+    /// </summary>
+    private static async ValueTask<string?> FindHeldSpaceAsync(PoolContext pool, CancellationToken cancellationToken)
+    {
+        var (layout, delay, holders, wait) = (pool.Layout, pool.Options.ReleaseDelay, new List<DiskEntry>(), TimeSpan.Zero);
+        var fullest = layout.Map.Disks.Where(entry => entry.IsMember && layout.IsWritable(entry.Id))
+            .OrderBy(entry => layout.Find(entry.Id)!.Status.AvailableBytes);
+        foreach (var entry in fullest.Take(delay > TimeSpan.Zero ? MaxNamedDisks : 0).ToList())
+        {
+            var page = await pool.Catalog.ListReleasesAsync(entry.Id, after: null, BlobScans.PageSize, cancellationToken);
+            if (!page.IsEmpty && delay - (pool.Time.GetUtcNow() - page.Max(release => release.Time)) is { Ticks: > 0 } left)
+            {
+                holders.Add(entry);
+                wait = left > wait ? left : wait;
+            }
+        }
+
+        return holders.Count == 0 ? null
+            : $"Old copies of moved shards use space on {Name(holders)} until storage.delete_grace_period has passed, "
+                + FormattableString.Invariant($"in about {Math.Ceiling(wait.TotalMinutes)} min. Moves and repairs that need this space then continue.");
     }
 
     /// <summary>Explains why a blob of the given length has no valid placement, and what to do about it.</summary>

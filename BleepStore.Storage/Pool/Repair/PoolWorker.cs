@@ -1,3 +1,4 @@
+using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Status;
 using Microsoft.Extensions.Logging;
 
@@ -5,8 +6,8 @@ namespace BleepStore.Storage.Pool.Repair;
 
 /// <summary>
 /// Runs a pool's background tasks. Every node watches the pool map for changes, records damaged shards, and deletes unneeded shards from
-/// its own disks. Only one node, the maintenance leader, repairs blobs. It is safe for a former leader to keep repairing for a while after
-/// a new leader has taken over.
+/// its own disks. Only one node, the maintenance leader, plans repairs and moves, and the node that receives a shard runs them. It is safe
+/// for a former leader to keep repairing for a while after a new leader has taken over.
 /// </summary>
 /// <param name="mayDelete">
 /// Returns false if deleting shards is unsafe, because the metadata may be outdated or may belong to another copy of the store.
@@ -25,10 +26,11 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
 
     private readonly PoolContext _context = pool.Context;
     private readonly PoolSurvey _survey = new(pool.Context);
-    private readonly RepairQueue _repairs = new(pool.Context, pool.Repairer);
-    private readonly Rebalancer _rebalancer = new(pool.Context, pool.Repairer);
+    private readonly RepairQueue _repairs = new(pool.Context, pool.Dispatcher);
+    private readonly Rebalancer _rebalancer = new(pool.Context, pool.Dispatcher);
     private readonly ShardRescue _rescue = new(pool.Context);
     private readonly ShardReleaser _releaser = new(pool.Context, pool.Damage, mayDelete);
+    private long? _mapReadAt;
 
     /// <summary>Runs until canceled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -43,6 +45,7 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
         };
         if (!_context.Options.IsReadOnly)
         {
+            _context.DiskSet.AcceptRepairs(pool.Repairer.RunAsync);
             tasks.AddRange(
                 RepeatAsync("damage recording", Often, Plain(async token => await pool.Damage.FlushAsync(token)), cancellationToken),
                 RepeatAsync("recording of disk generations", Often, Plain(pool.Inventory.RecordGenerationsAsync), cancellationToken),
@@ -57,6 +60,7 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
         }
 
         await Task.WhenAll(tasks).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _context.DiskSet.AcceptRepairs(run: null);
     }
 
     /// <summary>Runs each task once, except the slow scans. Returns true if more work may remain.</summary>
@@ -90,13 +94,27 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
     private async ValueTask<bool> MonitorAsync(CancellationToken cancellationToken)
     {
         pool.Supervisor.Observe();
-        await _context.RefreshAsync(cancellationToken);
+        if (await MustReadMapAsync(cancellationToken))
+        {
+            await _context.RefreshAsync(cancellationToken);
+            _mapReadAt = _context.Time.GetTimestamp();
+        }
+
         if (isLeader())
         {
             await pool.Supervisor.UpdateStatesAsync(cancellationToken);
         }
 
         return false;
+    }
+
+    // The map lists every disk. In a large cluster, the other nodes usually read only its epoch, which covers the changes of placement.
+    private async ValueTask<bool> MustReadMapAsync(CancellationToken cancellationToken)
+    {
+        var (map, stretch) = (_context.Layout.Map, PollingScale.StretchOf(_context.DiskSet.Nodes.Length));
+        return stretch == 1 || isLeader() || _mapReadAt is not { } readAt || _context.Time.GetElapsedTime(readAt) >= stretch * Often
+            || !ReferenceEquals(DiskRegistration.Apply(map, _context.DiskSet), map)
+            || await _context.Catalog.ReadEpochAsync(cancellationToken) != map.Epoch;
     }
 
     private ValueTask<bool> RebalanceAsync(CancellationToken cancellationToken) => _rebalancer.RunPassAsync(isLeader, cancellationToken);

@@ -23,7 +23,8 @@ internal sealed record RebalanceStatus(string State, int GapPercent, string? Rea
             _ when FindOfflineDisk(layout) is { } offline => ("waiting", $"Disk {offline} is offline or read-only."),
             _ when gap <= Rebalancer.MaxGap => ("balanced", null),
             { Rebalance: RebalanceOutcome.Limited } => ("limited", "No shard can move to an emptier disk without reducing its object's redundancy."),
-            { Rebalance: RebalanceOutcome.Releasing } => ("waiting", "The shards have moved, and their old copies are waiting to be deleted."),
+            { Rebalance: RebalanceOutcome.Releasing } => ("waiting", "The shards have moved, and their old copies are waiting to be deleted."
+                + (pool.Options.ReleaseDelay > TimeSpan.Zero ? " They are kept for storage.delete_grace_period." : "")),
             _ when !layout.Map.IsSurveyed || await IsRepairingAsync() => ("waiting", "Repairs have priority."),
             _ => ("running", (string?)null),
         };

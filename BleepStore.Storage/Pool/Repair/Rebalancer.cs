@@ -8,7 +8,7 @@ namespace BleepStore.Storage.Pool.Repair;
 /// Moves shards from fuller to emptier devices once their usage differs by more than <see cref="MaxGap"/>. It gives way to repair, and needs
 /// no saved state: after a restart or on another node, it continues from the measured usage.
 /// </summary>
-internal sealed partial class Rebalancer(PoolContext pool, BlobRepairer repairer)
+internal sealed partial class Rebalancer(PoolContext pool, RepairDispatcher dispatcher)
 {
     public const double MaxGap = 0.1;
 
@@ -35,7 +35,7 @@ internal sealed partial class Rebalancer(PoolContext pool, BlobRepairer repairer
             return true;
         }
 
-        var (layout, repairs) = (pool.Layout, repairer.RepairsStarted);
+        var (layout, repairs) = (pool.Layout, dispatcher.RepairsStarted);
         var devices = DeviceFill.Measure(layout);
         _scan = _scan?.Epoch == layout.Map.Epoch ? _scan : null;
         if (Interlocked.Exchange(ref _repairsSeen, repairs) != repairs || !layout.Map.IsSurveyed || RebalanceStatus.FindOfflineDisk(layout) is not null)
@@ -61,8 +61,8 @@ internal sealed partial class Rebalancer(PoolContext pool, BlobRepairer repairer
         }
 
         _scan ??= new Scan(layout.Map.Epoch);
-        return await MoveAsync(
-            layout, _scan, devices, () => mayContinue() && pool.Layout.Map.Epoch == layout.Map.Epoch && repairer.RepairsStarted == repairs, cancellationToken);
+        var mayMove = UntilPaused(() => mayContinue() && pool.Layout.Map.Epoch == layout.Map.Epoch && dispatcher.RepairsStarted == repairs, cancellationToken);
+        return await MoveAsync(layout, _scan, devices, mayMove, cancellationToken);
     }
 
     // Blobs get a narrower code while disks are full. When space returns, a new epoch makes the survey queue them for conversion.
@@ -113,33 +113,35 @@ internal sealed partial class Rebalancer(PoolContext pool, BlobRepairer repairer
         => _futile is { } last && last.Epoch == layout.Map.Epoch && pool.Time.GetElapsedTime(last.At) < RetryInterval
             && devices.TrueForAll(device => Math.Abs(device.Usage - last.Usage.GetValueOrDefault(device.Disks[0].Id)) < MoveSelector.SettledGap / 2);
 
-    private async ValueTask<bool> MoveAsync(PoolLayout layout, Scan scan, List<DeviceFill> devices, Func<bool> mayContinue, CancellationToken cancellationToken)
+    // The result is thread-safe.
+    private Func<ValueTask<bool>> UntilPaused(Func<bool> mayContinue, CancellationToken cancellationToken)
     {
-        var (selector, moved) = (new MoveSelector(layout, devices), 0);
-        var chosen = new Dictionary<BlobId, ShardMove>();
-        var blobs = pool.ThrottleAsync(ListAsync(scan, mayContinue, cancellationToken).Where(Choose), cancellationToken);
-        await Parallel.ForEachAsync(blobs, BlobRepairer.Concurrency(cancellationToken), async (blob, token) =>
+        var (checkedAt, isPaused) = (pool.Time.GetTimestamp(), false);
+        return async () =>
         {
-            ShardMove move;
-            lock (_lock)
+            var last = Interlocked.Read(ref checkedAt);
+            if (pool.Time.GetElapsedTime(last) >= PauseCheckInterval && Interlocked.CompareExchange(ref checkedAt, pool.Time.GetTimestamp(), last) == last
+                && await pool.Catalog.IsRebalancingPausedAsync(cancellationToken))
             {
-                chosen.Remove(blob.Id, out move);
+                Volatile.Write(ref isPaused, value: true);
             }
 
-            var isMoved = await repairer.MoveAsync(blob, move.Source, move.Target, token);
-            lock (_lock)
-            {
-                if (isMoved)
-                {
-                    (moved, scan.HasMoved) = (moved + 1, true);
-                    _releasing[move.Source] = _releasing.GetValueOrDefault(move.Source) + move.Bytes;
-                }
-                else
-                {
-                    selector.Undo(move);
-                }
-            }
-        });
+            return !Volatile.Read(ref isPaused) && mayContinue();
+        };
+    }
+
+    private async ValueTask<bool> MoveAsync(
+        PoolLayout layout, Scan scan, List<DeviceFill> devices, Func<ValueTask<bool>> mayContinue, CancellationToken cancellationToken)
+    {
+        var (selector, moved, start) = (new MoveSelector(layout, devices), 0, scan.Cursor);
+        var chosen = new Dictionary<BlobId, ShardMove>();
+        var jobs = ListAsync(scan, mayContinue, cancellationToken).Select(Choose).OfType<RepairJob>();
+        await dispatcher.ForEachAsync(jobs, mayContinue, RunAsync, cancellationToken);
+        if (chosen.Count > 0)
+        {
+            // The step was stopped before these moves started.
+            (scan.Cursor, scan.IsFinished) = (start, false);
+        }
 
         if (moved > 0)
         {
@@ -155,29 +157,47 @@ internal sealed partial class Rebalancer(PoolContext pool, BlobRepairer repairer
 
         return true;
 
-        bool Choose(StoredBlob blob)
+        RepairJob? Choose(StoredBlob blob)
         {
             lock (_lock)
             {
                 scan.IsFinished |= selector.IsSettled;
-                return selector.Select(layout.PlacementOf(blob), blob.Length) is { } move && chosen.TryAdd(blob.Id, move);
+                return selector.Select(layout.PlacementOf(blob), blob.Length) is { } move && chosen.TryAdd(blob.Id, move)
+                    ? new RepairJob(blob, layout.Map.Epoch) { Source = move.Source, Target = move.Target.Id }
+                    : null;
+            }
+        }
+
+        async ValueTask RunAsync(RepairJob job, CancellationToken token)
+        {
+            var isMoved = await dispatcher.RunAsync(job, token);
+            lock (_lock)
+            {
+                chosen.Remove(job.Blob.Id, out var move);
+                if (isMoved)
+                {
+                    (moved, scan.HasMoved) = (moved + 1, true);
+                    _releasing[move.Source] = _releasing.GetValueOrDefault(move.Source) + move.Bytes;
+                }
+                else
+                {
+                    selector.Undo(move);
+                }
             }
         }
     }
 
     // Lists the blobs from the scan's cursor until the step has to end.
-    private async IAsyncEnumerable<StoredBlob> ListAsync(Scan scan, Func<bool> mayContinue, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<StoredBlob> ListAsync(
+        Scan scan, Func<ValueTask<bool>> mayContinue, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var (started, checkedAt) = (pool.Time.GetTimestamp(), pool.Time.GetTimestamp());
+        var started = pool.Time.GetTimestamp();
         while (!scan.IsFinished)
         {
             var (page, next) = await pool.Catalog.ListBlobsAsync(scan.Cursor, BlobScans.PageSize, cancellationToken);
             foreach (var blob in page)
             {
-                var isCheckDue = pool.Time.GetElapsedTime(checkedAt) >= PauseCheckInterval;
-                checkedAt = isCheckDue ? pool.Time.GetTimestamp() : checkedAt;
-                if (scan.IsFinished || !mayContinue() || pool.Time.GetElapsedTime(started) >= StepDuration
-                    || (isCheckDue && await pool.Catalog.IsRebalancingPausedAsync(cancellationToken)))
+                if (scan.IsFinished || pool.Time.GetElapsedTime(started) >= StepDuration || !await mayContinue())
                 {
                     yield break;
                 }

@@ -8,7 +8,7 @@ namespace BleepStore.Storage.Pool.Repair;
 /// Works through the repair queue, starting with the blobs that have the least redundancy left. The cost of a pass depends on the queue's
 /// length, not on the number of blobs in the pool.
 /// </summary>
-internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repairer)
+internal sealed partial class RepairQueue(PoolContext pool, RepairDispatcher dispatcher)
 {
     private const int MaxRememberedFailures = 100_000;
 
@@ -70,19 +70,26 @@ internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repaire
         Task RepairAsync(Func<int?, bool> isSelected, Func<bool> hasTime)
         {
             pool.Progress.OnPassStarted();
-            var due = pool.ListRepairsAsync(cancellationToken).Where(blob => isSelected(PriorityOf(blob)))
-                .TakeWhile(_ => mayContinue() && pool.Layout.Fingerprint == _fingerprint && hasTime());
-            return Parallel.ForEachAsync(pool.ThrottleAsync(due, cancellationToken), BlobRepairer.Concurrency(cancellationToken), async (blob, token) =>
-            {
-                if (await TryRepairAsync(blob.Id, token))
-                {
-                    Interlocked.Increment(ref repaired);
-                    pool.Progress.OnRepaired(blob);
-                }
-            });
+            return dispatcher.ForEachAsync(
+                pool.ListRepairsAsync(cancellationToken).Where(blob => isSelected(PriorityOf(blob))).Select(Plan),
+                () => ValueTask.FromResult(MayRun()),
+                async (job, token) => Interlocked.Add(ref repaired, await TryRepairAsync(job, token) ? 1 : 0),
+                cancellationToken);
+
+            bool MayRun() => mayContinue() && pool.Layout.Fingerprint == _fingerprint && hasTime();
         }
 
         int? PriorityOf(StoredBlob blob) => FindPriority(layout, blob, isOverflowing);
+    }
+
+    // The leader runs every retry itself, in case the other node cannot reach a disk that the repair needs.
+    private RepairJob Plan(StoredBlob blob)
+    {
+        var (layout, seed) = (pool.Layout, pool.SeedFor(blob.Id));
+        var targets = layout.Nodes.Length > 1 && !_failures.ContainsKey(blob.Id)
+            ? RepairPlan.Create(layout, layout.PlacementOf(blob), blob.Length, seed).Targets
+            : [];
+        return new RepairJob(blob, layout.Map.Epoch) { Seed = seed, Target = Array.Find(targets, disk => disk is not null)?.Id ?? default };
     }
 
     private int? FindPriority(PoolLayout layout, StoredBlob blob, bool isOverflowing)
@@ -124,13 +131,15 @@ internal sealed partial class RepairQueue(PoolContext pool, BlobRepairer repaire
         return priorities;
     }
 
-    private async ValueTask<bool> TryRepairAsync(BlobId id, CancellationToken cancellationToken)
+    private async ValueTask<bool> TryRepairAsync(RepairJob job, CancellationToken cancellationToken)
     {
+        var id = job.Blob.Id;
         try
         {
-            if (await repairer.RepairAsync(id, cancellationToken))
+            if (await dispatcher.RunAsync(job, cancellationToken))
             {
                 _failures.TryRemove(id, out _);
+                pool.Progress.OnRepaired(job.Blob);
                 return true;
             }
         }

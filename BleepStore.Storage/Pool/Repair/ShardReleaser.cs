@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
 
@@ -27,8 +28,7 @@ internal sealed class ShardReleaser(PoolContext pool, DamageReports damage, Func
                 await pool.Catalog.ListReleasesAsync(disk.Id, after, PageSize, cancellationToken) is { IsEmpty: false } page;
                 after = page[^1].Shard)
             {
-                var due = page.RemoveAll(release => release.Time > pool.ReleaseCutoff
-                    || (pool.Options.ReleaseDelay > TimeSpan.Zero && pool.Time.GetUtcNow() - release.Time < pool.Options.ReleaseDelay));
+                var due = await RemoveRecentAsync(page.RemoveAll(release => release.Time > pool.ReleaseCutoff), cancellationToken);
                 if (due.IsEmpty || !disk.Status.IsOnline || !await mayDelete(cancellationToken))
                 {
                     continue;
@@ -37,7 +37,7 @@ internal sealed class ShardReleaser(PoolContext pool, DamageReports damage, Func
                 var done = new ConcurrentBag<ShardRelease>();
                 await Parallel.ForEachAsync(due, BlobRepairer.Concurrency(cancellationToken), async (release, token) =>
                 {
-                    if (await TryReleaseAsync(disk, release.Shard, token))
+                    if (await TryReleaseAsync(disk, release, token))
                     {
                         done.Add(release);
                     }
@@ -67,10 +67,22 @@ internal sealed class ShardReleaser(PoolContext pool, DamageReports damage, Func
                 if ((await pool.Catalog.FindAsync(shard.Blob, token)).Blob is { Backend: Placement.BackendName } blob
                     && pool.Layout.PlacementOf(blob) is var placement && placement.IndexOf(disk.Id, shard) < 0 && await IsIntactAsync(blob, placement, token))
                 {
-                    await pool.Catalog.AddReleasesAsync([new ShardRelease(disk.Id, shard, pool.Time.GetUtcNow())], token);
+                    var now = pool.Time.GetUtcNow() + (await pool.Catalog.MeasureClockErrorAsync(token)).Behind;
+                    await pool.Catalog.AddReleasesAsync([new ShardRelease(disk.Id, shard, now)], token);
                 }
             });
         }
+    }
+
+    private async ValueTask<ImmutableArray<ShardRelease>> RemoveRecentAsync(ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken)
+    {
+        if (pool.Options.ReleaseDelay == TimeSpan.Zero)
+        {
+            return releases;
+        }
+
+        var now = pool.Time.GetUtcNow() - (await pool.Catalog.MeasureClockErrorAsync(cancellationToken)).Ahead;
+        return releases.RemoveAll(release => now - release.Time < pool.Options.ReleaseDelay);
     }
 
     private async ValueTask<bool> IsIntactAsync(StoredBlob blob, Placement placement, CancellationToken cancellationToken)
@@ -106,12 +118,20 @@ internal sealed class ShardReleaser(PoolContext pool, DamageReports damage, Func
     }
 
     /// <summary>Returns false if the release must be tried again later.</summary>
-    private async ValueTask<bool> TryReleaseAsync(ILocalDisk disk, Shard shard, CancellationToken cancellationToken)
+    private async ValueTask<bool> TryReleaseAsync(ILocalDisk disk, ShardRelease release, CancellationToken cancellationToken)
     {
+        var shard = release.Shard;
         try
         {
             using var held = await disk.LockAsync(shard.Id, cancellationToken);
             var entry = await pool.Catalog.FindAsync(shard.Blob, cancellationToken);
+
+            // The shard may have moved back to this disk and away again since the queue was read. That starts a new grace period.
+            if (pool.Options.ReleaseDelay > TimeSpan.Zero && !await pool.Catalog.IsQueuedAsync(release, cancellationToken))
+            {
+                return false;
+            }
+
             if (entry.Blob is { } blob)
             {
                 var layout = pool.Layout;

@@ -18,20 +18,23 @@ internal sealed class NodeCensus(PoolLayout layout)
     private readonly Dictionary<string, NodeShards> _nodes =
         layout.Nodes.ToDictionary(node => node, _ => new NodeShards(0, 0, IsDispensable: true), StringComparer.Ordinal);
 
+    private readonly Dictionary<string, int> _disks = layout.Map.Disks.Where(entry => entry.IsMember)
+        .CountBy(entry => entry.Node, StringComparer.Ordinal).ToDictionary(StringComparer.Ordinal);
+
     public void Add(StoredBlob blob, bool isUnderReplicated)
     {
         var placement = layout.PlacementOf(blob);
-        var usable = placement.Slots.Count(IsUsable);
+        var (usable, limit) = (placement.Slots.Count(IsUsable), layout.Domains.MaxShardsPerDomain(placement.Code));
+        var slots = placement.Slots.ToLookup(slot => layout.FindEntry(slot.Disk)?.Node, StringComparer.Ordinal);
         foreach (var node in layout.Nodes)
         {
-            var own = placement.Slots.Where(slot => layout.Map.Find(slot.Disk)?.Node == node).ToList();
-            var (confirmed, suspect) = (own.Count(IsUsable), own.Count(slot => slot.IsSuspect && layout.IsOnline(slot.Disk)));
-            var room = Math.Min(layout.Domains.MaxShardsPerDomain(placement.Code), layout.Map.Disks.Count(entry => entry.Node == node && entry.IsMember));
+            var holds = slots.Contains(node);
+            var (confirmed, suspect) = holds ? (slots[node].Count(IsUsable), slots[node].Count(slot => slot.IsSuspect && layout.IsOnline(slot.Disk))) : (0, 0);
             var before = _nodes[node];
             _nodes[node] = new NodeShards(
-                before.Missing + (isUnderReplicated && confirmed + suspect < room ? 1 : 0),
+                before.Missing + (isUnderReplicated && confirmed + suspect < Math.Min(limit, _disks.GetValueOrDefault(node)) ? 1 : 0),
                 before.Suspect + suspect,
-                before.IsDispensable && (own.Count == 0 || usable - confirmed >= placement.DataShards));
+                before.IsDispensable && (!holds || usable - confirmed >= placement.DataShards));
         }
 
         bool IsUsable(Slot slot) => slot.IsConfirmed && layout.IsOnline(slot.Disk);

@@ -165,9 +165,9 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
                     + "Otherwise, they are rebuilt on the remaining nodes after storage.disk_timeout, if the data fits.");
         }
 
-        foreach (var disk in status.Disks.Where(disk => !layout.Map.Find(disk.Id)!.IsVacant))
+        foreach (var disk in status.Disks.Where(disk => !layout.FindEntry(disk.Id)!.IsVacant))
         {
-            var entry = layout.Map.Find(disk.Id)!;
+            var entry = layout.FindEntry(disk.Id)!;
             if (entry.IsMember && disk.Status.Problem is { } problem)
             {
                 yield return $"Disk {entry} {(entry.State == DiskState.Failed ? "has failed" : "is offline")}: {problem}";

@@ -35,10 +35,13 @@ internal sealed class PoolSurvey(PoolContext pool)
             pool.Progress.BeginSurvey(layout.Map.Epoch, cursor is null ? await pool.Catalog.EstimateBytesAsync(cancellationToken) : null);
         }
 
+        // Only the leader queues repairs, and it must keep ahead of the nodes that run them. Concurrent commands share a commit.
+        var concurrency = BlobRepairer.Concurrency(cancellationToken);
+        concurrency.MaxDegreeOfParallelism = Math.Min(BlobScans.PageSize, concurrency.MaxDegreeOfParallelism * Math.Max(1, layout.Nodes.Length));
         do
         {
             (var blobs, cursor) = await pool.Catalog.ListBlobsAsync(cursor, BlobScans.PageSize, cancellationToken);
-            await Parallel.ForEachAsync(blobs, BlobRepairer.Concurrency(cancellationToken), (blob, token) => CheckAsync(layout, blob, token));
+            await Parallel.ForEachAsync(blobs, concurrency, (blob, token) => CheckAsync(layout, blob, token));
         }
         while (cursor is not null && pool.Time.GetElapsedTime(started) < CheckpointInterval);
 

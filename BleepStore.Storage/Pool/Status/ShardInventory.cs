@@ -105,12 +105,16 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
     }
 
     /// <summary>
-    /// Records the generations of all cluster nodes' disks in the metadata. The peers' disks are included because a peer that cannot write
+    /// Records the generations of this node's disks in the metadata, and those of the next six nodes by ID, because a peer that cannot write
     /// metadata can still receive shards. A single node needs no such evidence, because it always completes the search.
     /// </summary>
     public async ValueTask RecordGenerationsAsync(CancellationToken cancellationToken)
     {
-        var current = _context.DiskSet.Disks.ToDictionary(static disk => disk.Id, static disk => disk.Status.Generation);
+        const int RecordedNodes = 7;
+        var (nodes, self) = (_context.DiskSet.Nodes, _context.DiskSet.Disks.OfType<ILocalDisk>().FirstOrDefault()?.Status.Node);
+        var recorded = nodes.Concat(nodes).SkipWhile(node => node != self).Take(RecordedNodes).ToHashSet(StringComparer.Ordinal);
+        var current = _context.DiskSet.Disks.Where(disk => recorded.Contains(disk.Status.Node))
+            .ToDictionary(static disk => disk.Id, static disk => disk.Status.Generation);
         if (IsCluster && current.Any(disk => disk.Value > _lastRecorded.GetValueOrDefault(disk.Key)))
         {
             await RecordAsync(current, cancellationToken);
@@ -184,7 +188,7 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
                 // Record a generation higher than the disk's own, so that the check above restarts the search after a crash. A second
                 // sample might not reveal the loss, because the sampled shards may have been repaired by then.
                 recorded[disk.Id] = disk.Status.Generation + 1;
-                await RecordAsync(recorded, cancellationToken);
+                await RecordAsync(new() { [disk.Id] = recorded[disk.Id] }, cancellationToken);
                 LogSearching(_context.Logger, disk.Status.Path, "the disk has lost shards");
                 return true;
             }

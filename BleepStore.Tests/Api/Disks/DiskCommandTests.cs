@@ -19,6 +19,20 @@ public sealed class DiskCommandTests
 
     [Fact]
     [Slow]
+    public async Task The_list_suggests_a_wider_code_until_it_is_in_use()
+    {
+        await using var store = new PoolDeployment(disks: 9);
+        await store.StartAsync();
+
+        (await store.RunAsync(ExitCodes.Success, "disk", "list")).ShouldContain("Suggestion:  The code 6+2 would store objects over 256 KiB in 11% less space");
+        ((string?)JsonNode.Parse(await store.GetAsync("/admin/disks"))!["suggested_code"]!["code"]).ShouldBe("6+2");
+
+        await store.RunAsync(ExitCodes.Success, "disk", "code", "6+2");
+        (await store.RunAsync(ExitCodes.Success, "disk", "list")).ShouldNotContain("Suggestion");
+    }
+
+    [Fact]
+    [Slow]
     public async Task A_disk_is_added_and_another_is_drained_until_it_is_safe_to_remove()
     {
         await using var store = new PoolDeployment(disks: 3, "2+1");

@@ -39,6 +39,14 @@ public abstract class PoolCatalogContract<TEngine> : PoolCatalogTest<TEngine>
     }
 
     [Fact]
+    public async Task The_epoch_is_read_without_the_map()
+    {
+        (await Catalog.ReadEpochAsync(Cancellation)).ShouldBe(0);
+        await SetEpochAsync(2);
+        (await Catalog.ReadEpochAsync(Cancellation)).ShouldBe(2);
+    }
+
+    [Fact]
     public async Task A_commit_queues_exactly_the_pool_blobs_without_the_current_epoch()
     {
         List<Segment> expected = [await PutAsync("degraded before the map", PoolBlob(0)), await PutAsync("before the map", PoolBlob(2))];

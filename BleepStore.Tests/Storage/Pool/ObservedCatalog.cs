@@ -12,12 +12,20 @@ internal sealed class ObservedCatalog(IPoolCatalog inner) : IPoolCatalog
 
     public long RowsRead => Interlocked.Read(ref _rowsRead);
 
+    public (TimeSpan Ahead, TimeSpan Behind) ClockError { get; set; }
+
     public Func<Task>? BeforeSecondRepairPage { get; set; }
 
     /// <summary>Runs an action once, before the next relocation is committed.</summary>
     public void BeforeRelocation(Func<Task> action) => _beforeRelocation = action;
 
     public ValueTask<string?> ReadMapAsync(CancellationToken cancellationToken) => inner.ReadMapAsync(cancellationToken);
+
+    public ValueTask<long> ReadEpochAsync(CancellationToken cancellationToken) => inner.ReadEpochAsync(cancellationToken);
+
+    public ValueTask<(TimeSpan Ahead, TimeSpan Behind)> MeasureClockErrorAsync(CancellationToken cancellationToken) => ValueTask.FromResult(ClockError);
+
+    public ValueTask<bool> IsQueuedAsync(ShardRelease release, CancellationToken cancellationToken) => inner.IsQueuedAsync(release, cancellationToken);
 
     public ValueTask<bool> UpdateMapAsync(string? expected, string value, long epoch, CancellationToken cancellationToken) => inner.UpdateMapAsync(expected, value, epoch, cancellationToken);
 

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Globalization;
 using BleepStore.Maintenance.Pool;
 using BleepStore.Metadata.Commands;
@@ -25,7 +24,7 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
     protected const int Small = 5_000;
 
     private readonly Dictionary<string, StoredBlob> _written = new(StringComparer.Ordinal);
-    private readonly DiskSet _set = new();
+    private readonly MemoryDiskSet _set = new();
     private ulong _lastId;
 
     private protected FakeTimeProvider Clock { get; } = new();
@@ -37,6 +36,9 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
     private protected PoolWorker Worker { get; private set; } = null!;
 
     private protected ObservedCatalog Catalog { get; private set; } = null!;
+
+    /// <summary>Returns the form in which the pool sees a new disk.</summary>
+    private protected Func<MemoryDisk, IDisk> Connect { get; set; } = disk => disk;
 
     private protected bool MayDelete { get; set; } = true;
 
@@ -52,7 +54,7 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
         var number = (uint)Disks.Count + 1;
         var status = new DiskStatus(node, string.Create(CultureInfo.InvariantCulture, $"/mnt/d{number}")) { TotalBytes = 1L << 40, AvailableBytes = 1L << 40 };
         Disks.Add(new MemoryDisk(new DiskId(number), change?.Invoke(status) ?? status));
-        _set.Disks = _set.Disks.Add(Disks[^1]);
+        _set.Disks = _set.Disks.Add(Connect(Disks[^1]));
         AddNode(node);
         return Disks[^1];
     }
@@ -217,16 +219,5 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
         Disks.Where(disk => disk.Status.IsOnline).SelectMany(disk => disk.Shards.Select(shard => (disk.Id, shard))).ShouldBe(expected, ignoreOrder: true);
         Pool.Status.Queued.ShouldBe(default);
         await ShouldReadAllAsync();
-    }
-
-    private sealed class DiskSet : IDiskSet
-    {
-        public ImmutableArray<IDisk> Disks { get; set; } = [];
-
-        public ImmutableArray<string> Nodes { get; set; } = [];
-
-        public bool IsExpectingNode { get; set; }
-
-        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }
 }

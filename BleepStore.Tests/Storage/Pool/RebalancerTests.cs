@@ -15,7 +15,7 @@ public sealed class RebalancerTests : RandomPoolTest
         AddRandomDisk(random);
         await BalanceAsync();
         await Pool.Admin.SetRebalancingPausedAsync(isPaused: false, Cancellation);
-        var (rebalancer, before, unevenness) = (new Rebalancer(Pool.Context, Pool.Repairer), await MeasureTolerancesAsync(), Unevenness());
+        var (rebalancer, before, unevenness) = (new Rebalancer(Pool.Context, Pool.Dispatcher), await MeasureTolerancesAsync(), Unevenness());
         var releaser = new ShardReleaser(Pool.Context, Pool.Damage, _ => ValueTask.FromResult(true));
 
         for (var (round, idle) = (0, 0); idle < 3; round++)
@@ -98,7 +98,7 @@ public sealed class RebalancerTests : RandomPoolTest
     {
         await GrowAsync("...", ".");
         await new PoolSurvey(Pool.Context).RunStepAsync(Cancellation);
-        var rebalancer = new Rebalancer(Pool.Context, Pool.Repairer);
+        var rebalancer = new Rebalancer(Pool.Context, Pool.Dispatcher);
 
         await Pool.Repairer.RepairAsync((await CurrentAsync("k0")).Id, Cancellation);
         (await rebalancer.RunPassAsync(() => true, Cancellation)).ShouldBeFalse();

@@ -47,7 +47,7 @@ public sealed class RepairProgressTests : PoolTest
 
         // The sorting reaches the end of the queue only after a blob has been repaired.
         Catalog.BeforeSecondRepairPage = () => TestTimeout.UntilAsync(() => Pool.Repairer.ShardsWritten > 0);
-        await new RepairQueue(Pool.Context, Pool.Repairer) { LongQueue = 3 }.RunPassAsync(() => true, Cancellation);
+        await new RepairQueue(Pool.Context, Pool.Dispatcher) { LongQueue = 3 }.RunPassAsync(() => true, Cancellation);
 
         await Pool.RefreshStatusAsync(Cancellation);
         await ShouldBeFullyRedundantAsync();

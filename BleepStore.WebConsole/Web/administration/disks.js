@@ -46,6 +46,7 @@ function redundancy({ redundancy: summary, disks: status, cluster }) {
       ['Metadata log', log && `${bytes(log.bytes)} since the snapshot, on ${count(log.disks.length, 'disk')}`],
       ['Other metadata', status.metadata_notes?.join(' ') || undefined],
       ['Shards checked', date(status.shards_checked_at)],
+      ['Suggestion', status.suggested_code?.text],
     ]));
 }
 

@@ -1,0 +1,21 @@
+using BleepStore.Storage.Pool.Repair;
+
+namespace BleepStore.Storage.Pool.Disks;
+
+/// <summary>A disk of another node. That node can do the background work for the disk, unless it runs an earlier release.</summary>
+internal interface IRemoteDisk : IDisk
+{
+    /// <summary>True if the node currently accepts <see cref="RunAsync"/>.</summary>
+    bool RunsRepairs { get; }
+
+    /// <summary>True if the node accepts <see cref="DeleteManyAsync"/>.</summary>
+    bool DeletesMany { get; }
+
+    /// <summary>Has the disk's node run a job, and returns the result of <see cref="BlobRepairer.RunAsync"/>.</summary>
+    /// <exception cref="IOException">The job failed, or its outcome is unknown.</exception>
+    ValueTask<bool> RunAsync(RepairJob job, CancellationToken cancellationToken);
+
+    /// <summary>Has the disk's node durably delete up to <see cref="PoolDeleter.MaxShardsPerRequest"/> shards.</summary>
+    /// <exception cref="IOException">Some of the shards may remain.</exception>
+    ValueTask DeleteManyAsync(IReadOnlyList<Shard> shards, CancellationToken cancellationToken);
+}
