@@ -6,7 +6,6 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
-using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
 
 namespace BleepStore.Maintenance.Pool;

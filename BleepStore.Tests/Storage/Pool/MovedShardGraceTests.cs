@@ -1,4 +1,3 @@
-using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Repair;
 using BleepStore.Storage.Pool.Status;
 
