@@ -25,7 +25,7 @@ public sealed class DiskCommandTests
         await store.StartAsync();
 
         (await store.RunAsync(ExitCodes.Success, "disk", "list")).ShouldContain("Suggestion:  The code 6+2 would store objects over 256 KiB in 11% less space");
-        ((string?)JsonNode.Parse(await store.GetAsync("/admin/disks"))!["suggested_code"]!["code"]).ShouldBe("6+2");
+        ((string?)(await store.ListAsync())["suggested_code"]!["code"]).ShouldBe("6+2");
 
         await store.RunAsync(ExitCodes.Success, "disk", "code", "6+2");
         (await store.RunAsync(ExitCodes.Success, "disk", "list")).ShouldNotContain("Suggestion");
