@@ -136,7 +136,9 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         if (export.StoreId is not null)
         {
             await cli.Output.WriteLineAsync(
-                "If this database replaces the source, run 'bleepstore storage claim --offline' so that deleting objects frees space. "
+                "If this database replaces the source, "
+                + (options.Cluster is null ? "run 'bleepstore storage claim --offline'" : "start all nodes and run 'bleepstore storage claim'")
+                + " so that deleting objects frees space. "
                 + "Do not run that command if you are only rehearsing the migration.");
         }
 

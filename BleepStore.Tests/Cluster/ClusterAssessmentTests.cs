@@ -48,6 +48,14 @@ public sealed class ClusterAssessmentTests
     public void A_cluster_is_not_healthy_before_it_has_checked_the_placement_of_its_blobs()
         => Assess("ok ok ok", new PoolStatus(new ErasureCode(1, 2), default, []) { IsSurveying = true }).IsDegraded.ShouldBeTrue();
 
+    [Fact]
+    public void A_cluster_that_shares_a_database_reports_its_outage_instead_of_a_lost_quorum()
+        => AssessWithDatabase("isolated isolated").Problems[0].ShouldBe("No node can reach the metadata database.");
+
+    internal static ClusterStatus AssessWithDatabase(string nodes) => ClusterAssessment.Assess(
+        new ClusterStatus("a", LeaderId: null, Term: 0, CommitIndex: 0, [.. nodes.Split(' ').Select(Node).Select(node => node with { State = "member" })]),
+        pool: null);
+
     internal static ClusterStatus Assess(string nodes, PoolStatus? pool = null)
         => ClusterAssessment.Assess(new ClusterStatus("a", "a", Term: 1, CommitIndex: 1, [.. nodes.Split(' ').Select(Node)]), pool);
 

@@ -23,5 +23,9 @@ public sealed class ClusterPageTests(ConsoleFixture fixture) : ConsoleTest(fixtu
         await Page.GetByRole(AriaRole.Region, new() { Name = "Problems" }).GetByText("Node c is unreachable.").WaitForAsync();
         (await Page.GetByRole(AriaRole.Region, new() { Name = "Node b" }).InnerTextAsync()).ShouldMatch(@"(?s)Safe to stop\s+No.*Replicas\s+12 missing");
         (await FindBarriersAsync("cluster")).ShouldBeEmpty();
+
+        status = JsonSerializer.Serialize(ClusterAssessmentTests.AssessWithDatabase("ok ok"), AdminJson.Default.ClusterStatus);
+        await Page.GetByRole(AriaRole.Region, new() { Name = "Cluster" }).GetByText("Database reachable").WaitForAsync();
+        (await Page.GetByRole(AriaRole.Region, new() { Name = "Node b" }).InnerTextAsync()).ShouldMatch(@"Role\s+Member");
     }
 }

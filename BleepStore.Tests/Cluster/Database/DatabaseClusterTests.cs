@@ -155,13 +155,16 @@ public sealed class DatabaseClusterTests
     [Release]
     public async Task Twelve_nodes_in_three_zones_lose_a_zone_and_keep_serving_reads_and_writes()
     {
-        await using var cluster = await CreateAsync(count: 12, zones: 3);
+        await using var postgres = await PostgresServer.StartAsync(isDurable: false, Token);
+        await using var cluster = await CreateAsync(count: 12, zones: 3, postgres);
         var (lost, left) = (cluster.Nodes.Where(IsInFirstZone).ToArray(), cluster.Nodes.Where(node => !IsInFirstZone(node)).ToArray());
         await cluster.StartAsync();
         await WaitUntilHealthyAsync(left[0]);
         (await left[0].RunSuccessfullyAsync("disk", "list")).ShouldContain("4+2");
         var written = 0;
         await WriteAndReadAsync(cluster.Nodes, count: 24);
+        var connections = await postgres.QueryAsync("SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'");
+        TestContext.Current.TestOutputHelper!.WriteLine($"Database connections: {connections}");
 
         // The first zone includes the node that created the store.
         var outage = Task.WhenAll(lost.Select(node => Task.Run(node.StopAsync, Token)));
@@ -182,6 +185,7 @@ public sealed class DatabaseClusterTests
         await WaitUntilHealthyAsync(left[0]);
         await Task.WhenAll(left.Where(node => node.Settings["cluster.zone"] == "z1").Select(node => Task.Run(node.StopAsync, Token)));
         await ReadAllAsync(lost);
+        TestContext.Current.TestOutputHelper.WriteLine($"Objects written and read without a retry: {written}");
         cluster.ListExits().ShouldBeEmpty();
 
         static bool IsInFirstZone(TestDeployment node) => node.Settings["cluster.zone"] == "z0";
