@@ -10,14 +10,17 @@ namespace BleepStore.Events;
 /// Converts a connection failure to the exception to throw. The exception marks the broker as unavailable, so no event is counted as
 /// rejected.
 /// </param>
+/// <param name="timeout">The limit for closing the previous connection, and for opening the next. Null for the default.</param>
 internal sealed class BrokerConnection<T>(
     Func<CancellationToken, Task<T>> connect,
     Func<T, bool> isOpen,
-    Func<Exception, EventSinkUnavailableException> describe)
+    Func<Exception, EventSinkUnavailableException> describe,
+    TimeSpan? timeout = null)
     : IAsyncDisposable
     where T : class, IAsyncDisposable
 {
     private readonly Lock _lock = new();
+    private readonly TimeSpan _timeout = timeout ?? SinkConventions.RequestTimeout;
     private readonly CancellationTokenSource _stop = new();
     private T? _current;
     private Task<T>? _attempt;
@@ -101,11 +104,12 @@ internal sealed class BrokerConnection<T>(
         {
             if (Interlocked.Exchange(ref _current, null) is { } previous)
             {
-                await previous.DisposeAsync();
+                // A client library can hang while it closes a connection that has just died. That must not prevent the next connection.
+                await previous.DisposeAsync().AsTask().WaitAsync(_timeout, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-            limit.CancelAfter(SinkConventions.RequestTimeout);
+            limit.CancelAfter(_timeout);
             using var attempt = new CancellationTokenSource();
             await using var forwarding = limit.Token.Register(() => Cancel(attempt));
             var opened = await connect(attempt.Token);

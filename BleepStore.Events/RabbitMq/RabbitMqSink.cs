@@ -35,8 +35,11 @@ internal sealed partial class RabbitMqSink : IConnectedSink
         {
             connection = await _connection.GetAsync(timeout.Token);
             await connection.BindAsync(SinkConventions.RouteOf(message), timeout.Token);
-            await connection.Channel.BasicPublishAsync(
-                _exchange, SinkConventions.RouteOf(message), mandatory: true, PropertiesOf(message), message.Body, timeout.Token);
+
+            // If a lost channel is disposed while a publish waits for its turn, the publish ignores its token and never completes.
+            await connection.Channel
+                .BasicPublishAsync(_exchange, SinkConventions.RouteOf(message), mandatory: true, PropertiesOf(message), message.Body, timeout.Token)
+                .AsTask().WaitAsync(timeout.Token);
         }
         catch (PublishException e) when (e.IsReturn)
         {
@@ -85,8 +88,9 @@ internal sealed partial class RabbitMqSink : IConnectedSink
             && MaxSize().Match(text) is { Success: true } match
             && message.Body.Length > long.Parse(match.Groups["size"].ValueSpan, CultureInfo.InvariantCulture);
 
+    // A publish that races with the loss of its connection can throw InvalidOperationException or one of its subclasses.
     private static bool IsBrokerFailure(Exception exception)
-        => exception is RabbitMQClientException or IOException or TimeoutException or OperationCanceledException or ObjectDisposedException;
+        => exception is RabbitMQClientException or IOException or TimeoutException or OperationCanceledException or InvalidOperationException;
 
     private static string Describe(Exception exception, RabbitMqChannel? connection) => exception switch
     {

@@ -26,4 +26,28 @@ public sealed class BrokerConnectionTests
             return new MemoryStream();
         }
     }
+
+    [Fact]
+    public async Task A_connection_that_never_finishes_closing_is_replaced()
+    {
+        var token = TestContext.Current.CancellationToken;
+        await using var broker = new BrokerConnection<Connection>(
+            _ => Task.FromResult(new Connection()),
+            connection => !connection.IsStuck,
+            e => SinkConventions.Unavailable("the broker", "stopped", e),
+            TimeSpan.FromMilliseconds(50));
+        var first = await broker.GetAsync(token);
+        first.IsStuck = true;
+
+        var second = await broker.GetAsync(token).AsTask().WaitAsync(TestTimeout.Limit, token);
+
+        second.ShouldNotBeSameAs(first);
+    }
+
+    private sealed class Connection : IAsyncDisposable
+    {
+        public bool IsStuck { get; set; }
+
+        public ValueTask DisposeAsync() => IsStuck ? new ValueTask(new TaskCompletionSource().Task) : ValueTask.CompletedTask;
+    }
 }

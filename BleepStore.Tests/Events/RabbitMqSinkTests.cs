@@ -37,6 +37,25 @@ public sealed class RabbitMqSinkTests(SharedBrokers brokers) : EventSinkContract
     }
 
     [Fact]
+    public async Task A_connection_that_is_reset_during_publishes_counts_as_an_outage()
+    {
+        var broker = (RabbitMqBroker)await GetBrokerAsync();
+        await using var proxy = new SilentProxy(new Uri(broker.Url).Port);
+        var url = new UriBuilder(broker.Url) { Port = proxy.Port }.Uri.AbsoluteUri;
+        await using var sink = Sinks.Create(Kind, new Dictionary<string, string>(broker.SettingsFor("reset")) { ["url"] = url });
+
+        for (var round = 0; round < RunLength.Of(10, 400); round++)
+        {
+            await PublishUntilConfirmedAsync(sink, Sinks.Message($"evt_{round}", "photos/a", "{}"));
+            var publishing = Enumerable.Range(0, 8)
+                .Select(i => Task.Run(() => PublishUntilConfirmedAsync(sink, Sinks.Message($"evt_{round}_{i}", $"photos/{i}", "{}")), Cancelled))
+                .ToArray();
+            proxy.Reset();
+            await Task.WhenAll(publishing).WaitAsync(TestTimeout.Limit, Cancelled);
+        }
+    }
+
+    [Fact]
     public async Task Hosts_that_hang_or_are_down_are_skipped()
     {
         var broker = (RabbitMqBroker)await GetBrokerAsync();

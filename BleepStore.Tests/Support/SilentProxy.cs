@@ -46,6 +46,16 @@ internal sealed class SilentProxy : IAsyncDisposable
 
     public void Heal() => Requests = Responses = null;
 
+    /// <summary>Resets every connection, as a killed server does.</summary>
+    public void Reset()
+    {
+        while (_sockets.TryTake(out var socket))
+        {
+            socket.Client?.Close(timeout: 0);
+            socket.Dispose();
+        }
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _end.CancelAsync();
