@@ -136,7 +136,11 @@ internal sealed class EtcdMonitor(int count, Func<int, Task<EtcdProbe>> probe, T
         lock (_gate)
         {
             Array.ForEach(_members, member => member.Silence++);
-            return --_ticksLeft > 0;
+
+            // After a request that was merely slow, more probes would only add to the load.
+            var isHealthy = _members.All(member => member.Silence == 1 && IsServing(member));
+            _ticksLeft = isHealthy && _ticksLeft < LingerTicks ? 0 : _ticksLeft - 1;
+            return _ticksLeft > 0;
         }
     }
 

@@ -81,6 +81,26 @@ public sealed class EtcdMonitorTests
         await TestTimeout.UntilAsync(() => !_monitor.IsCutOff);
     }
 
+    [Fact]
+    public async Task Probes_stop_soon_after_a_slow_request_has_succeeded()
+    {
+        var probes = 0;
+        var monitor = new EtcdMonitor(3, _ => Task.FromResult(InTerm((ulong)Math.Min(1, Interlocked.Increment(ref probes)))), _time);
+        var response = new TaskCompletionSource();
+        var waiting = monitor.WaitAsync(0, response.Task).AsTask();
+        await TickAsync(waiting, 1);
+        response.SetResult();
+        await waiting;
+
+        await TestTimeout.UntilAsync(() =>
+        {
+            _time.Advance(EtcdMonitor.Tick);
+            return _time.WaitingTimers == 0 && Volatile.Read(ref probes) >= 6;
+        });
+
+        probes.ShouldBe(6);
+    }
+
     private static EtcdProbe InTerm(ulong term) => new(IsReachable: true, term);
 
     // The request and the probes each have a timer.
