@@ -176,7 +176,7 @@ internal sealed partial class ServerHost : IAsyncDisposable
             ConsoleLogging.Configure(builder.Logging, options.Logging, isStarted);
         }
 
-        ConsoleLogging.SuppressRequestUrls(builder.Logging, options.Logging.Level);
+        ConsoleLogging.SuppressRequestUrls(builder.Logging, options.Logging);
         ConsoleLogging.SuppressHttp2Errors(builder.Logging, options.Logging.Level);
         builder.AddServiceDefaults();
         if (!options.Queue.RedisTargets.IsEmpty)

@@ -20,8 +20,15 @@ internal static class ConsoleLogging
     /// Stops ASP.NET Core from logging request URLs, regardless of the configured log level, because a logged presigned URL grants access
     /// to anyone who reads it.
     /// </summary>
-    public static void SuppressRequestUrls(ILoggingBuilder logging, LogLevel minimum)
-        => logging.AddFilter(RequestCategory, level => level >= LogLevel.Warning && level >= minimum);
+    /// <remarks>
+    /// While this category is enabled at any level, ASP.NET Core gives every request a trace ID and a logging scope, which costs about 5% of
+    /// a small GET. Only the access log and the JSON format show them. Tracing creates its spans regardless.
+    /// </remarks>
+    public static void SuppressRequestUrls(ILoggingBuilder logging, LoggingOptions options)
+    {
+        var showsTraceIds = options.AccessLog || options.Format == LogFormat.Json;
+        logging.AddFilter(RequestCategory, level => showsTraceIds && level >= LogLevel.Warning && level >= options.Level);
+    }
 
     /// <summary>
     /// Suppresses the logging of HTTP/2 protocol errors, which a client could trigger thousands of times per second. Kestrel already closes such

@@ -1,3 +1,4 @@
+using BleepStore.Metadata.Engines;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Rows;
 
@@ -9,34 +10,29 @@ namespace BleepStore.Cluster.Log;
 /// </summary>
 internal sealed class HotRows
 {
-    public const long MaxBytes = 8 << 20;
+    public const long MaxBytes = HotCache<RowKey, ReadOnlyMemory<byte>>.MaxBytes;
+
     private const int MaxRowBytes = 16 << 10;
     private const int OverheadBytes = 128;
 
-    private readonly Lock _gate = new();
-    private readonly Dictionary<RowKey, ReadOnlyMemory<byte>> _rows = [];
-    private long _bytes;
-
-    // Odd while the file is being written.
-    private long _version;
+    private readonly HotCache<RowKey, ReadOnlyMemory<byte>> _rows = new();
 
     /// <summary>Returns the rows if all of them are cached, otherwise null.</summary>
     /// <param name="version">The value to pass to <see cref="Add"/> after reading the rows from the file.</param>
     public FoundRow[]? Find(IReadOnlyList<RowKey> keys, out long version)
     {
         FoundRow[]? found = null;
-        lock (_gate)
+        version = -1;
+        for (var i = 0; i < keys.Count; i++)
         {
-            version = _version;
-            for (var i = 0; i < keys.Count; i++)
+            // Rows from different versions of the file are not one snapshot.
+            var previous = version;
+            if (!_rows.TryFind(keys[i], out var value, out version) || (i > 0 && version != previous))
             {
-                if (!_rows.TryGetValue(keys[i], out var value))
-                {
-                    return null;
-                }
-
-                (found ??= new FoundRow[keys.Count])[i] = new FoundRow(value);
+                return null;
             }
+
+            (found ??= new FoundRow[keys.Count])[i] = new FoundRow(value);
         }
 
         return found;
@@ -45,44 +41,17 @@ internal sealed class HotRows
     /// <summary>Caches rows, unless the file may have changed since <see cref="Find"/> returned the version.</summary>
     public void Add(IReadOnlyList<RowKey> keys, IReadOnlyList<FoundRow> rows, long version)
     {
-        lock (_gate)
+        for (var i = 0; i < keys.Count; i++)
         {
-            for (var i = 0; i < keys.Count && version == _version && long.IsEvenInteger(version); i++)
+            if (keys[i].Bytes is [(byte)RowKind.Object or (byte)RowKind.InlineBody, ..] && rows[i].Value is { Length: <= MaxRowBytes } value)
             {
-                if (keys[i].Bytes is [(byte)RowKind.Object or (byte)RowKind.InlineBody, ..] && rows[i].Value is { Length: <= MaxRowBytes } value)
-                {
-                    if (_bytes + SizeOf(keys[i], value) > MaxBytes)
-                    {
-                        _rows.Clear();
-                        _bytes = 0;
-                    }
-
-                    _bytes += _rows.TryAdd(keys[i], value) ? SizeOf(keys[i], value) : 0;
-                }
+                _rows.Add(keys[i], value, keys[i].Bytes.Length + value.Length + OverheadBytes, version);
             }
         }
     }
 
     /// <summary>Drops the rows that a write will change, and stops caching until <see cref="EndWrite"/>.</summary>
-    public void BeginWrite(IEnumerable<RowKey> keys)
-    {
-        lock (_gate)
-        {
-            _version |= 1;
-            foreach (var key in keys)
-            {
-                _bytes -= _rows.Remove(key, out var value) ? SizeOf(key, value) : 0;
-            }
-        }
-    }
+    public void BeginWrite(IEnumerable<RowKey> keys) => _rows.BeginWrite(keys);
 
-    public void EndWrite()
-    {
-        lock (_gate)
-        {
-            _version = (_version | 1) + 1;
-        }
-    }
-
-    private static long SizeOf(RowKey key, ReadOnlyMemory<byte> value) => key.Bytes.Length + value.Length + OverheadBytes;
+    public void EndWrite() => _rows.EndWrite();
 }

@@ -19,6 +19,7 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
     private readonly SqliteWriter? _writer;
     private readonly SpaceReserve _reserve;
     private readonly RowCaches _caches = new();
+    private readonly HotObjects _objects = new();
     private readonly CommandQueue _queue;
     private readonly SqliteCommitter? _committer;
     private long _sequenceWhenOpened;
@@ -155,7 +156,12 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
 
     /// <inheritdoc/>
     public ValueTask<ObjectWithBody?> FindObjectWithBodyAsync(long bucketId, string key, CancellationToken cancellationToken)
-        => ReadAsync((bucketId, key), static (queries, row) => queries.FindObjectWithBody(row.bucketId, row.key), cancellationToken);
+        => _objects.TryFind(bucketId, key, out var cached, out var version) && _disposed == 0 && !cancellationToken.IsCancellationRequested
+            ? new(cached)
+            : ReadAsync(
+                (Objects: _objects, bucketId, key, version),
+                static (queries, row) => row.Objects.Load(queries, row.bucketId, row.key, row.version),
+                cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask<ObjectRecord?> FindVersionAsync(long bucketId, string key, string versionId, CancellationToken cancellationToken)
@@ -336,11 +342,11 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
     {
         try
         {
-            return new SqliteWriter(_path, options, _caches);
+            return new SqliteWriter(_path, options, _caches, _objects);
         }
         catch (SqliteException error) when (error.IsFull && _reserve.Release())
         {
-            return new SqliteWriter(_path, options, _caches);
+            return new SqliteWriter(_path, options, _caches, _objects);
         }
     }
 

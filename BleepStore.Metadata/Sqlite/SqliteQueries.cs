@@ -113,8 +113,9 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
     }
 
     /// <summary>Finds an object and its inline body (data stored in this database) in one consistent read.</summary>
-    public ObjectWithBody? FindObjectWithBody(long bucketId, string key)
+    public ObjectWithBody? FindObjectWithBody(long bucketId, string key, out int recordBytes)
     {
+        recordBytes = 0;
         _object.Bind(bucketId).BindKey(key);
         try
         {
@@ -124,7 +125,9 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
             }
 
             // Keep the first statement open so that both reads use the same snapshot.
-            var record = ObjectRecordEncoding.Decode(_object.Bytes(0), key);
+            var stored = _object.Bytes(0);
+            recordBytes = stored.Length;
+            var record = ObjectRecordEncoding.Decode(stored, key);
             return new ObjectWithBody(record, record.InlineSegment is { } segment ? FindInlineBody(segment.BlobId) : null);
         }
         finally

@@ -18,6 +18,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
     private readonly SqliteQueries _queries;
     private readonly SqliteRows _rows;
     private readonly RowCaches _caches;
+    private readonly HotObjects _objects;
     private readonly RecordWriter _writer = new();
     private readonly Dictionary<string, BucketRecord> _buckets = [];
     private readonly Dictionary<long, BucketCounters> _counters = [];
@@ -29,9 +30,10 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
     private bool _commandWrote;
     private bool _batchWrote;
 
-    public SqliteTransaction(SqliteDatabase database, RowCaches caches)
+    public SqliteTransaction(SqliteDatabase database, RowCaches caches, HotObjects objects)
     {
         _caches = caches;
+        _objects = objects;
         _database = database;
         _queries = new SqliteQueries(database);
         _rows = new SqliteRows(database);
@@ -86,7 +88,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
 
     public void Commit()
     {
-        _rows.Commit.Run();
+        _objects.Commit(_rows.Commit);
         _caches.InvalidateChanged();
         _committed = _meta;
         _counters.Clear();
@@ -97,6 +99,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
     public void Rollback()
     {
         _meta = _committed;
+        _objects.Rollback();
         _buckets.Clear();
         _counters.Clear();
         _usage.Clear();
@@ -179,10 +182,17 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
 
     /// <inheritdoc/>
     public void PutObject(long bucketId, ObjectRecord record)
-        => Write(_rows.PutObject.Bind(bucketId).BindKey(record.Key).Bind(ObjectRecordEncoding.Encode(_writer, record, withKey: false)));
+    {
+        Write(_rows.PutObject.Bind(bucketId).BindKey(record.Key).Bind(ObjectRecordEncoding.Encode(_writer, record, withKey: false)));
+        _objects.MarkChanged(bucketId, record.Key);
+    }
 
     /// <inheritdoc/>
-    public void DeleteObject(long bucketId, string key) => Write(_rows.DeleteObject.Bind(bucketId).BindKey(key));
+    public void DeleteObject(long bucketId, string key)
+    {
+        Write(_rows.DeleteObject.Bind(bucketId).BindKey(key));
+        _objects.MarkChanged(bucketId, key);
+    }
 
     /// <inheritdoc/>
     public ObjectRecord? FindVersion(long bucketId, string key, string versionId) => _queries.Versions.Find(bucketId, key, versionId);

@@ -35,7 +35,7 @@ internal sealed class SqliteWriter : IDisposable
     private long _walPages;
     private int _snapshots;
 
-    public SqliteWriter(string path, SqliteMetadataOptions options, RowCaches caches)
+    public SqliteWriter(string path, SqliteMetadataOptions options, RowCaches caches, HotObjects objects)
     {
         var isMarked = SqliteWal.IsNeededBy(path);
         _database = SqliteDatabase.Open(path, ReaderWait);
@@ -63,7 +63,7 @@ internal sealed class SqliteWriter : IDisposable
             }
 
             MarkDatabase(isMarked);
-            Transaction = new SqliteTransaction(_database, caches);
+            Transaction = new SqliteTransaction(_database, caches, objects);
         }
         catch
         {

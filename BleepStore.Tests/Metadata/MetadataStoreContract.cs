@@ -302,6 +302,25 @@ public abstract partial class MetadataStoreContract<TEngine> : StoreTest<TEngine
     }
 
     [Fact]
+    public async Task An_object_that_is_read_repeatedly_is_never_older_than_the_last_acknowledged_change()
+    {
+        for (byte version = 1; version <= 5; version++)
+        {
+            var segment = NewBlob(1) with { Kind = SegmentKind.Inline, Backend = "" };
+            var writing = ExecuteAsync(Put("key", 1, segments: segment) with { InlineBody = new[] { version } });
+            await ReadAsync();
+            await writing;
+            for (var read = 0; read < 3; read++)
+                (await ReadAsync()).ShouldBe([version]);
+        }
+
+        await ExecuteAsync(Delete("key"));
+        (await ReadAsync()).ShouldBeNull();
+
+        async Task<byte[]?> ReadAsync() => (await Store.FindObjectWithBodyAsync(BucketId, "key", Cancellation))?.InlineBody?.ToArray();
+    }
+
+    [Fact]
     public async Task A_body_of_the_largest_inline_size_round_trips()
     {
         var body = new byte[Store.MaxInlineBytes];

@@ -116,7 +116,7 @@ internal static class SignatureV4
 
         Encoding.ASCII.GetBytes(signature, given);
         Span<byte> hash = stackalloc byte[HMACSHA256.HashSizeInBytes];
-        HMACSHA256.HashData(signingKey, stringToSign, hash);
+        SignatureHashes.HmacSha256(signingKey, stringToSign, hash);
         Span<byte> expected = stackalloc byte[HexLength];
         Convert.TryToHexStringLower(hash, expected, out _);
         return CryptographicOperations.FixedTimeEquals(given, expected);
@@ -131,7 +131,7 @@ internal static class SignatureV4
         writer.Append(claim.Credential.Scope.Span);
         writer.Append((byte)'\n');
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
-        SHA256.HashData(canonicalRequest, hash);
+        SignatureHashes.Sha256(canonicalRequest, hash);
         Span<byte> hex = stackalloc byte[HexLength];
         Convert.TryToHexStringLower(hash, hex, out _);
         writer.Append(hex);
