@@ -65,6 +65,13 @@ internal sealed class EtcdProcess : IDisposable
     public static bool IsNew(ClusterSettings settings)
         => File.Exists(BootstrapMarkerPath(settings)) || !Directory.Exists(Path.Join(settings.Directory, "etcd", "member", "wal"));
 
+    /// <summary>
+    /// Returns true for output that etcd prints regardless of the log level, and that needs no action: Raft votes, and the attempts of its
+    /// unused HTTP gateway to connect to etcd's own client port while that port is closed.
+    /// </summary>
+    public static bool IsNoise(string line)
+        => line.Contains(" INFO: ", StringComparison.Ordinal) || line.Contains("grpc: addrConn.createTransport failed", StringComparison.Ordinal);
+
     /// <inheritdoc/>
     public void Dispose()
     {
@@ -285,8 +292,7 @@ internal sealed class EtcdProcess : IDisposable
 
     private void LogOutput(string? line)
     {
-        // etcd logs every Raft vote regardless of the log level.
-        if (!string.IsNullOrWhiteSpace(line) && !line.Contains(" INFO: ", StringComparison.Ordinal))
+        if (!string.IsNullOrWhiteSpace(line) && !IsNoise(line))
         {
             _crashes.OnOutput(line);
             MembershipLog.EtcdOutput(_logger, line);

@@ -54,9 +54,10 @@ internal sealed partial class PeerSearch(
         }
 
         var silent = peers.Zip(await Task.WhenAll(states)).Where(peer => peer.Second is null).Select(peer => peer.First.Addr).ToList();
-        return silent.Count == 0 ? null
-            : silent.Count == peers.Length ? "No other node is reachable. Check that the other nodes are running and have the same cluster.secret."
-            : $"Waiting for {string.Join(", ", silent)}: all nodes must be reachable to bootstrap a cluster.";
+        var reason = silent.Count == peers.Length
+            ? "no other node is reachable. Check that the other nodes are running and have the same cluster.secret."
+            : "all nodes must be reachable to bootstrap a cluster.";
+        return silent.Count == 0 ? null : $"Waiting for {string.Join(", ", silent)}: {reason}";
     }
 
     private async Task<NodeState?> FindStateAsync(ClusterPeer peer, CancellationToken cancellationToken)
