@@ -104,7 +104,10 @@ internal sealed class RaftCoordinator : ICoordinator
 
             await (!isConverting && MustFindCluster(settings) ? detector.WaitForFormerClusterAsync(cancellationToken) : Task.CompletedTask);
             await (isConverting ? Task.CompletedTask : new PeerSearch(settings, certificates, detector, time, logger).RunAsync(cancellationToken));
-            var members = new EtcdMembership([settings.Self, .. PeerRegistry.GetPeers(settings)], certificates, detector.OwnGeneration.GetClusterId);
+            var members = new EtcdMembership([settings.Self, .. PeerRegistry.GetPeers(settings)], certificates, detector.OwnGeneration.GetClusterId)
+            {
+                Self = settings.Self,
+            };
             var mustJoin = IsNew(settings) && !PeerRegistry.GetPeers(settings).IsEmpty;
             var raft = new RaftCoordinator(settings, certificates, server, detector, StartEtcd(), members, time, logger);
             return mustJoin ? await raft.WaitUntilAddedAsync(time, cancellationToken) : raft;
@@ -139,7 +142,7 @@ internal sealed class RaftCoordinator : ICoordinator
     /// <summary>Opens the cluster metadata for the server.</summary>
     public IRowStore OpenRows(TimeProvider time)
     {
-        var rows = OpenRows(_settings, _certificates, _detector.OwnGeneration, _peerReplicas, _settings.SnapshotThreshold, time, _logger);
+        var rows = OpenRows(_settings, _certificates, _detector.OwnGeneration, _peerReplicas, _settings.SnapshotThreshold, time, _logger, _membership);
         (_rows, _replica) = (rows, rows.Replica);
         _server.MapRows(new ReplicaEndpoint(rows.Replica).HandleAsync);
         _server.MapPosition(context => PositionProtocol.ServeAsync(context, _settings.Self, () => _rows.ReadIndex.GetVisiblePosition()));
@@ -256,10 +259,12 @@ internal sealed class RaftCoordinator : ICoordinator
         PeerReplicas replicas,
         int? maxCommits,
         TimeProvider time,
-        ILogger logger)
+        ILogger logger,
+        IMembership? membership = null)
     {
         var members = PeerRegistry.GetPeers(settings).Select(peer => peer.EtcdClient).Prepend(settings.Self.EtcdClient);
         var etcd = settings.Etcd ?? new EtcdOptions([.. members], Tls: certificates.ClientOptions) { GetClusterId = generation.GetClusterId };
+        etcd = membership is EtcdMembership own ? etcd with { GetEndpoints = own.GetVoters } : etcd;
         return ReplicatedRowStore.Open(new EtcdLog(etcd, time), replicas, settings.ReplicaDirectory, maxCommits, time, logger);
     }
 

@@ -13,9 +13,7 @@ namespace BleepStore.Cluster.Coordination;
 /// Manages cluster membership when each node runs its own etcd member. etcd's member list defines which nodes are in the cluster. The
 /// configured peers are used only to create the cluster and to request the member list.
 /// </summary>
-/// <param name="seeds">The nodes to query.</param>
-/// <param name="getClusterId">Returns the expected etcd cluster ID, or 0 to accept any.</param>
-internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCertificates certificates, Func<ulong>? getClusterId = null) : IMembership
+internal sealed class EtcdMembership : IMembership
 {
     // etcd rejects changes during an election. The etcd of an older node also does so for a few seconds after each change.
     private const int MaxAttempts = 30;
@@ -23,15 +21,39 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCert
     private const char ZoneSeparator = '@';
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    private readonly EtcdFailoverClient _etcd = new(
-        new EtcdOptions([.. seeds.Select(peer => peer.EtcdClient)], Tls: certificates.ClientOptions) { GetClusterId = getClusterId }, TimeProvider.System);
+    private readonly EtcdOptions _options;
+    private readonly EtcdFailoverClient _etcd;
+    private volatile Endpoints _endpoints;
+
+    /// <summary>Creates the client. Connections open on first use.</summary>
+    /// <param name="seeds">The nodes to query.</param>
+    /// <param name="getClusterId">Returns the expected etcd cluster ID, or 0 to accept any.</param>
+    public EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCertificates certificates, Func<ulong>? getClusterId = null)
+    {
+        _options = new EtcdOptions([.. seeds.Select(peer => peer.EtcdClient)], Tls: certificates.ClientOptions) { GetClusterId = getClusterId };
+        _endpoints = new Endpoints(_options.Endpoints, _options.Endpoints);
+        _etcd = new EtcdFailoverClient(_options with { GetEndpoints = () => _endpoints.All }, TimeProvider.System);
+    }
+
+    /// <summary>The local node. If it is set, each member list that includes this node replaces the seeds.</summary>
+    public ClusterPeer? Self { get; init; }
+
+    /// <summary>Returns the etcd endpoints of <see cref="Self"/> and of the other voting members, as of the latest member list.</summary>
+    public ImmutableArray<Uri> GetVoters() => _endpoints.Voters;
 
     /// <inheritdoc/>
     public async Task<ImmutableArray<ClusterMember>?> FindAsync(CancellationToken cancellationToken)
     {
         var lists = await _etcd.SendToAllAsync(
             (invoker, options) => new MembersClient(invoker).MemberListAsync(new MemberListRequest(), options), cancellationToken);
-        return lists.OfType<MemberListResponse>().MaxBy(list => list.Header.RaftTerm) is { } known ? Read(known.Members) : null;
+        if (lists.OfType<MemberListResponse>().MaxBy(list => list.Header.RaftTerm) is not { } known)
+        {
+            return null;
+        }
+
+        var members = Read(known.Members);
+        Follow(members);
+        return members;
     }
 
     /// <summary>
@@ -90,11 +112,10 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCert
     public async Task<ClusterStatus> GetStatusAsync(
         ClusterPeer self, ImmutableArray<ClusterMember> members, ImmutableArray<ReplicaStatus?> rows, CancellationToken cancellationToken)
     {
-        using var etcd = new EtcdFailoverClient(
-            new EtcdOptions([.. members.Select(member => member.Peer.EtcdClient)], Tls: certificates.ClientOptions) { GetClusterId = getClusterId },
-            TimeProvider.System);
-        var responses = await etcd.SendToAllAsync(
-            (invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken);
+        var responses = await _etcd.SendToAsync(
+            members.Select(member => member.Peer.EtcdClient),
+            (invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options),
+            cancellationToken);
         var nodes = members.Zip(responses, rows).Select(static node => Describe(node.First, node.Second, node.Third ?? default)).ToImmutableArray();
         var latest = responses.OfType<StatusResponse>().MaxBy(status => status.RaftTerm);
         return new ClusterStatus(self.Id, nodes.FirstOrDefault(node => node.State == "leader")?.Id, latest?.RaftTerm ?? 0, latest?.RaftIndex ?? 0, nodes)
@@ -141,6 +162,24 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCert
         return new ClusterPeer(name[0], url.Host, url.Port - ClusterPeer.EtcdPeerPort) { Zone = name.ElementAtOrDefault(1) };
     }
 
+    private void Follow(ImmutableArray<ClusterMember> members)
+    {
+        if (Self is not { } self || members.All(member => member.Peer.EtcdPeer != self.EtcdPeer))
+        {
+            return;
+        }
+
+        // The clients compare the arrays by reference first, so keep an array while it is unchanged.
+        var others = members.Where(member => member.Peer.Id.Length > 0 && member.Peer.EtcdPeer != self.EtcdPeer).ToList();
+        _endpoints = new Endpoints(Update(_endpoints.All, others), Update(_endpoints.Voters, others.Where(member => !member.IsLearner)));
+
+        ImmutableArray<Uri> Update(ImmutableArray<Uri> before, IEnumerable<ClusterMember> nodes)
+        {
+            ImmutableArray<Uri> after = [self.EtcdClient, .. nodes.Select(member => member.Peer.EtcdClient)];
+            return after.SequenceEqual(before) ? before : after;
+        }
+    }
+
     private async Task<bool> KeepsQuorumAsync(ClusterMember leaving, CancellationToken cancellationToken)
     {
         var voters = (await FindAsync(cancellationToken) ?? []).Where(member => !member.IsLearner && member.MemberId != leaving.MemberId).ToList();
@@ -149,9 +188,7 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCert
             return false;
         }
 
-        using var etcd = new EtcdFailoverClient(
-            new EtcdOptions([.. voters.Select(member => member.Peer.EtcdClient)], Tls: certificates.ClientOptions) { GetClusterId = getClusterId },
-            TimeProvider.System);
+        using var etcd = new EtcdFailoverClient(_options with { Endpoints = [.. voters.Select(member => member.Peer.EtcdClient)] }, TimeProvider.System);
         var responses = await etcd.SendToAllAsync(
             (invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options), cancellationToken);
         return responses.Count(status => status is { Leader: > 0 }) > voters.Count / 2;
@@ -172,4 +209,6 @@ internal sealed class EtcdMembership(IEnumerable<ClusterPeer> seeds, ClusterCert
             }
         }
     }
+
+    private sealed record Endpoints(ImmutableArray<Uri> All, ImmutableArray<Uri> Voters);
 }

@@ -17,7 +17,7 @@ internal sealed partial class PeerSearch(
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// Waits until the <see cref="PeerRegistry"/> leads to the cluster, because the node's connections are created from it only once.
+    /// Waits until the <see cref="PeerRegistry"/> leads to the cluster, because the node requests the member list from those peers.
     /// Returns at once if the node can start without a peer.
     /// </summary>
     public async Task RunAsync(CancellationToken cancellationToken)

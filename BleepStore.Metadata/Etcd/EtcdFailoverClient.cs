@@ -18,38 +18,26 @@ internal sealed class EtcdFailoverClient : IDisposable
     // If a member forwards a request to a leader that has failed, no response ever arrives. The timeout is therefore short, about the
     // duration of a leader election.
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan FailbackInterval = TimeSpan.FromSeconds(10);
 
-    // Longer than the request timeout, so that a slow connection attempt continues after its request times out. The next request can then
-    // use the connection.
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
+    // Outlasts the requests and probes that still use the connection to a removed member.
+    private static readonly TimeSpan CloseDelay = TimeSpan.FromSeconds(30);
 
-    private readonly ImmutableArray<GrpcChannel> _channels;
     private readonly EtcdAuthenticator _login;
     private readonly EtcdOptions _options;
     private readonly TimeProvider _time;
-    private readonly EtcdMonitor? _monitor;
-    private int _current;
+    private readonly bool _isMonitored;
+    private readonly Lock _gate = new();
+    private volatile EtcdChannels _members;
     private long _failedOverAt;
+    private bool _isDisposed;
 
     /// <summary>Creates the client. Connections open on first use.</summary>
     /// <param name="isMonitored">True to end requests early when an <see cref="EtcdMonitor"/> finds them lost. The caller must retry them.</param>
     public EtcdFailoverClient(EtcdOptions options, TimeProvider time, bool isMonitored = false)
     {
-        (_time, _login) = (time, new EtcdAuthenticator(options.User));
-        _options = options;
-        _channels = [.. options.Endpoints.Select(endpoint => GrpcChannel.ForAddress(endpoint, new GrpcChannelOptions
-        {
-            // etcd enforces its own request limit, and responses can be any size.
-            MaxReceiveMessageSize = null,
-            MaxSendMessageSize = null,
-            InitialReconnectBackoff = TimeSpan.FromMilliseconds(50),
-            MaxReconnectBackoff = TimeSpan.FromMilliseconds(500),
-            DisposeHttpClient = true,
-            HttpHandler = Connect(options),
-        }))];
-        _monitor = isMonitored && _channels.Length > 1 ? new EtcdMonitor(_channels.Length, ProbeAsync, TimeProvider.System) : null;
+        (_time, _login, _options, _isMonitored) = (time, new EtcdAuthenticator(options.User), options, isMonitored);
+        _members = new EtcdChannels(options.GetEndpoints?.Invoke() ?? options.Endpoints, options, previous: null, isMonitored ? ProbeAsync : null);
     }
 
     /// <summary>Sends a request to the current member.</summary>
@@ -57,10 +45,10 @@ internal sealed class EtcdFailoverClient : IDisposable
     public async Task<T> SendAsync<T>(
         Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send, bool isCommit, CancellationToken cancellationToken, bool needsLeader = true)
     {
-        var member = Choose();
+        var (members, member) = Choose();
         try
         {
-            return await SendAsync(_channels[member].CreateCallInvoker(), send, needsLeader, cancellationToken, monitored: member);
+            return await SendAsync(members.All[member].CreateCallInvoker(), send, needsLeader, cancellationToken, (members.Monitor, member));
         }
         catch (RpcException) when (cancellationToken.IsCancellationRequested)
         {
@@ -68,7 +56,7 @@ internal sealed class EtcdFailoverClient : IDisposable
         }
         catch (RpcException e)
         {
-            throw FailOver(member, EtcdFaults.Translate(e, isCommit));
+            throw FailOver(members, member, EtcdFaults.Translate(e, isCommit));
         }
     }
 
@@ -116,10 +104,10 @@ internal sealed class EtcdFailoverClient : IDisposable
     /// <exception cref="RowStoreException">The watch failed or was closed.</exception>
     public async IAsyncEnumerable<WatchResponse> WatchAsync(WatchCreateRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var member = Choose();
-        var invoker = _channels[member].CreateCallInvoker();
+        var (members, member) = Choose();
+        var invoker = members.All[member].CreateCallInvoker();
         using var call = new Watch.WatchClient(invoker)
-            .Watch(await GetWatchHeadersAsync(member, invoker, cancellationToken), cancellationToken: cancellationToken);
+            .Watch(await GetWatchHeadersAsync(members, member, invoker, cancellationToken), cancellationToken: cancellationToken);
         for (var isFirst = true; ; isFirst = false)
         {
             try
@@ -142,7 +130,7 @@ internal sealed class EtcdFailoverClient : IDisposable
             }
             catch (RpcException e)
             {
-                throw FailOver(member, EtcdFaults.Translate(e, isCommit: false));
+                throw FailOver(members, member, EtcdFaults.Translate(e, isCommit: false));
             }
 
             yield return call.ResponseStream.Current;
@@ -155,11 +143,12 @@ internal sealed class EtcdFailoverClient : IDisposable
     /// </summary>
     public async Task<DateTimeOffset?> FindTimeAsync(CancellationToken cancellationToken)
     {
-        using var handler = Connect(_options);
-        using var http = new HttpClient(handler, disposeHandler: false) { Timeout = ConnectTimeout };
+        using var handler = EtcdChannels.CreateHandler(_options);
+        using var http = new HttpClient(handler, disposeHandler: false) { Timeout = EtcdChannels.ConnectTimeout };
+        var (members, member) = Choose();
         try
         {
-            using var response = await http.GetAsync(new Uri(_options.Endpoints[Choose()], "/version"), cancellationToken);
+            using var response = await http.GetAsync(new Uri(members.Endpoints[member], "/version"), cancellationToken);
             return response.Headers.Date;
         }
         catch (Exception e) when (e is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError } or OperationCanceledException
@@ -175,7 +164,9 @@ internal sealed class EtcdFailoverClient : IDisposable
 
     /// <summary>Returns the version of each member, or null for a member that does not respond.</summary>
     public async Task<string?[]> FindVersionsAsync(CancellationToken cancellationToken)
-        => await Task.WhenAll(_channels.Zip(_options.Endpoints, async (channel, endpoint) =>
+    {
+        var members = GetMembers();
+        return await Task.WhenAll(members.All.Zip(members.Endpoints, async (channel, endpoint) =>
         {
             try
             {
@@ -194,15 +185,22 @@ internal sealed class EtcdFailoverClient : IDisposable
                     : await FindVersionOverHttpAsync(endpoint, cancellationToken);
             }
         }));
+    }
 
     /// <summary>Sends a request to every member. The result is null for each member that fails.</summary>
-    public async Task<ImmutableArray<T?>> SendToAllAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send, CancellationToken cancellationToken)
+    public Task<ImmutableArray<T?>> SendToAllAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send, CancellationToken cancellationToken)
         where T : class
-        => [.. await Task.WhenAll(_channels.Select(async channel =>
+        => SendToAsync(GetMembers().Endpoints, send, cancellationToken);
+
+    /// <summary>Sends a request to some of the members. The result is null for each endpoint that fails or that this client does not know.</summary>
+    public async Task<ImmutableArray<T?>> SendToAsync<T>(
+        IEnumerable<Uri> endpoints, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send, CancellationToken cancellationToken)
+        where T : class
+        => [.. await Task.WhenAll(endpoints.Select(GetMembers().Find).Select(async channel =>
         {
             try
             {
-                return (T?)await SendAsync(channel.CreateCallInvoker(), send, needsLeader: false, cancellationToken);
+                return channel is null ? null : await SendAsync(channel.CreateCallInvoker(), send, needsLeader: false, cancellationToken);
             }
             catch (RpcException)
             {
@@ -213,15 +211,46 @@ internal sealed class EtcdFailoverClient : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
-        foreach (var channel in _channels)
+        lock (_gate)
+        {
+            _isDisposed = true;
+        }
+
+        foreach (var channel in _members.All)
         {
             channel.Dispose();
         }
     }
 
+    private static async Task CloseLaterAsync(List<GrpcChannel> channels)
+    {
+        await Task.Delay(CloseDelay, TimeProvider.System, CancellationToken.None);
+        channels.ForEach(channel => channel.Dispose());
+    }
+
+    private EtcdChannels GetMembers()
+    {
+        if (_options.GetEndpoints is null || _options.GetEndpoints() == _members.Endpoints)
+        {
+            return _members;
+        }
+
+        lock (_gate)
+        {
+            var (before, endpoints) = (_members, _options.GetEndpoints());
+            if (!_isDisposed && !endpoints.SequenceEqual(before.Endpoints))
+            {
+                _members = new EtcdChannels(endpoints, _options, before, _isMonitored ? ProbeAsync : null);
+                _ = CloseLaterAsync([.. before.All.Except(_members.All)]);
+            }
+
+            return _members;
+        }
+    }
+
     private async Task<T> SendAsync<T>(
         CallInvoker member, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send, bool needsLeader, CancellationToken cancellationToken,
-        int? monitored = null)
+        (EtcdMonitor? Monitor, int Index) monitored = default)
     {
         var deadline = _time.GetUtcNow().UtcDateTime + RequestTimeout;
         while (true)
@@ -230,7 +259,7 @@ internal sealed class EtcdFailoverClient : IDisposable
             try
             {
                 using var call = send(member, new CallOptions(headers, deadline, cancellationToken));
-                if (monitored is { } index && _monitor is not null && await _monitor.WaitAsync(index, call.ResponseAsync) is { } reason)
+                if (monitored.Monitor is { } monitor && await monitor.WaitAsync(monitored.Index, call.ResponseAsync) is { } reason)
                 {
                     throw new RpcException(new Status(StatusCode.Unavailable, reason));
                 }
@@ -246,7 +275,7 @@ internal sealed class EtcdFailoverClient : IDisposable
 
     private async Task<string?> FindVersionOverHttpAsync(Uri endpoint, CancellationToken cancellationToken)
     {
-        using var handler = Connect(_options);
+        using var handler = EtcdChannels.CreateHandler(_options);
         using var http = new HttpClient(handler, disposeHandler: false) { Timeout = RequestTimeout, MaxResponseContentBufferSize = 4096 };
         try
         {
@@ -259,7 +288,8 @@ internal sealed class EtcdFailoverClient : IDisposable
         }
     }
 
-    private async ValueTask<Grpc.Core.Metadata?> GetWatchHeadersAsync(int member, CallInvoker invoker, CancellationToken cancellationToken)
+    private async ValueTask<Grpc.Core.Metadata?> GetWatchHeadersAsync(
+        EtcdChannels members, int member, CallInvoker invoker, CancellationToken cancellationToken)
     {
         try
         {
@@ -267,16 +297,16 @@ internal sealed class EtcdFailoverClient : IDisposable
         }
         catch (RpcException e)
         {
-            throw FailOver(member, EtcdFaults.Translate(e, isCommit: false));
+            throw FailOver(members, member, EtcdFaults.Translate(e, isCommit: false));
         }
     }
 
-    private async Task<EtcdProbe> ProbeAsync(int member)
+    private async Task<EtcdProbe> ProbeAsync(GrpcChannel member)
     {
         try
         {
             var status = await SendAsync(
-                _channels[member].CreateCallInvoker(),
+                member.CreateCallInvoker(),
                 (invoker, options) => new Maintenance.MaintenanceClient(invoker).StatusAsync(new StatusRequest(), options),
                 needsLeader: true,
                 CancellationToken.None);
@@ -291,7 +321,7 @@ internal sealed class EtcdFailoverClient : IDisposable
         }
     }
 
-    private RowStoreException FailOver(int member, RowStoreException fault)
+    private RowStoreException FailOver(EtcdChannels members, int member, RowStoreException fault)
     {
         if (fault.Fault is not (RowStoreFault.Unavailable or RowStoreFault.Unknown))
         {
@@ -299,9 +329,9 @@ internal sealed class EtcdFailoverClient : IDisposable
         }
 
         var isLeaderless = fault.InnerException is RpcException error && EtcdFaults.IsLeaderless(error.Status);
-        Interlocked.CompareExchange(ref _current, _monitor?.ChooseAfterFailure(member, isLeaderless) ?? ((member + 1) % _channels.Length), member);
+        members.Switch(member, members.Monitor?.ChooseAfterFailure(member, isLeaderless) ?? ((member + 1) % members.All.Length));
         Interlocked.Exchange(ref _failedOverAt, _time.GetTimestamp());
-        return _monitor?.IsCutOff == true
+        return members.Monitor?.IsCutOff == true
             ? new RowStoreException(fault.Fault, $"This server cannot reach a quorum of the etcd members. {fault.Message}", fault.InnerException)
             {
                 IsCutOff = true,
@@ -327,48 +357,31 @@ internal sealed class EtcdFailoverClient : IDisposable
 
         if (response is RangeResponse or TxnResponse)
         {
-            _monitor?.OnResponse(header?.RaftTerm ?? 0);
+            _members.Monitor?.OnResponse(header?.RaftTerm ?? 0);
         }
 
         return response;
     }
 
-    private int Choose()
+    private (EtcdChannels Members, int Index) Choose()
     {
-        var (member, failedOverAt) = (Volatile.Read(ref _current), Interlocked.Read(ref _failedOverAt));
+        var members = GetMembers();
+        var (member, failedOverAt) = (members.Current, Interlocked.Read(ref _failedOverAt));
         var isFailbackDue = member != 0 && _time.GetElapsedTime(failedOverAt) > FailbackInterval;
         if (isFailbackDue && Interlocked.CompareExchange(ref _failedOverAt, _time.GetTimestamp(), failedOverAt) == failedOverAt)
         {
             // Probe in the background so that requests do not wait for an unavailable member.
-            _ = TryFailBackAsync(member);
+            _ = TryFailBackAsync(members, member);
         }
 
-        return member;
+        return (members, member);
     }
 
-    private async Task TryFailBackAsync(int member)
+    private async Task TryFailBackAsync(EtcdChannels members, int member)
     {
-        if ((await ProbeAsync(0)).Term != 0)
+        if ((await ProbeAsync(members.All[0])).Term != 0)
         {
-            Interlocked.CompareExchange(ref _current, 0, member);
+            members.Switch(member, to: 0);
         }
-    }
-
-    private static SocketsHttpHandler Connect(EtcdOptions options)
-    {
-        var handler = new SocketsHttpHandler
-        {
-            ConnectTimeout = ConnectTimeout,
-            EnableMultipleHttp2Connections = true,
-            InitialHttp2StreamWindowSize = 8 << 20,
-            KeepAlivePingDelay = KeepAliveInterval,
-            KeepAlivePingTimeout = KeepAliveInterval,
-        };
-        if (options.Tls is { } tls)
-        {
-            handler.SslOptions = tls;
-        }
-
-        return handler;
     }
 }

@@ -15,6 +15,12 @@ internal sealed record EtcdOptions(
     /// Returns the expected cluster ID, or 0 to accept any. An endpoint that belongs to another cluster counts as unavailable.
     /// </summary>
     public Func<ulong>? GetClusterId { get; init; }
+
+    /// <summary>
+    /// Returns the current member URLs, which replace <see cref="Endpoints"/>. It is called for each request, and must never return an empty
+    /// array.
+    /// </summary>
+    public Func<ImmutableArray<Uri>>? GetEndpoints { get; init; }
 }
 
 /// <summary>Credentials for etcd authentication.</summary>

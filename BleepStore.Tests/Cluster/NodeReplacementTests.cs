@@ -1,3 +1,4 @@
+using System.Net;
 using BleepStore.Api.Startup;
 using BleepStore.Storage.Pool;
 using BleepStore.Tests.Storage;
@@ -39,6 +40,7 @@ public sealed class NodeReplacementTests
         await added.StartAsync();
         await WaitUntilHealthyAsync();
         InProcessCluster.BlobFiles(added).Length.ShouldBe(1);
+        await TheEtcdEndpointsFollowTheMembersAsync(first.Settings, address);
 
         await first.StopAsync();
         Directory.Delete(first.Home, recursive: true);
@@ -48,6 +50,21 @@ public sealed class NodeReplacementTests
         await first.ShouldHaveAsync("large", TestBytes.Make(600_000));
 
         Task WaitUntilHealthyAsync() => first.RunSuccessfullyAsync("cluster", "status", "--wait", "--timeout", "180s");
+    }
+
+    private static async Task TheEtcdEndpointsFollowTheMembersAsync(Dictionary<string, string> settings, string added)
+    {
+        ClusterPeer[] nodes =
+        [
+            .. new[] { settings["cluster.peers.0.addr"], settings["cluster.peers.1.addr"], settings["cluster.peers.2.addr"], added }
+                .Select((address, index) => new ClusterPeer($"n{index}", "127.0.0.1", IPEndPoint.Parse(address).Port)),
+        ];
+        using var certificates = ClusterCertificates.Create(InProcessCluster.Secret, "127.0.0.1", TimeProvider.System.GetUtcNow());
+        using var membership = new EtcdMembership(nodes[..3], certificates) { Self = nodes[0] };
+
+        await TestTimeout.UntilAsync(async () => await membership.FindAsync(TestContext.Current.CancellationToken) is not null);
+
+        membership.GetVoters().ShouldBe([nodes[0].EtcdClient, nodes[1].EtcdClient, nodes[3].EtcdClient]);
     }
 
     private static void RemovePeer(Dictionary<string, string> settings, int index)

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using BleepStore.Metadata.Etcd;
 using BleepStore.Metadata.Etcd.Api;
 using BleepStore.Metadata.Shared;
@@ -41,6 +42,30 @@ public sealed class EtcdFailoverClientTests
             time.Advance(TimeSpan.FromMinutes(1));
             return await AskAsync(members) == "first";
         });
+    }
+
+    [Fact]
+    public async Task A_new_member_is_used_and_the_remaining_members_keep_their_connections()
+    {
+        await using var first = await EtcdServer.StartAsync();
+        await using var added = await EtcdServer.StartAsync();
+        await NameAsync(first, "first");
+        await NameAsync(added, "added");
+        await using var own = new SilentProxy(first.Endpoint.Port);
+        var removed = new UriBuilder(first.Endpoint) { Port = TestPorts.Allocate(1) }.Uri;
+        ImmutableArray<Uri> endpoints = [own.Endpoint, removed];
+        using var members = new EtcdFailoverClient(new EtcdOptions([]) { GetEndpoints = () => endpoints }, TimeProvider.System);
+        (await AskAsync(members)).ShouldBe("first");
+
+        endpoints = [own.Endpoint, added.Endpoint];
+        var responses = await members.SendToAsync(
+            [added.Endpoint, removed, own.Endpoint], (invoker, options) => new KV.KVClient(invoker).RangeAsync(new RangeRequest { Key = Key }, options), Token);
+
+        responses.Select(response => response?.Kvs[0].Value.ToStringUtf8()).ShouldBe(["added", null, "first"]);
+        own.Connections.ShouldBe(1);
+        own.DropEverything();
+        await Should.ThrowAsync<RowStoreException>(() => AskAsync(members));
+        (await AskAsync(members)).ShouldBe("added");
     }
 
     private static async Task NameAsync(EtcdServer server, string name)
