@@ -30,6 +30,7 @@ internal sealed partial class Heartbeat(
     private static readonly TimeSpan ImpairmentPollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly PeerSilence _silence = new(2 * IntervalOf(metadata), time);
+    private readonly LeaderLease _lease = new(IntervalOf(metadata), time);
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
     private long _beat = 1;
     private long _reportedAt;
@@ -57,7 +58,7 @@ internal sealed partial class Heartbeat(
     public Action<ImmutableArray<ServerRecord>>? OnPeersRead { get; set; }
 
     /// <summary>True while this server holds the exclusive maintenance lease.</summary>
-    public bool IsLeader => !metadata.IsShared || (_isLeader && LeaseLeft > TimeSpan.Zero);
+    public bool IsLeader => !metadata.IsShared || (_isLeader && _lease.Left > TimeSpan.Zero);
 
     /// <summary>The current boot number, which changes when this server rejoins.</summary>
     public uint Boot => _boot;
@@ -65,11 +66,6 @@ internal sealed partial class Heartbeat(
     private TimeSpan Interval => IntervalOf(metadata);
 
     private TimeSpan ShortInterval => Interval / 3;
-
-    // Outlasts a failed heartbeat and its retries.
-    private TimeSpan Lease => (2 * Interval) + ShortInterval;
-
-    private TimeSpan LeaseLeft => Lease - time.GetElapsedTime(Interlocked.Read(ref _reportedAt));
 
     public string Name => "metadata_writes";
 
@@ -109,7 +105,7 @@ internal sealed partial class Heartbeat(
             var workTask = work(lead.Token);
             while (IsLeader && !workTask.IsCompleted && !cancellationToken.IsCancellationRequested)
             {
-                await Task.WhenAny(workTask, Task.Delay(Clamp(LeaseLeft), time, lead.Token));
+                await Task.WhenAny(workTask, Task.Delay(Clamp(_lease.Left), time, lead.Token));
             }
 
             await lead.CancelAsync();
@@ -211,9 +207,10 @@ internal sealed partial class Heartbeat(
 
         var peers = PublishPeers(asOf, servers);
         SetLeader(role == ServerStanding.Leader);
+        _lease.Renew(started, own.Lease);
         Interlocked.Exchange(ref _reportedAt, started);
         Interlocked.Exchange(ref _renewed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
-        _silence.Observe(peers);
+        _silence.Observe(peers, usualGap: own.Lease - ShortInterval);
         OnPeersRead?.Invoke(peers);
         var delay = (CompareImpairments(own.Impairments, peers) ? ShortInterval : Interval) - time.GetElapsedTime(started);
         delay = delay < ShortInterval ? ShortInterval : delay;
@@ -269,7 +266,7 @@ internal sealed partial class Heartbeat(
             ProcessId = Environment.ProcessId,
             StartedAt = _startedAt,
             Beat = ++_beat,
-            Lease = Lease,
+            Lease = _lease.Propose(),
             OldestSequence = oldest,
             HeldBlobs = blobs,
             HeldUploads = uploads,

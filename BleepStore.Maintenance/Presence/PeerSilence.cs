@@ -21,9 +21,13 @@ internal sealed class PeerSilence(TimeSpan maxGap, TimeProvider time)
     public void Begin() => (_observedAt, _isPending) = (_isPending ? null : _observedAt, true);
 
     /// <summary>Records the peers that one of this server's heartbeats has returned.</summary>
-    public void Observe(ImmutableArray<ServerRecord> peers)
+    /// <param name="peers">The other servers.</param>
+    /// <param name="usualGap">The longest gap that the recent commit times explain. Slow commits are not an outage.</param>
+    public void Observe(ImmutableArray<ServerRecord> peers, TimeSpan usualGap)
     {
-        var gap = _observedAt is { } before && time.GetElapsedTime(before) is var elapsed && elapsed <= maxGap ? elapsed : TimeSpan.Zero;
+        var gap = _observedAt is { } before && time.GetElapsedTime(before) is var elapsed && (elapsed <= maxGap || elapsed <= usualGap)
+            ? elapsed
+            : TimeSpan.Zero;
         (_observedAt, _isPending) = (time.GetTimestamp(), false);
         Round++;
         _peers = peers.ToDictionary(
