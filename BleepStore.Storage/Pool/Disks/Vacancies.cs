@@ -19,6 +19,7 @@ internal sealed partial class Vacancies(PoolContext pool, DiskSupervisor supervi
 
     private readonly PoolPlanner _planner = new(pool);
     private long? _waitingSince;
+    private bool _wasExpectingNode;
     private (int Fingerprint, long Period)? _rejected;
 
     /// <summary>Returns true if a node has shards that cannot be drained, because all its disks are offline.</summary>
@@ -83,49 +84,54 @@ internal sealed partial class Vacancies(PoolContext pool, DiskSupervisor supervi
     }
 
     /// <summary>
-    /// Gives up the vacancies if no new node is on its way and the remaining nodes can hold the data. If that re-encodes blobs, first waits
-    /// for <see cref="PoolOptions.FailAfter"/>. Returns true if the map has changed.
+    /// Gives up the vacancies if the remaining nodes can hold the data. If that re-encodes blobs, or if a node was added and has not started,
+    /// first waits for <see cref="PoolOptions.FailAfter"/>. Adding a node restarts the wait. Returns true if the map has changed.
     /// </summary>
     public async ValueTask<bool> RunPassAsync(CancellationToken cancellationToken)
     {
-        var layout = pool.Layout;
-        if (!layout.Map.VacantNodes.Any() || IsNodeJoining(layout))
+        var (layout, isExpectingNode) = (pool.Layout, pool.DiskSet.IsExpectingNode);
+        var isIdle = !layout.Map.VacantNodes.Any() || !layout.SilentNodes.IsEmpty;
+        if (isIdle || isExpectingNode != _wasExpectingNode)
         {
-            (_waitingSince, _rejected) = (null, null);
+            (_waitingSince, _rejected, _wasExpectingNode) = (null, null, isExpectingNode);
+        }
+
+        if (isIdle)
+        {
             return false;
         }
 
         // A plan reads the metadata of all blobs, so repeat it only when the disks change or another period begins.
         var period = pool.Time.GetElapsedTime(_waitingSince ??= pool.Time.GetTimestamp()).Ticks / Math.Max(1, pool.Options.FailAfter.Ticks);
-        if (_rejected == (layout.Fingerprint, period))
+
+        // The last node cannot accept writes while it waits for others, for example after a recovery.
+        var mayWait = period == 0 && layout.Nodes.Length > 1;
+        if ((isExpectingNode && mayWait) || _rejected == (layout.Fingerprint, period))
         {
             return false;
         }
 
         var forecast = await _planner.PredictAsync(layout, Close(layout.Map), [], cancellationToken);
-
-        // The last node cannot accept writes while it waits for others, for example after a recovery.
-        if (forecast.Obstacle is not null || (forecast.Reencodes && period == 0 && layout.Nodes.Length > 1))
+        if (forecast.Obstacle is not null || (forecast.Reencodes && mayWait))
         {
             _rejected = (layout.Fingerprint, period);
             return false;
         }
 
         var isClosed = false;
-        await pool.UpdateAsync(
-            map => (isClosed = map.Epoch == layout.Map.Epoch && !IsNodeJoining(pool.Layout)) ? Close(map).NextEpoch() : map, cancellationToken);
+        await pool.UpdateAsync(map => (isClosed = IsUnchanged(map)) ? Close(map).NextEpoch() : map, cancellationToken);
         if (isClosed)
         {
             LogClosed(pool.Logger, string.Join(", ", layout.Map.VacantNodes), forecast.Plan.Code);
         }
 
         return isClosed;
+
+        bool IsUnchanged(PoolMap map) => map.Epoch == layout.Map.Epoch && pool.Layout.SilentNodes.IsEmpty && pool.DiskSet.IsExpectingNode == isExpectingNode;
     }
 
     private static PoolMap Close(PoolMap map) => map.With(entry => entry.IsVacant, DiskRegistration.Retire);
 
-    private bool IsNodeJoining(PoolLayout layout) => pool.DiskSet.IsExpectingNode || !layout.SilentNodes.IsEmpty;
-
-    [LoggerMessage(6700, LogLevel.Warning, "Rebuilding the shards of removed node {Nodes} on the remaining nodes with code {Code}, because no node was added")]
+    [LoggerMessage(6700, LogLevel.Warning, "Rebuilding the shards of removed node {Nodes} on the remaining nodes with code {Code}, because none replaced it")]
     private static partial void LogClosed(ILogger logger, string nodes, ErasureCode code);
 }

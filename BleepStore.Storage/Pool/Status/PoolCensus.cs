@@ -160,9 +160,9 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
         foreach (var node in layout.Map.VacantNodes)
         {
             yield return $"Node {node} was removed without a drain. " + (pool.DiskSet.IsExpectingNode
-                ? "Its shards are rebuilt when the new node has started."
-                : "Add a node with 'bleepstore cluster add' to rebuild its shards there. "
-                    + "Otherwise, they are rebuilt on the remaining nodes after storage.disk_timeout, if the data fits.");
+                ? "Start the new node to rebuild its shards there. "
+                : "Add a node with 'bleepstore cluster add' to rebuild its shards there. ")
+                + "Otherwise, they are rebuilt on the remaining nodes after storage.disk_timeout, if the data fits.";
         }
 
         foreach (var disk in status.Disks.Where(disk => !layout.FindEntry(disk.Id)!.IsVacant))

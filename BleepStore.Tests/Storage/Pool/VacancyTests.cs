@@ -59,12 +59,31 @@ public sealed class VacancyTests : PoolTest
         var status = await SettleAsync();
         status.RepairedShards.ShouldBe(0);
         status.Problems.ShouldContain(problem => problem.Contains("cluster add", StringComparison.Ordinal));
-        IsExpectingNode = true;
-        (await WaitOutTimeoutAsync()).RepairedShards.ShouldBe(0);
 
-        IsExpectingNode = false;
         (await WaitOutTimeoutAsync()).Problems.ShouldBeEmpty();
         await ShouldBeFullyRedundantAsync("2+2");
+    }
+
+    [Fact]
+    public async Task A_node_that_is_added_but_never_starts_holds_the_vacancy_for_one_more_timeout()
+    {
+        await StartAsync("aabbcc");
+        await FillAsync(4);
+        Fail("c");
+        await RemoveAsync("c");
+        await SettleAsync();
+        Clock.Advance(Pool.Context.Options.FailAfter * 0.75);
+        IsExpectingNode = true;
+        await SettleAsync();
+
+        Clock.Advance(Pool.Context.Options.FailAfter * 0.75);
+        (await SettleAsync()).RepairedShards.ShouldBe(0);
+        await WaitOutTimeoutAsync();
+
+        await ShouldBeFullyRedundantAsync("2+2");
+        await StartAsync("dd");
+        await SettleAsync();
+        await ShouldReadAllAsync();
     }
 
     [Fact]
