@@ -108,4 +108,7 @@ public sealed class BlobCorruptException(BlobId blob, string detail, bool isAbse
 
     /// <summary>The id of the corrupt blob.</summary>
     public BlobId Blob { get; } = blob;
+
+    /// <summary>True if the missing data belongs in the metadata store.</summary>
+    internal bool IsInline { get; init; }
 }

@@ -34,7 +34,7 @@ internal sealed partial class DeferredResponses(CorruptionReporter corruption, I
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            corruption.Report(e, requestId, bucket, key);
+            e = await corruption.ReportAsync(e, requestId, bucket, key);
             var error = ExceptionErrors.Map(e);
             if (error.Status is >= 500 and not 501)
             {

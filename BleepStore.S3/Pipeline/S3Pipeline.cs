@@ -79,7 +79,7 @@ internal sealed partial class S3Pipeline(
             // It is too late for an error response: the headers were already sent or the connection failed. Abort so that the client cannot
             // mistake a partial body for a complete one.
             response = S3Errors.InternalError;
-            corruption.Report(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
+            e = await corruption.ReportAsync(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
             Log.ResponseFailed(logger, exchange.RequestId, e);
             context.Abort();
         }
@@ -144,7 +144,7 @@ internal sealed partial class S3Pipeline(
         catch (Exception e) when (!exchange.IsAuthenticating)
         {
             response = e is OperationCanceledException ? S3Errors.RequestTimeout : S3Errors.InternalError;
-            corruption.Report(e, exchange.RequestId, request.Bucket, request.Incoming.Key);
+            await corruption.ReportAsync(e, exchange.RequestId, request.Bucket, request.Incoming.Key);
             throw;
         }
         finally
@@ -301,7 +301,7 @@ internal sealed partial class S3Pipeline(
     /// <summary>Maps an exception to an error response.</summary>
     private async ValueTask<S3Response> FailAsync(Exchange exchange, Exception e, CancellationToken cancellationToken)
     {
-        corruption.Report(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
+        e = await corruption.ReportAsync(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
         var error = ExceptionErrors.Map(e);
         // Do not log an error for 501, 507 or a SlowDown raised by this server. These rejections are expected and appear only in the access
         // log.

@@ -188,8 +188,8 @@ internal sealed partial class S3ResponseWriter(RequestAdmission admission, TimeP
             }
             catch (Exception e) when (!context.Response.HasStarted && e is not OperationCanceledException)
             {
+                e = await corruption.ReportAsync(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
                 S3Response failed = ExceptionErrors.Map(e);
-                corruption.Report(e, exchange.RequestId, exchange.Incoming?.Bucket, exchange.Incoming?.Key);
                 Log.ReadFailed(logger, exchange.RequestId, e);
                 WriteHeaders(context, exchange, failed);
                 await WriteXmlAsync(context, exchange, failed);

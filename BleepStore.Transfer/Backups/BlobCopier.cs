@@ -13,7 +13,8 @@ namespace BleepStore.Transfer.Backups;
 /// Copies the blobs that are not yet in the backup target. Large blobs are split into pieces, and the pieces of many blobs are combined
 /// into files called packs. Unreadable blobs are reported and skipped.
 /// </summary>
-internal sealed class BlobCopier(PackCatalog catalog, string run, IObjectStorage storage, SnapshotWriter snapshot, Throttle throttle) : IDisposable
+internal sealed class BlobCopier(PackCatalog catalog, string run, IMetadataStore metadata, IObjectStorage storage, SnapshotWriter snapshot, Throttle throttle)
+    : IDisposable
 {
     private const int ConcurrentPacks = 4;
 
@@ -116,6 +117,14 @@ internal sealed class BlobCopier(PackCatalog catalog, string run, IObjectStorage
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
+            if (e is BlobCorruptException missing && await DeletedBlobs.ExplainsAsync(metadata, missing, cancellationToken))
+            {
+                throw new BackupTargetException(
+                    "An object was deleted during the backup, and another server removed its data before it was copied. "
+                    + "Run the backup again. If this recurs, increase storage.delete_grace_period.",
+                    e);
+            }
+
             if (_damaged.Add(blob.Id))
             {
                 var kind = e is not BlobCorruptException corruption ? FindingKind.BlobUnreadable

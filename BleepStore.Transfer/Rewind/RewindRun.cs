@@ -175,7 +175,7 @@ internal sealed class RewindRun(
             }
             catch (Exception e) when (e is InvalidDataException or BlobCorruptException or StorageUnavailableException { IsThrottled: false })
             {
-                corruption.Report(e, "rewind", bucket.Name, key.Key);
+                e = await corruption.ReportAsync(e, "rewind", bucket.Name, key.Key);
                 return Skip(change, e is InvalidDataException ? e.Message : $"its data could not be copied: {e.Message}");
             }
         }

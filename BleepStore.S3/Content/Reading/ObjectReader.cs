@@ -174,7 +174,8 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
 
     private static MemoryStream ToStream(ReadOnlyMemory<byte> bytes) => new(bytes.ToArray(), writable: false);
 
-    private static BlobCorruptException MissingData(Segment segment) => new(new BlobId(segment.BlobId), "data is missing", isAbsent: true);
+    private static BlobCorruptException MissingData(Segment segment)
+        => new(new BlobId(segment.BlobId), "data is missing", isAbsent: true) { IsInline = segment.Kind == SegmentKind.Inline };
 
     private static SegmentSlice? Slice(Segment segment, long position, long offset, long end)
     {

@@ -100,7 +100,8 @@ public sealed class LateAnswerTests
     public async Task Synchronous_work_does_not_block_the_deferred_response()
     {
         using var answered = new ManualResetEventSlim();
-        var damage = new CorruptionReporter(new CorruptionCounters(), NullLogger<CorruptionReporter>.Instance);
+        await using var metadata = new MemoryMetadataStore();
+        var damage = new CorruptionReporter(metadata, new CorruptionCounters(), NullLogger<CorruptionReporter>.Instance);
         var response = new DeferredResponses(damage, NullLogger<DeferredResponses>.Instance).Start(
             "id", "bucket", "key", HeldContent.None, () => Task.FromResult(answered.Wait(TimeSpan.FromSeconds(10), Token) ? S3Response.Ok() : S3Response.NoContent()));
         answered.Set();
@@ -124,9 +125,9 @@ public sealed class LateAnswerTests
             var inner = (IObjectStorage)services.Last(service => service.ServiceType == typeof(IObjectStorage)).ImplementationInstance!;
             services.AddSingleton<IObjectStorage>(storage = new GatedStorage(inner));
             services.AddSingleton(new InlineLimit(0));
-            var damage = new CorruptionReporter(new CorruptionCounters(), NullLogger<CorruptionReporter>.Instance);
             services.AddSingleton(provider => new S3ResponseWriter(
-                provider.GetRequiredService<RequestAdmission>(), TimeProvider.System, damage, NullLogger<S3ResponseWriter>.Instance)
+                provider.GetRequiredService<RequestAdmission>(), TimeProvider.System, provider.GetRequiredService<CorruptionReporter>(),
+                NullLogger<S3ResponseWriter>.Instance)
             {
                 KeepAliveInterval = interval ?? TimeSpan.FromMilliseconds(5),
             });
