@@ -57,6 +57,7 @@ internal static class OpenedStoreRegistration
             services.AddSingleton(new RejoinCheck(token => new SharedKeyGuard(store.Metadata, environment.Time).RequireCurrentAsync(store.RootKey, token)));
         }
 
+        AddSingleServerWatch(services, store);
         if (new MissingChecksumsCondition(store) is var checksums && checksums.FindProblem() is not null)
         {
             services.AddSingleton<IHealthCondition>(checksums);
@@ -89,5 +90,22 @@ internal static class OpenedStoreRegistration
             options.Storage.MinFree,
             environment.Time));
         return services;
+    }
+
+    private static void AddSingleServerWatch(IServiceCollection services, OpenedStore store)
+    {
+        if (store.SingleServer is not { } check)
+        {
+            return;
+        }
+
+        services.AddSingleton(provider => new SingleServerWatch(
+            check,
+            provider.GetRequiredService<Heartbeat>(),
+            () => store.Ownership.Mismatch is null,
+            ProcessFatalErrors.Instance.Leave,
+            provider.GetRequiredService<ILogger<SingleServerWatch>>()));
+        services.AddHostedService(provider => provider.GetRequiredService<SingleServerWatch>());
+        services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<SingleServerWatch>());
     }
 }

@@ -34,6 +34,9 @@ internal sealed record OpenedStore(IMetadataStore Metadata, IObjectStorage Stora
     /// <summary>See <see cref="PublicAclDefault"/>.</summary>
     public bool IgnoresPublicAclsByDefault { get; init; }
 
+    /// <summary>Null unless the database could be shared and the storage cannot.</summary>
+    public SingleServerCheck? SingleServer { get; init; }
+
     public StorageOwnership Ownership { get; init; } = StorageOwnership.Untracked(Metadata);
 
     public async ValueTask DisposeAsync()

@@ -70,6 +70,12 @@ internal sealed class SingleServerCheck(IMetadataStore metadata, string location
         }
     }
 
+    /// <summary>Returns the error and the remedy for a second server.</summary>
+    public string Describe(ServerRecord other)
+        => $"Another server ({other.Name}, process {other.ProcessId}) uses this {metadata.Engine} database, but {location} is local storage, "
+            + "so the servers could not read each other's objects. To run several servers, set storage.backend to aws, azure or gcp on all of them, "
+            + "or set up a cluster. Otherwise, stop the other server, or give this server its own database.";
+
     // A restarted container has the same host name and process ID.
     private static bool HasExited(ServerRecord server)
     {
@@ -95,9 +101,5 @@ internal sealed class SingleServerCheck(IMetadataStore metadata, string location
         return servers;
     }
 
-    private StartException Reject(ServerRecord other) => new(
-        ExitCodes.StoreUnavailable,
-        $"Another server ({other.Name}, process {other.ProcessId}) uses this {metadata.Engine} database, but {location} is local storage, "
-        + "so the servers could not read each other's objects. To run several servers, set storage.backend to aws, azure or gcp on all of them, "
-        + "or set up a cluster. Otherwise, stop the other server, or give this server its own database.");
+    private StartException Reject(ServerRecord other) => new(ExitCodes.StoreUnavailable, Describe(other));
 }

@@ -80,7 +80,7 @@ internal sealed partial class StoreStartup
             }
 
             var ignoresPublicAcls = await PublicAclDefault.IsIgnoreAsync(metadata, options, cancellationToken);
-            return store with { Ownership = ownership, IgnoresPublicAclsByDefault = ignoresPublicAcls };
+            return store with { Ownership = ownership, IgnoresPublicAclsByDefault = ignoresPublicAcls, SingleServer = singleServer };
         }
         catch
         {

@@ -72,7 +72,7 @@ internal sealed class EventDelivery : BackgroundService
         _context = new DispatchContext(metadata, formatter, settings.Dispatch, counts, time);
         _backlog = new BacklogSampler(_context, [.. settings.Targets.Select(target => target.Name)]);
         heartbeat.GetEventStatus = GetStatus;
-        heartbeat.OnPeersRead = OnPeersRead;
+        heartbeat.OnPeersRead += OnPeersRead;
     }
 
     /// <summary>The targets whose backlog is full. Writes that generate events for them must be rejected.</summary>

@@ -4,10 +4,11 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Tests.Metadata;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Api.Store;
 
-/// <summary>A server with local storage starts only if no other server uses its database.</summary>
+/// <summary>A server with local storage starts and runs only if no other server uses its database.</summary>
 public sealed class SingleServerCheckTests : IAsyncDisposable
 {
     private static readonly ServerRecord Elsewhere = new() { Boot = 0, Name = "another-host", ProcessId = 1, Beat = 1 };
@@ -68,6 +69,37 @@ public sealed class SingleServerCheckTests : IAsyncDisposable
 
         var (_, servers) = await _metadata.ListServersAsync(Token);
         servers.ShouldHaveSingleItem().Boot.ShouldBe(boots.First);
+    }
+
+    [Fact]
+    public async Task A_running_server_reports_a_second_one_and_exits_once_that_one_owns_the_storage()
+    {
+        var boot = new NodeBoot(0, await RegisterAsync(new ServerRecord { Boot = 0, Beat = 1 }));
+        var time = new FakeTimeProvider();
+        using var heartbeat = new Heartbeat(
+            _metadata, new ReaderRegistry(), boot, new Rejoiner(_metadata, boot, new BlobIdSource(0, boot.Boot), time), time, NullLogger<Heartbeat>.Instance);
+        var (ownsStorage, exits) = (false, new List<string>());
+        var watch = new SingleServerWatch(NewCheck(), heartbeat, () => ownsStorage, exits.Add, NullLogger<SingleServerWatch>.Instance);
+        await watch.StartAsync(Token);
+
+        // The record of a server that has crashed does not change.
+        Observe(beat: 5);
+        Observe(beat: 5);
+        (watch.FindProblem(), exits.Count).ShouldBe((null, 0));
+
+        ownsStorage = true;
+        Observe(beat: 6);
+        Observe(beat: 6);
+        watch.FindProblem().ShouldNotBeNull();
+        await heartbeat.SendHeartbeatAsync(Token);
+        (watch.FindProblem(), exits.Count).ShouldBe((null, 0));
+
+        ownsStorage = false;
+        Observe(beat: 7);
+        Observe(beat: 8);
+        exits.ShouldHaveSingleItem().ShouldContain("another-host");
+
+        void Observe(long beat) => heartbeat.OnPeersRead!([Elsewhere with { Boot = 9, Beat = beat }]);
     }
 
     private SingleServerCheck NewCheck() => new(_metadata, "/data", _time);
