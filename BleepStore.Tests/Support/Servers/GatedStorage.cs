@@ -16,6 +16,9 @@ internal sealed class GatedStorage(IObjectStorage inner) : IObjectStorage
     /// <summary>What copies, writes and opens throw; nothing by default.</summary>
     public Exception? Failure { get; set; }
 
+    /// <summary>Runs before a blob is opened.</summary>
+    public Func<StoredBlob, Task>? Opening { get; set; }
+
     public string Name => inner.Name;
 
     public bool IsDurable => inner.IsDurable;
@@ -28,8 +31,11 @@ internal sealed class GatedStorage(IObjectStorage inner) : IObjectStorage
         return await inner.WriteAsync(address, content, length, cancellationToken);
     }
 
-    public ValueTask<Stream?> OpenAsync(StoredBlob blob, long offset, long length, CancellationToken cancellationToken)
-        => Failure is { } failure ? throw failure : inner.OpenAsync(blob, offset, length, cancellationToken);
+    public async ValueTask<Stream?> OpenAsync(StoredBlob blob, long offset, long length, CancellationToken cancellationToken)
+    {
+        await (Opening?.Invoke(blob) ?? Task.CompletedTask);
+        return Failure is { } failure ? throw failure : await inner.OpenAsync(blob, offset, length, cancellationToken);
+    }
 
     public async ValueTask<StoredBlob> CopyAsync(
         StoredBlob source, long offset, long length, BlobAddress address, CancellationToken cancellationToken)
