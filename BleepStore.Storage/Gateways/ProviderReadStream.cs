@@ -116,7 +116,9 @@ internal sealed class ProviderReadStream : ReadOnlyStream
         stall.CancelAfter(_calls.Timeouts.Idle);
         try
         {
-            await _content.Stream.ReadExactlyAsync(frame, stall.Token);
+            var read = _content.Stream.ReadExactlyAsync(frame, stall.Token).AsTask();
+            await _calls.CancelIfSilentAsync(read, stall);
+            await read;
             return true;
         }
         catch (Exception e)

@@ -31,11 +31,16 @@ internal sealed record ProviderTimeouts
 
     /// <summary>The total time after which a transient failure is no longer retried.</summary>
     public TimeSpan Total { get; init; } = TimeSpan.FromSeconds(40);
+
+    /// <summary>True to fail requests early when a <see cref="ProviderMonitor"/> finds the provider silent. False for a local provider.</summary>
+    public bool IsMonitored { get; init; } = true;
 }
 
 /// <summary>Runs provider requests with timeouts and retries, and translates failures to storage exceptions.</summary>
 internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeouts timeouts, TimeProvider time)
 {
+    private readonly ProviderMonitor? _monitor = timeouts.IsMonitored ? new(() => ProbeAsync(provider, timeouts.Idle, time), time) : null;
+
     public ProviderTimeouts Timeouts => timeouts;
 
     /// <summary>Runs a request, retrying transient failures.</summary>
@@ -63,9 +68,12 @@ internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeou
 
             ProviderFault fault;
             Exception cause;
+            var isSilent = false;
             try
             {
-                return await request(linked.Token);
+                var response = request(linked.Token);
+                isSilent = await CancelIfSilentAsync(response, stall, body);
+                return await response;
             }
             catch (Exception e)
             {
@@ -74,13 +82,18 @@ internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeou
                 fault = stall.IsCancellationRequested ? new(FaultKind.Transient, "the request timed out") : provider.Classify(e);
             }
 
+            if (fault.Kind != FaultKind.Transient)
+            {
+                _monitor?.OnResponse();
+            }
+
             var canRetry = fault.Kind switch
             {
                 FaultKind.Throttled => time.GetElapsedTime(started) < timeouts.Throttling,
                 FaultKind.Transient => ++failures < timeouts.Attempts && time.GetElapsedTime(started) < timeouts.Total,
                 _ => false,
             };
-            if (!canRetry || attempt >= attempts)
+            if (!canRetry || isSilent || attempt >= attempts)
             {
                 throw ToException(fault, attempt, cause);
             }
@@ -102,6 +115,26 @@ internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeou
             body,
             limit,
             attempts);
+
+    /// <summary>Waits for a request to end, or cancels it and returns true if the provider responds to nothing.</summary>
+    /// <param name="request">The running request.</param>
+    /// <param name="stall">Cancels the request.</param>
+    /// <param name="body">The request's body.</param>
+    public async ValueTask<bool> CancelIfSilentAsync(Task request, CancellationTokenSource stall, Part? body = null)
+    {
+        if (_monitor is not null && !await _monitor.WaitAsync(request, body))
+        {
+            await stall.CancelAsync();
+            return true;
+        }
+
+        if (request.IsCompletedSuccessfully)
+        {
+            _monitor?.OnResponse();
+        }
+
+        return false;
+    }
 
     /// <summary>Waits before the next attempt.</summary>
     /// <param name="attempt">The number of failed attempts so far.</param>
@@ -143,6 +176,20 @@ internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeou
         FaultKind.Transient => new StorageUnavailableException($"{provider.Location} cannot be reached: {fault.Message}", isThrottled: false, cause),
         _ => new StorageUnavailableException($"{provider.Location} rejected the request: {fault.Message}", isThrottled: false, cause) { IsPermanent = true },
     };
+
+    private static async Task<bool> ProbeAsync(IBlobProvider provider, TimeSpan timeout, TimeProvider time)
+    {
+        using var limit = new CancellationTokenSource(timeout, time);
+        try
+        {
+            await provider.FindAsync(IOwnerFile.Name, limit.Token);
+            return true;
+        }
+        catch (Exception e)
+        {
+            return !limit.IsCancellationRequested && provider.Classify(e).Kind != FaultKind.Transient;
+        }
+    }
 
     // Restarts the idle timeout. The token source may already be disposed, because the SDK can keep reading the body of an abandoned
     // attempt.

@@ -19,6 +19,9 @@ public static class SqliteObjectStorage
         string path, bool mayRemove, long? maxSizeBytes, TimeProvider time, CancellationToken cancellationToken)
 #pragma warning disable CA2000 // The returned storage disposes the provider.
         => GatewayObjectStorage.OpenAsync(
-            new SqliteBlobProvider(path, mayRemove, maxSizeBytes), cancellationToken, new ProviderTimeouts { InFlightGrace = TimeSpan.Zero }, time);
+            new SqliteBlobProvider(path, mayRemove, maxSizeBytes),
+            cancellationToken,
+            new ProviderTimeouts { InFlightGrace = TimeSpan.Zero, IsMonitored = false },
+            time);
 #pragma warning restore CA2000
 }

@@ -149,6 +149,24 @@ public abstract class ProviderFaultTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_silent_provider_fails_requests_without_waiting_for_their_timeouts()
+    {
+        var blob = await WriteAsync(100_000);
+
+        // On this clock, the timeouts never fire.
+        var time = new FastForwardTimeProvider();
+        var calls = new ProviderRetryPolicy(_provider, new ProviderTimeouts(), time);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(Token);
+        stop.CancelAfter(TestTimeout.Limit);
+        _proxy.Mode = ProviderFaultMode.Silent;
+
+        await Should.ThrowAsync<StorageUnavailableException>(
+            async () => await ProviderReadStream.OpenAsync(_provider, calls, blob, ObjectLocator.Of(blob), 0, 1, stop.Token));
+
+        time.Elapsed.ShouldBe(TimeSpan.FromSeconds(10));
+    }
+
+    [Fact]
     public async Task Requests_whose_response_stalls_after_the_headers_time_out()
     {
         await using var proxy = new SilentProxy(_proxy.Endpoint.Port);
