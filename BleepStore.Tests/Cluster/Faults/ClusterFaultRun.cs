@@ -13,8 +13,9 @@ namespace BleepStore.Tests.Cluster.Faults;
 /// <param name="seed">Selects the faults. A seed that is divisible by three uses an external etcd. Nodes have three disks, or one if it is divisible by seven.</param>
 /// <param name="length">How long to inject faults.</param>
 /// <param name="pause">The delay after each client request, which limits the load.</param>
+/// <param name="firstOutage">The kind of long outage to start with: 0 for an isolated node, 1 for a lost quorum, 2 for a cut peer port.</param>
 #pragma warning disable CA1001 // The run disposes the pool when it ends.
-internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
+internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause, int firstOutage)
 {
     public const string Word = "cluster-faults";
 
@@ -37,8 +38,9 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
     private ExternalEtcd? _etcd;
     private bool _isUpgraded = string.IsNullOrEmpty(OtherRelease);
 
-    /// <summary>Creates a run from the arguments: the seed, the duration in seconds, and the pause in milliseconds.</summary>
-    public static ClusterFaultRun Of(int[] numbers) => new(numbers[0], TimeSpan.FromSeconds(numbers[1]), TimeSpan.FromMilliseconds(numbers.ElementAtOrDefault(2)));
+    /// <summary>Creates a run from the arguments: the seed, the duration in seconds, the pause in milliseconds, and the first outage.</summary>
+    public static ClusterFaultRun Of(int[] numbers)
+        => new(numbers[0], TimeSpan.FromSeconds(numbers[1]), TimeSpan.FromMilliseconds(numbers.ElementAtOrDefault(2)), numbers.ElementAtOrDefault(3));
 
     /// <summary>Runs until its time is up, and returns the exit code.</summary>
     public async Task<int> RunAsync(TextWriter output)
@@ -120,7 +122,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause)
                 await RestartAsync("code changes", clients);
             }
 
-            var outage = round % 4 == 1 ? await outages.RunAsync(round / 4) : default;
+            var outage = round % 4 == 1 ? await outages.RunAsync(firstOutage + (round / 4)) : default;
             var heal = outage.Heal is not null ? Counted(outage.Name, outage.Heal)
                 : isDamaging ? await DamageAsync(seed + (round / 2), clocks, disks, clients) : await BreakAsync(network);
             await Task.Delay(outage.Heal is null ? _random.Next(500, 6000) : 0, CancellationToken.None);

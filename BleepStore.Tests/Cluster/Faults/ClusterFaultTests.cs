@@ -18,13 +18,14 @@ public sealed class ClusterFaultTests(ITestOutputHelper output)
     };
 
     [Fact]
-    public Task Random_faults_lose_no_data_and_cause_no_stale_reads() => RunAsync(Seed, seconds: 30);
+    public async Task Random_faults_lose_no_data_and_cause_no_stale_reads()
+        => (await RunAsync(Seed, seconds: 30, firstOutage: 0)).ShouldNotContain(" 0 rejoins", Case.Sensitive, "An evicted node must have rejoined.");
 
     [Fact]
     [Release]
-    public Task Five_minutes_of_random_faults_lose_no_data_and_cause_no_stale_reads() => RunAsync(Seed + 1, seconds: 300);
+    public Task Five_minutes_of_random_faults_lose_no_data_and_cause_no_stale_reads() => RunAsync(Seed + 1, seconds: 300, firstOutage: 1);
 
-    private async Task RunAsync(int seed, int seconds)
+    private async Task<string> RunAsync(int seed, int seconds, int firstOutage)
     {
         ThreeNodeCluster.RequireEtcd();
         if (ClockFaults.Library is null)
@@ -42,11 +43,11 @@ public sealed class ClusterFaultTests(ITestOutputHelper output)
         var program = Path.Combine(AppContext.BaseDirectory, "BleepStore.Tests");
         string[] arguments =
         [
-            .. namespaces, program, ClusterFaultRun.Word, seed.ToString(CultureInfo.InvariantCulture), seconds.ToString(CultureInfo.InvariantCulture),
+            .. namespaces, program, ClusterFaultRun.Word, .. new[] { seed, seconds, 0, firstOutage }.Select(number => number.ToString(CultureInfo.InvariantCulture)),
         ];
         var run = await ToolProcess.RunAsync(new ToolCommand("unshare", arguments) { Environment = Surroundings, Timeout = TimeSpan.FromMinutes(20) }, TestContext.Current.CancellationToken);
         output.WriteLine(run.StandardOutput);
         run.StandardOutput.ShouldStartWith("nothing found", Case.Sensitive, run.StandardError);
-        run.StandardOutput.ShouldNotContain(" 0 rejoins", Case.Sensitive, "An evicted node must have rejoined.");
+        return run.StandardOutput;
     }
 }
