@@ -16,6 +16,7 @@ using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Requests;
 using BleepStore.ServiceDefaults;
 using BleepStore.Storage;
+using BleepStore.Storage.FileSystem;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace BleepStore.Api.Hosting;

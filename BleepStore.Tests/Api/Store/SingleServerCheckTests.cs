@@ -1,8 +1,11 @@
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
+using BleepStore.Maintenance.Background;
+using BleepStore.Maintenance.Presence;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.Storage;
 using BleepStore.Tests.Metadata;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,9 +1,6 @@
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
-using BleepStore.Metadata.Commands;
-using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Reading;
-using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Support.Servers;

@@ -1,4 +1,5 @@
 using BleepStore.Metadata;
+using BleepStore.Metadata.Memory;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Operations;
