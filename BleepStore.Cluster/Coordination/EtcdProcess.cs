@@ -66,11 +66,13 @@ internal sealed class EtcdProcess : IDisposable
         => File.Exists(BootstrapMarkerPath(settings)) || !Directory.Exists(Path.Join(settings.Directory, "etcd", "member", "wal"));
 
     /// <summary>
-    /// Returns true for output that etcd prints regardless of the log level, and that needs no action: Raft votes, and the attempts of its
-    /// unused HTTP gateway to connect to etcd's own client port while that port is closed.
+    /// Returns true for output that etcd prints regardless of the log level, and that needs no action: Raft votes, responses to clients
+    /// that have left, and the attempts of its unused HTTP gateway to connect to etcd's own client port while that port is closed.
     /// </summary>
     public static bool IsNoise(string line)
-        => line.Contains(" INFO: ", StringComparison.Ordinal) || line.Contains("grpc: addrConn.createTransport failed", StringComparison.Ordinal);
+        => line.Contains(" INFO: ", StringComparison.Ordinal)
+            || line.Contains("grpc: Server.processUnaryRPC failed to write status", StringComparison.Ordinal)
+            || line.Contains("grpc: addrConn.createTransport failed", StringComparison.Ordinal);
 
     /// <inheritdoc/>
     public void Dispose()
