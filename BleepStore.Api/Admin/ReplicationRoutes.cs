@@ -26,7 +26,7 @@ internal sealed class ReplicationRoutes(IMetadataStore metadata, ReplicationRepo
         new("GET", "/admin/buckets/{}/replication/failures", ListFailuresAsync),
         new("POST", "/admin/buckets/{}/replication/pause", (request, token) => ChangeAsync(request, control.PauseAsync, token)),
         new("POST", "/admin/buckets/{}/replication/resume", (request, token) => ChangeAsync(request, control.ResumeAsync, token)),
-        new("POST", "/admin/buckets/{}/replication/backfill", (request, token) => ChangeAsync(request, control.BackfillAsync, token)),
+        new("POST", "/admin/buckets/{}/replication/backfill", BackfillAsync),
     ];
 
     private async ValueTask<AdminResponse> GetAsync(AdminRequest request, CancellationToken cancellationToken)
@@ -44,6 +44,12 @@ internal sealed class ReplicationRoutes(IMetadataStore metadata, ReplicationRepo
         }
 
         return AdminResponse.Ok(new ReplicationView(now, sequence, [.. statuses]));
+    }
+
+    private ValueTask<AdminResponse> BackfillAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var includesReplicas = request.Flag("replicas");
+        return ChangeAsync(request, (bucket, destination, token) => control.BackfillAsync(bucket, destination, includesReplicas, token), cancellationToken);
     }
 
     private async ValueTask<AdminResponse> ChangeAsync(AdminRequest request, Change change, CancellationToken cancellationToken)

@@ -22,7 +22,7 @@ internal sealed class ReplicationVerifyRoutes(IMetadataStore metadata, Replicati
 
     private async ValueTask<AdminResponse> StartAsync(AdminRequest request, bool repairs, CancellationToken cancellationToken)
     {
-        var options = new VerifyOptions(request.Query("prefix") ?? "", request.Query("destination"), request.Flag("data"), repairs);
+        var options = new VerifyOptions(request.Query("prefix") ?? "", request.Query("destination"), request.Flag("data"), repairs, request.Flag("replicas"));
         return await metadata.FindBucketAsync(request.Argument, cancellationToken) is not { } bucket
                 ? AdminResponse.NotFound($"The bucket {request.Argument} does not exist.")
             : ReplicationPlan.Of(bucket) is not { } plan || !plan.Destinations.Any(destination => destination.Arn == (options.Arn ?? destination.Arn))

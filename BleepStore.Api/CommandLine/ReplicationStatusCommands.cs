@@ -27,6 +27,7 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
 
     private readonly Option<string?> _destination = new("--destination") { Description = "Only the destination with this ARN", HelpName = "ARN" };
     private readonly Option<bool> _json = new("--json") { Description = "Print JSON" };
+    private readonly Option<bool> _replicas = new("--replicas") { Description = "Include the bucket's replicas, to refill the site that they came from" };
     private readonly Option<bool> _wait = new("--wait") { Description = "Wait until everything that was written before the command has arrived" };
     private readonly Option<string?> _timeout = new("--timeout")
     {
@@ -41,7 +42,11 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
             => await cli.PrintAsync(await client.ListAsync(PathOf(parsed, _bucket, "/failures"), "failures", "next_after", token))),
         Create("pause", "Stop sending. Changes are still queued.", _anyBucket, canWait: false),
         Create("resume", "Continue after a pause or a restore, and retry failed changes now.", _anyBucket, canWait: true),
-        Create("backfill", "Replicate the versions that existed before their rule.", _bucket, canWait: true),
+        cli.CreateAdmin(
+            "backfill",
+            "Replicate the versions that existed before their rule.",
+            [_bucket, _destination, _replicas, _wait, _timeout, _json],
+            Run("backfill", _bucket)),
     ];
 
     private Command Create(string name, string description, Argument<string?> bucket, bool canWait)
@@ -66,7 +71,8 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
 
     private string PathOf(ParseResult parsed, Argument<string?> bucket, string action)
         => (parsed.GetValue(bucket) is { } name ? $"/admin/buckets/{Uri.EscapeDataString(name)}/replication" : "/admin/replication") + action
-            + (parsed.GetValue(_destination) is { } arn ? "?destination=" + Uri.EscapeDataString(arn) : "");
+            + (parsed.GetValue(_destination) is { } arn ? QueryString.Create("destination", arn) : QueryString.Empty)
+                .Add(parsed.GetValue(_replicas) ? QueryString.Create("replicas", "true") : QueryString.Empty).ToUriComponent();
 
     /// <summary>Polls until the writes that preceded the first response have arrived, or the time is up. Survives a restart of the server.</summary>
     private async Task<string> WaitAsync(AdminClient client, string path, string json, TimeSpan timeout, CancellationToken cancellationToken)

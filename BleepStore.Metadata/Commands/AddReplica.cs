@@ -61,7 +61,7 @@ internal sealed record AddReplica : MetadataCommand<WriteOutcome>
         {
             Order = ChooseOrder(transaction, current, latest),
             Lock = bucket.DefaultRetention is { } retention && !Version.IsDeleteMarker ? retention.ApplyTo(Version.Lock, Time) : Version.Lock,
-            Replication = ReplicationState.Replica,
+            Replication = ReplicationState.Replica with { ArrivedAt = Time },
         };
         var outcome = new RestoreVersion
         {

@@ -86,6 +86,9 @@ internal enum QueueMode
 
     /// <summary>Every selected version. The destination's copy is assumed to be lost.</summary>
     Data = 8,
+
+    /// <summary>Rules also select replicas, to refill a site from the one that survived.</summary>
+    Replicas = 16,
 }
 
 /// <summary>Queues existing versions for one destination, and returns the number queued.</summary>
@@ -109,7 +112,8 @@ internal sealed record QueueVersions : MetadataCommand<int>
     /// <summary>Returns whether the command would queue a version.</summary>
     public static bool Selects(QueueMode mode, ReplicationDestination destination, ObjectRecord version)
         => version.Replication?.Find(destination.Id) is not { } copy
-            ? (mode & ~QueueMode.Unfinished) != QueueMode.None && destination.Select(version) is not null
+            ? (mode & (QueueMode.Missing | QueueMode.Attributes | QueueMode.Data)) != QueueMode.None
+                && destination.Select(version, mode.HasFlag(QueueMode.Replicas)) is not null
             : (mode & (QueueMode.Attributes | QueueMode.Data)) != QueueMode.None
                 || (mode.HasFlag(QueueMode.Unfinished) && copy.Status is ReplicationStatus.Pending or ReplicationStatus.Failed);
 
@@ -140,12 +144,14 @@ internal sealed record QueueVersions : MetadataCommand<int>
     private ObjectRecord Queue(IMetadataTransaction transaction, ObjectRecord version)
     {
         var before = version.Replication?.Find(DestinationId);
-        return transaction.Queue(
+        var queued = transaction.Queue(
             new ReplicationQueue(BucketId, DestinationId),
             version,
             version.LastModified < Time ? version.LastModified : Time,
             before is not null && Mode.HasFlag(QueueMode.Data) ? before with { IsDelivered = false, RemoteVersionId = null } : before,
             mayExist: true);
+        var isAddOnly = (Mode & (QueueMode.Attributes | QueueMode.Data)) == QueueMode.None && (before?.IsAddOnly ?? version.Replication is { IsReplica: true });
+        return ReplicationState.With(queued, queued.Replication!.Find(DestinationId)! with { IsAddOnly = isAddOnly });
     }
 }
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using BleepStore.Metadata.Records;
 
 namespace BleepStore.Metadata.Commands;
@@ -13,7 +14,11 @@ internal static class ReplicationSteps
     public static ObjectRecord ReplicateNew(
         this IMetadataTransaction transaction, BucketRecord bucket, ObjectRecord version, DateTimeOffset time, bool mayExist = false)
     {
-        version = version.Replication is { Copies.IsEmpty: false } ? version with { Replication = null } : version;
+        if (version.Replication is { Copies.IsEmpty: false } state)
+        {
+            version = version with { Replication = state.IsReplica ? state with { Copies = [] } : null };
+        }
+
         foreach (var destination in ReplicationPlan.Of(bucket)?.Destinations ?? [])
         {
             if (destination.Select(version) is not null)
@@ -28,7 +33,7 @@ internal static class ReplicationSteps
     /// <summary>Queues a change to a version's tags, ACL or lock. As in S3, only destinations that already have the version receive it.</summary>
     public static ObjectRecord ReplicateChange(this IMetadataTransaction transaction, BucketRecord bucket, ObjectRecord version, DateTimeOffset time)
     {
-        foreach (var copy in version.Replication?.Copies ?? [])
+        foreach (var copy in FollowersOf(version))
         {
             if (copy.Status != ReplicationStatus.LeftOut && ReplicationPlan.Of(bucket)?.Find(copy.DestinationId)?.FindByKey(version.Key) is not null)
             {
@@ -42,7 +47,7 @@ internal static class ReplicationSteps
     /// <summary>Queues the permanent deletion of a version for the destinations whose rule asks for it.</summary>
     public static void ReplicateRemoval(this IMetadataTransaction transaction, BucketRecord bucket, ObjectRecord version, DateTimeOffset time)
     {
-        foreach (var copy in version.Replication?.Copies ?? [])
+        foreach (var copy in FollowersOf(version))
         {
             if (ReplicationPlan.Of(bucket)?.Find(copy.DestinationId)?.Match(version) is { ReplicatesDeletes: true })
             {
@@ -107,4 +112,7 @@ internal static class ReplicationSteps
 
         return true;
     }
+
+    // A change to a replica goes nowhere, even if the replica itself was sent on. Otherwise, two sites could exchange changes forever.
+    private static ImmutableArray<ReplicaCopy> FollowersOf(ObjectRecord version) => version.Replication is { IsReplica: false } state ? state.Copies : [];
 }

@@ -70,7 +70,8 @@ internal sealed record SettleReplicationTask(ReplicationQueue Queue, Replication
 
     private static ObjectRecord? Update(ObjectRecord version, ReplicaCopy copy)
         => version.Replication?.Find(copy.DestinationId) is not { } stored ? null
-            : ReplicationState.With(version, stored.Change == copy.Change ? copy : copy with { Status = stored.Status, Change = stored.Change });
+            : ReplicationState.With(
+                version, stored.Change == copy.Change ? copy : stored with { IsDelivered = copy.IsDelivered, RemoteVersionId = copy.RemoteVersionId });
 }
 
 /// <summary>Moves tasks out of the arrival order, to wait behind an earlier task of their key.</summary>

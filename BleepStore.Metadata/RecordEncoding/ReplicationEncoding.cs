@@ -23,15 +23,17 @@ internal static class ReplicationEncoding
             writer.Number(3, copy.Change);
             writer.Flag(4, copy.IsDelivered);
             writer.OptionalText(5, copy.RemoteVersionId);
+            writer.Flag(6, copy.IsAddOnly);
             writer.EndMessage(copyStart);
         }
 
+        writer.Number(3, state.ArrivedAt.UtcTicks);
         writer.EndMessage(start);
     }
 
     public static ReplicationState Read(RecordReader reader)
     {
-        var isReplica = false;
+        var (isReplica, arrivedAt) = (false, default(DateTimeOffset));
         ImmutableArray<ReplicaCopy>.Builder? copies = null;
         while (reader.Next(out var field))
         {
@@ -39,15 +41,16 @@ internal static class ReplicationEncoding
             {
                 case 1: isReplica = reader.Flag(); break;
                 case 2: ContentEncoding.Add(ref copies, ReadCopy(reader.Message())); break;
+                case 3: arrivedAt = new DateTimeOffset(reader.Number(), TimeSpan.Zero); break;
             }
         }
 
-        return isReplica ? ReplicationState.Replica : new ReplicationState(IsReplica: false, ContentEncoding.Finish(copies));
+        return new ReplicationState(isReplica, ContentEncoding.Finish(copies)) { ArrivedAt = arrivedAt };
     }
 
     private static ReplicaCopy ReadCopy(RecordReader reader)
     {
-        var (destination, status, change, isDelivered, remote) = ("", ReplicationStatus.Pending, 0L, false, default(string));
+        var (destination, status, change, isDelivered, remote, isAddOnly) = ("", ReplicationStatus.Pending, 0L, false, default(string), false);
         while (reader.Next(out var field))
         {
             switch (field)
@@ -57,9 +60,10 @@ internal static class ReplicationEncoding
                 case 3: change = reader.Number(); break;
                 case 4: isDelivered = reader.Flag(); break;
                 case 5: remote = reader.Text(); break;
+                case 6: isAddOnly = reader.Flag(); break;
             }
         }
 
-        return new ReplicaCopy(destination, status, change) { IsDelivered = isDelivered, RemoteVersionId = remote };
+        return new ReplicaCopy(destination, status, change) { IsDelivered = isDelivered, RemoteVersionId = remote, IsAddOnly = isAddOnly };
     }
 }

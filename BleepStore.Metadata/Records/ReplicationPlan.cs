@@ -42,8 +42,9 @@ internal sealed record ReplicationDestination(string Id, string Arn, ImmutableAr
     public ReplicationRule? FindByKey(string key) => Rules.FirstOrDefault(rule => rule.MatchesKey(key));
 
     /// <summary>Finds the rule under which a version replicates. Returns null if the version does not replicate to this destination.</summary>
-    public ReplicationRule? Select(ObjectRecord version)
-        => version.Replication is not ({ IsReplica: true } or { Copies.IsEmpty: true }) && Match(version) is { } rule
+    /// <param name="includesReplicas">True only on an operator's request.</param>
+    public ReplicationRule? Select(ObjectRecord version, bool includesReplicas = false)
+        => (version.Replication is not { } state || (state.IsReplica ? includesReplicas : !state.Copies.IsEmpty)) && Match(version) is { } rule
             && (!version.IsDeleteMarker || rule.ReplicatesMarkers)
             && (version.Encryption is not { Mode: EncryptionMode.SseKms } || rule.ReplicatesKms)
             ? rule

@@ -13,6 +13,9 @@ internal sealed record ReplicationScan(long Id, string? AfterKey = null, long Sc
     /// <summary>True to queue the selected versions that were never queued.</summary>
     public bool IsBackfill { get; init; }
 
+    /// <summary>True if the backfill includes replicas.</summary>
+    public bool IncludesReplicas { get; init; }
+
     /// <summary>True to backfill the rules that have <see cref="ReplicationRule.ReplicatesExisting"/>.</summary>
     public bool FollowsRules { get; init; }
 

@@ -23,11 +23,14 @@ internal sealed record ReplicaCopy(string DestinationId, ReplicationStatus Statu
 
     /// <summary>The version's identity at a destination that assigns its own version IDs.</summary>
     public string? RemoteVersionId { get; init; }
+
+    /// <summary>True for a backfilled replica. The destination may hold its original, whose attributes it must not overwrite.</summary>
+    public bool IsAddOnly { get; init; }
 }
 
 /// <summary>The part that a version plays in bucket replication.</summary>
-/// <param name="IsReplica">True if replication wrote the version. A replica is never replicated again, so rules cannot loop.</param>
-/// <param name="Copies">The destinations for which a rule has selected the version.</param>
+/// <param name="IsReplica">True if replication wrote the version. Only an operator can queue a replica, so rules cannot loop.</param>
+/// <param name="Copies">The destinations for which the version has been queued.</param>
 internal sealed record ReplicationState(bool IsReplica, ImmutableArray<ReplicaCopy> Copies)
 {
     public static readonly ReplicationState Replica = new(IsReplica: true, []);
@@ -35,13 +38,16 @@ internal sealed record ReplicationState(bool IsReplica, ImmutableArray<ReplicaCo
     /// <summary>The state of a delete marker that a lifecycle rule added. No replication rule selects it, not even in a backfill.</summary>
     public static readonly ReplicationState Expiration = new(IsReplica: false, []);
 
+    /// <summary>The time at which a replica was stored here. Its own time is the one that its sender stated.</summary>
+    public DateTimeOffset ArrivedAt { get; init; }
+
     public ReplicaCopy? Find(string destinationId) => Copies.FirstOrDefault(copy => copy.DestinationId == destinationId);
 
     /// <summary>Returns the version with its state at one destination added or replaced.</summary>
     public static ObjectRecord With(ObjectRecord version, ReplicaCopy copy)
     {
-        var others = (version.Replication?.Copies ?? []).RemoveAll(other => other.DestinationId == copy.DestinationId);
-        return version with { Replication = new ReplicationState(IsReplica: false, others.Add(copy)) };
+        var state = version.Replication ?? new ReplicationState(IsReplica: false, []);
+        return version with { Replication = state with { Copies = state.Copies.RemoveAll(other => other.DestinationId == copy.DestinationId).Add(copy) } };
     }
 
     /// <summary>
@@ -71,7 +77,8 @@ internal sealed record ReplicationState(bool IsReplica, ImmutableArray<ReplicaCo
         => version.Replication is { } state && state.Copies.Any(copy
             => copy.Status is ReplicationStatus.Pending or ReplicationStatus.Failed && ReplicationPlan.Of(bucket)?.Find(copy.DestinationId) is not null);
 
-    public bool Equals(ReplicationState? other) => other is not null && IsReplica == other.IsReplica && Copies.SequenceEqual(other.Copies);
+    public bool Equals(ReplicationState? other)
+        => other is not null && (IsReplica, ArrivedAt) == (other.IsReplica, other.ArrivedAt) && Copies.SequenceEqual(other.Copies);
 
     public override int GetHashCode() => HashCode.Combine(IsReplica, Copies.Length);
 }

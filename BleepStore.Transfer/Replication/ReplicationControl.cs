@@ -28,8 +28,12 @@ internal sealed class ReplicationControl(IMetadataStore metadata, ReplicationHom
             cancellationToken);
 
     /// <summary>Queues every version that a rule selects and that was never queued.</summary>
-    public Task BackfillAsync(BucketRecord bucket, ReplicationDestination destination, CancellationToken cancellationToken)
-        => UpdateAsync(bucket, destination, progress => progress.WithScan(scan => scan with { IsBackfill = true }), cancellationToken);
+    public Task BackfillAsync(BucketRecord bucket, ReplicationDestination destination, bool includesReplicas, CancellationToken cancellationToken)
+        => UpdateAsync(
+            bucket,
+            destination,
+            progress => progress.WithScan(scan => scan with { IsBackfill = true, IncludesReplicas = scan.IncludesReplicas || includesReplicas }),
+            cancellationToken);
 
     private async Task UpdateAsync(
         BucketRecord bucket, ReplicationDestination destination, Func<ReplicationProgress, ReplicationProgress> change, CancellationToken cancellationToken)

@@ -8,7 +8,8 @@ namespace BleepStore.Transfer.Replication;
 
 /// <summary>What to compare, and whether to repair it.</summary>
 /// <param name="Arn">The only destination to compare, or null for all.</param>
-internal sealed record VerifyOptions(string Prefix, string? Arn, bool ReadsData, bool Repairs);
+/// <param name="IncludesReplicas">Whether to compare the bucket's replicas too, and not only the versions that were written here.</param>
+internal sealed record VerifyOptions(string Prefix, string? Arn, bool ReadsData, bool Repairs, bool IncludesReplicas = false);
 
 /// <summary>A line of a verification's report: a difference, the progress, or the result for one destination.</summary>
 /// <param name="Type"><c>progress</c>, <c>summary</c>, or the kind of a difference.</param>
@@ -29,6 +30,9 @@ internal sealed record VerifyLine(string Type, string Destination)
 
     /// <summary>The number of versions that only the destination has.</summary>
     public long? Extra { get; init; }
+
+    /// <summary>The number of versions that were not compared because they are replicas.</summary>
+    public long? SkippedReplicas { get; init; }
 
     /// <summary>The number of differences for which a version was queued again.</summary>
     public long? Queued { get; init; }
@@ -67,7 +71,8 @@ internal sealed class ReplicationVerifier(
         return (new ReplicaComparison(sources, bucket, author, remote, features, Selects, options.ReadsData, time), features);
 
         // A version stays covered if a later change of its tags or of the rules no longer matches it.
-        bool Selects(ObjectRecord version) => destination.Select(version) is not null || version.Replication?.Find(destination.Id) is not null;
+        bool Selects(ObjectRecord version) => (options.IncludesReplicas || version.Replication is not { IsReplica: true })
+            && (destination.Select(version, includesReplicas: true) is not null || version.Replication?.Find(destination.Id) is not null);
     }
 
     private ValueTask<int> QueueAsync(BucketRecord bucket, string destinationId, ReplicaDifference difference, CancellationToken cancellationToken)
@@ -78,7 +83,7 @@ internal sealed class ReplicationVerifier(
                 Bucket = bucket.Name,
                 BucketId = bucket.BucketId,
                 DestinationId = destinationId,
-                Mode = difference.Kind == ReplicaDifference.Attributes ? QueueMode.Attributes : QueueMode.Data,
+                Mode = QueueMode.Replicas | (difference.Kind == ReplicaDifference.Attributes ? QueueMode.Attributes : QueueMode.Data),
                 Versions = [(difference.Key, difference.Source!.Order)],
             },
             cancellationToken);
@@ -93,6 +98,7 @@ internal sealed class ReplicationVerifier(
             Compared = 0,
             Differences = 0,
             Extra = 0,
+            SkippedReplicas = 0,
             Queued = 0,
         };
 
@@ -102,12 +108,16 @@ internal sealed class ReplicationVerifier(
             foreach (var prefix in ListPrefixes())
             {
                 var (comparison, features) = await owner.OpenAsync(bucket, author, destination, options with { Prefix = prefix }, delivery);
-                var before = Totals.Compared;
+                var before = Totals;
                 await comparison.RunAsync(
                     prefix,
                     async differences =>
                     {
-                        Totals = Totals with { Compared = before + comparison.Compared };
+                        Totals = Totals with
+                        {
+                            Compared = before.Compared + comparison.Compared,
+                            SkippedReplicas = before.SkippedReplicas + comparison.SkippedReplicas,
+                        };
                         await AddAsync(differences, features, delivery.Token);
                         if (owner.Time.GetElapsedTime(reportedAt) >= ProgressInterval)
                         {

@@ -142,6 +142,7 @@ internal sealed partial class TaskSender(ReplicationContext context, string buck
         return new ReplicaJob(route.Source, version, route.Author!)
         {
             MayExist = mayExist || copy is { IsDelivered: true },
+            IsAddOnly = copy is { IsAddOnly: true },
             Receipt = copy?.RemoteVersionId,
             IsDelivered = other => other.Replication?.Find(queue.DestinationId) is { IsDelivered: true },
             StorageClass = rule?.StorageClass,

@@ -45,7 +45,8 @@ internal sealed class VersionScanner(ReplicationContext context, string bucket, 
 
         await gate.WaitAsync(cancellationToken);
         var rules = (await context.GetRouteAsync(bucket, queue, cancellationToken)).Rules;
-        var mode = (scan.IsRecovery ? QueueMode.Unfinished : QueueMode.None) | (scan.IsBackfill || scan.FollowsRules ? QueueMode.Missing : QueueMode.None);
+        var mode = (scan.IsRecovery ? QueueMode.Unfinished : QueueMode.None) | (scan.IsBackfill || scan.FollowsRules ? QueueMode.Missing : QueueMode.None)
+            | (scan.IncludesReplicas ? QueueMode.Replicas : QueueMode.None);
         var (found, scanned, lastKey) = (new List<(string Key, long Order)>(), 0, default(string));
         var query = new VersionListQuery("", "", scan.AfterKey, VersionIdMarker: null, PageSize);
         while (true)

@@ -73,6 +73,7 @@ internal sealed class ReplicaHandler(
         {
             ReplicaProtocol.Marker => await receiver.AddMarkerAsync(request, version, cancellationToken),
             ReplicaProtocol.Update => await receiver.UpdateAsync(request, version, keepsAcl: false, cancellationToken),
+            ReplicaProtocol.Find => new ReplicaReply { IsMissing = await receiver.FindCopyAsync(request.Bucket, version, cancellationToken) is null },
             ReplicaProtocol.StartUpload => new ReplicaReply { UploadId = await uploads.StartAsync(request, version, cancellationToken) },
             _ when message.UploadId is { } uploadId => await uploads.CompleteAsync(request, version, uploadId, message.PartCount, cancellationToken),
             _ => await receiver.AddAsync(request, version, RequireDigest(message.Md5, message.Version.Checksum), cancellationToken),

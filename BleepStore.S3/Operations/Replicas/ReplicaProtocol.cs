@@ -31,6 +31,9 @@ internal static class ReplicaProtocol
     public const string Put = "put";
     public const string Marker = "marker";
     public const string Update = "update";
+
+    /// <summary>Reports whether the bucket has a version, as <see cref="Update"/> does, but changes nothing.</summary>
+    public const string Find = "find";
     public const string Remove = "remove";
     public const string StartUpload = "start-upload";
     public const string AddPart = "add-part";
@@ -51,6 +54,7 @@ internal static class ReplicaProtocol
         [Put] = Define(Put) with { Event = EventTypes.ObjectCreated, Notification = "s3:ObjectCreated:Put" },
         [Marker] = Define(Marker, ReplicateDelete) with { Event = EventTypes.ObjectDeleted, Notification = "s3:ObjectRemoved" },
         [Update] = Define(Update),
+        [Find] = Define(Find),
 
         // On AWS, s3:ReplicateDelete allows only delete markers. A policy written for that meaning must not allow destroying data.
         [Remove] = Define(Remove, ReplicateDelete, "s3:DeleteObjectVersion"),

@@ -117,8 +117,8 @@ internal sealed class BleepStoreBucket(IReplicaChannel channel, SourceVersions s
 
     private async Task<ReplicaReply> UpdateAsync(ReplicaJob job, ReplicaMessage message, Delivery delivery)
     {
-        delivery.IsOrderAtRisk = true;
-        var reply = await CallAsync(job, ReplicaProtocol.Update, message, delivery);
+        delivery.IsOrderAtRisk = !job.IsAddOnly;
+        var reply = await CallAsync(job, job.IsAddOnly ? ReplicaProtocol.Find : ReplicaProtocol.Update, message, delivery);
         delivery.IsOrderAtRisk = false;
         return reply;
     }

@@ -34,6 +34,9 @@ internal sealed class ReplicaComparison(
     /// <summary>The number of selected versions that have been compared.</summary>
     public long Compared { get; private set; }
 
+    /// <summary>The number of replicas that were not selected.</summary>
+    public long SkippedReplicas { get; private set; }
+
     /// <summary>Reports the differences of each key in turn, oldest version first. Holds the versions of one key in memory.</summary>
     public async Task RunAsync(string prefix, Func<List<ReplicaDifference>, ValueTask> report, Delivery delivery)
     {
@@ -45,6 +48,7 @@ internal sealed class ReplicaComparison(
             var (local, remote) = (order <= 0 ? ours.Current : [], order >= 0 ? theirs.Current : []);
             var key = (order <= 0 ? local : remote)[0].Key;
             Compared += Selected(local).Count();
+            SkippedReplicas += local.Count(version => version.Replication is { IsReplica: true } && !selects(version));
             var differences = await CompareAsync(local, remote, delivery);
 
             // The two listings were read at different times, and some servers list keys out of order.

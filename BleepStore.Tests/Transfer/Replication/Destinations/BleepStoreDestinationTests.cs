@@ -56,7 +56,7 @@ public sealed class BleepStoreDestinationTests(SitesFixture sites) : IClassFixtu
         (part.PartsCount, part.ContentLength).ShouldBe((2, 5L << 20));
         (await link.Remote.GetObjectAclAsync(new GetObjectAclRequest { BucketName = link.Copy, Key = Key, VersionId = ids[0] }, Token)).Grants.Count.ShouldBe(2);
         var metadata = (isLocal ? sites.Home : sites.Away).Services.GetRequiredService<IMetadataStore>();
-        (await metadata.FindObjectAsync((await metadata.FindBucketAsync(link.Copy, Token))!.BucketId, Key, Token))!.Replication.ShouldBe(ReplicationState.Replica);
+        (await metadata.FindObjectAsync((await metadata.FindBucketAsync(link.Copy, Token))!.BucketId, Key, Token))!.Replication!.IsReplica.ShouldBeTrue();
 
         await link.TagAsync(Key, ids[0], "new");
         (await link.VerifyAsync()).ShouldBe([$"attributes {Key}"]);
