@@ -9,7 +9,7 @@ namespace BleepStore.Api.Admin;
 
 /// <summary>The body of <c>POST /admin/buckets/rewind</c>. See <see cref="RewindSettings"/>.</summary>
 internal sealed record RewindRequest(
-    string Bucket, string To, string? Prefix = null, string? KeepAfter = null, bool DeleteUncertain = false, bool DryRun = false);
+    string Bucket, string To, string? Prefix = null, string? KeepAfter = null, bool DeleteUncertain = false, bool DryRun = false, bool ByArrival = false);
 
 /// <summary>JSON metadata for the lines of a rewind's output.</summary>
 [JsonSourceGenerationOptions(
@@ -35,6 +35,7 @@ internal sealed class RewindRoutes(IMetadataStore metadata, BucketRewind rewind,
         {
             KeepAfter = body.KeepAfter is null ? null : ParseTime("keep_after", body.KeepAfter),
             DeletesUncertain = body.DeleteUncertain,
+            UsesArrivalTimes = body.ByArrival,
             IsDryRun = body.DryRun,
         };
         if (settings.KeepAfter < settings.To)

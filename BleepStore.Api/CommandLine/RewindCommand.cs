@@ -28,6 +28,7 @@ internal sealed class RewindCommand(CommandBuilder cli)
     };
 
     private readonly Option<bool> _deleteUncertain = new("--delete-uncertain") { Description = "Add delete markers even where the history may be incomplete" };
+    private readonly Option<bool> _byArrival = new("--by-arrival") { Description = "Count replicas from their arrival instead of their original time" };
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "List the changes without making them" };
     private readonly Option<bool> _json = new("--json") { Description = "Print JSON Lines, including every changed key" };
     private readonly Option<bool> _yes = new("--yes") { Description = "Do not ask for confirmation" };
@@ -35,7 +36,7 @@ internal sealed class RewindCommand(CommandBuilder cli)
     public Command Create() => cli.CreateAdmin(
         "rewind",
         "Return a versioned bucket or prefix to its state at an earlier time.",
-        [_location, _to, _dryRun, _keepAfter, _deleteUncertain, _json, _yes],
+        [_location, _to, _dryRun, _keepAfter, _deleteUncertain, _byArrival, _json, _yes],
         RunAsync);
 
     private static string? NormalizeTime(ParseResult parsed, string option) => parsed.GetValue<string?>(option) is not { } text ? null : RewindSettings.Format(
@@ -65,7 +66,8 @@ internal sealed class RewindCommand(CommandBuilder cli)
             parts.ElementAtOrDefault(1),
             NormalizeTime(parsed, _keepAfter.Name),
             parsed.GetValue(_deleteUncertain),
-            parsed.GetValue(_dryRun));
+            parsed.GetValue(_dryRun),
+            parsed.GetValue(_byArrival));
         var subject = LogText.EscapeControls(
             string.IsNullOrEmpty(request.Prefix) ? $"bucket {request.Bucket}" : $"the keys in {request.Bucket} that start with '{request.Prefix}'");
         if (!request.DryRun && !parsed.GetValue(_yes) && !await cli.ConfirmAsync($"Rewind {subject} to {request.To} (UTC)?"))

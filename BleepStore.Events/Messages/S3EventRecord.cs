@@ -49,6 +49,7 @@ public sealed class S3EventRecord(string region, Func<string, string> hostId)
         json.WriteEndObject();
         WriteKey(json, row);
         json.WriteEndObject();
+        ReplicationEventData.Write(json, row.Intent);
         json.WriteEndObject();
         json.WriteEndArray();
         json.WriteEndObject();
@@ -71,7 +72,7 @@ public sealed class S3EventRecord(string region, Func<string, string> hostId)
             && !row.Intent.Name.StartsWith("s3:ObjectTagging:", StringComparison.Ordinal);
         json.WriteStartObject("object");
         json.WriteString("key", EncodeKey(row.Key));
-        if (isCreated)
+        if (isCreated || row.Intent.Name == ReplicationEventData.Failed)
         {
             json.WriteNumber("size", row.Size);
         }
@@ -112,7 +113,7 @@ public sealed class S3EventRecord(string region, Func<string, string> hostId)
     private static string VersionOf(string name)
         => name.StartsWith("s3:ObjectCreated:", StringComparison.Ordinal) || name.StartsWith("s3:ObjectRemoved:", StringComparison.Ordinal)
             ? "2.1"
-            : "2.3";
+            : name == ReplicationEventData.Failed ? "2.2" : "2.3";
 
     // Uses form URL encoding, except that slashes are not escaped.
     private static string EncodeKey(string key)

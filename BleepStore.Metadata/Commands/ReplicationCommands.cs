@@ -51,7 +51,7 @@ internal sealed record SetBucketReplication : MetadataCommand<WriteOutcome>
 
     private ReplicationDestination Identify(IMetadataTransaction transaction, ReplicationDestination destination, ImmutableArray<ReplicationDestination> before)
     {
-        var kept = before.FirstOrDefault(old => old.Arn == destination.Arn);
+        var kept = before.FirstOrDefault(old => (old.Arn, old.LocalBucketId) == (destination.Arn, destination.LocalBucketId));
         var queue = new ReplicationQueue(BucketId, kept?.Id ?? transaction.NextOrder(Time).ToString("x", CultureInfo.InvariantCulture));
 
         // A restored bucket has no progress record. It gets none here, so that it stays paused.

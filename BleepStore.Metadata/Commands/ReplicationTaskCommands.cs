@@ -21,7 +21,13 @@ internal sealed record SettleReplicationTask(ReplicationQueue Queue, Replication
     /// <summary>The reason that the version was left out, if it was.</summary>
     public string? LeftOut { get; init; }
 
+    /// <summary>What the destination did not keep of a delivered version, if anything.</summary>
+    public string? Note { get; init; }
+
     public int Duplicates { get; init; }
+
+    /// <summary>The notification of a failure, with the name of the source bucket and the version that failed.</summary>
+    public (EventIntent Intent, string Bucket, ObjectRecord Version)? Event { get; init; }
 
     // A full disk must not stop replication, because lifecycle rules cannot free the space of pending versions.
     public override bool FreesSpace => true;
@@ -55,13 +61,20 @@ internal sealed record SettleReplicationTask(ReplicationQueue Queue, Replication
                 DueAt = dueAt,
                 Copy = Copy ?? Task.Copy,
                 IsDeleteMarker = Task.IsDeleteMarker,
+                FollowsDeletion = Task.Kind == ReplicationTaskKind.Delete || Task.FollowsDeletion,
             };
             transaction.AddTask(Queue, recheck);
         }
 
-        if ((LeftOut is not null || Duplicates > 0) && transaction.FindProgress(Queue) is { } progress)
+        if (Event is var (intent, bucket, failed))
+        {
+            transaction.EnqueueEvent(intent, bucket, failed, transaction.NextOrder(Time));
+        }
+
+        if ((LeftOut is not null || Note is not null || Duplicates > 0) && transaction.FindProgress(Queue) is { } progress)
         {
             progress = LeftOut is null ? progress : progress.WithLeftOut(LeftOut, Task.Key);
+            progress = Note is null ? progress : progress.WithNote(Note, Task.Key);
             transaction.PutProperty(Queue.Progress, (progress with { Duplicates = progress.Duplicates + Duplicates }).Format());
         }
 

@@ -27,7 +27,7 @@ internal static class ReplicationEncoding
             writer.EndMessage(copyStart);
         }
 
-        writer.Number(3, state.ArrivedAt.UtcTicks);
+        writer.Time(3, state.ArrivedAt);
         writer.EndMessage(start);
     }
 

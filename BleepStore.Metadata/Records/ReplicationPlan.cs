@@ -30,10 +30,13 @@ internal sealed record ReplicationRule(string Id, string Prefix, ImmutableArray<
 }
 
 /// <summary>A destination bucket and the rules that name it.</summary>
-/// <param name="Id">Stays the same while the ARN remains in the bucket's configuration, and is never reused.</param>
+/// <param name="Id">Stays the same while the destination remains in the bucket's configuration, and is never reused.</param>
 /// <param name="Rules">The enabled rules, highest priority first.</param>
 internal sealed record ReplicationDestination(string Id, string Arn, ImmutableArray<ReplicationRule> Rules)
 {
+    /// <summary>For a bucket on this server, its ID when the rules were stored. A new bucket with the same name is another destination.</summary>
+    public long? LocalBucketId { get; init; }
+
     /// <summary>Finds the matching rule with the highest priority.</summary>
     public ReplicationRule? Match(ObjectRecord version)
         => Rules.FirstOrDefault(rule => rule.MatchesKey(version.Key) && rule.Tags.All(version.Tags.Contains));

@@ -26,6 +26,10 @@ internal sealed record ReplicationScan(long Id, string? AfterKey = null, long Sc
 /// <summary>The number of versions that were left out for one reason.</summary>
 internal sealed record LeftOutVersions(string Reason, long Count, string LastKey);
 
+/// <summary>Something that a destination did not keep of a version that it accepted.</summary>
+/// <param name="Key">The first key to which this applied.</param>
+internal sealed record DestinationNote(string Text, string Key);
+
 /// <summary>
 /// The state of one replication destination of a bucket. It is a store property, so backups and exports omit it together with the queue. A
 /// destination without this record therefore belongs to a restored bucket, and is paused.
@@ -34,7 +38,8 @@ internal sealed record LeftOutVersions(string Reason, long Count, string LastKey
 /// <param name="Home">Identifies the database in which replication was started. In a copy of that database, replication is paused.</param>
 internal sealed record ReplicationProgress(string Bucket, string Home)
 {
-    private const int MaxReasons = 8;
+    public const int MaxReasons = 8;
+
     private const string OtherReasons = "Other reasons.";
 
     public bool IsPaused { get; init; }
@@ -47,6 +52,8 @@ internal sealed record ReplicationProgress(string Bucket, string Home)
 
     /// <summary>The properties of versions that the destination cannot keep.</summary>
     public string[]? Limitations { get; init; }
+
+    public ImmutableArray<DestinationNote> Notes { get => field.IsDefault ? [] : field; init; }
 
     /// <summary>The scan in progress. There is no recovery point until it ends.</summary>
     public ReplicationScan? Scan { get; init; }
@@ -76,6 +83,9 @@ internal sealed record ReplicationProgress(string Bucket, string Home)
         var count = LeftOut.FirstOrDefault(entry => entry.Reason == reason)?.Count ?? 0;
         return this with { LeftOut = LeftOut.RemoveAll(entry => entry.Reason == reason).Add(new LeftOutVersions(reason, count + 1, key)) };
     }
+
+    public ReplicationProgress WithNote(string text, string key)
+        => Notes.Length == MaxReasons || Notes.Any(note => note.Text == text) ? this : this with { Notes = Notes.Add(new DestinationNote(text, key)) };
 
     public string Format() => JsonSerializer.Serialize(this, RecordJsonContext.Default.ReplicationProgress);
 }

@@ -41,6 +41,10 @@ internal sealed record ReplicationTask(ReplicationTaskKind Kind, long Sequence, 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsDeleteMarker { get; init; }
 
+    /// <summary>True for the recheck of a permanent deletion, which removes a copy that has arrived since.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool FollowsDeletion { get; init; }
+
     /// <summary>For a deletion or recheck, the version's last known state at the destination.</summary>
     public ReplicaCopy? Copy { get; init; }
 
@@ -107,10 +111,12 @@ internal readonly record struct ReplicationQueue(long BucketId, string Destinati
 
     public string ParkedOf(string key) => $"{Parked}{Hash(key)}/";
 
+    public string RechecksOf(string key) => $"{Rechecks}{Hash(key)}/";
+
     public string NameOf(ReplicationTask task)
     {
         var position = string.Create(CultureInfo.InvariantCulture, $"{task.Sequence:x16}{(int)task.Kind}{task.Order:x16}");
-        return task.Kind == ReplicationTaskKind.Recheck ? $"{Rechecks}{Hash(task.Key)}/{position}"
+        return task.Kind == ReplicationTaskKind.Recheck ? RechecksOf(task.Key) + position
             : task.IsParked ? ParkedOf(task.Key) + position
             : New + position + Hash(task.Key);
     }

@@ -1,9 +1,7 @@
-using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
-using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Wire.Protocol;
@@ -11,7 +9,7 @@ using BleepStore.S3.Wire.Protocol;
 namespace BleepStore.S3.Authorization;
 
 /// <summary>
-/// Lets background work act as the principal that stored a replication rule. The rule is bound to the user, role or account and not to the
+/// Lets background work act as the principal that stored a replication rule. The rule is bound to the user or account and not to the
 /// access key, so keys can be rotated. The exception is a key that has its own policy or an expiration.
 /// </summary>
 internal sealed class RuleAuthors(IMetadataStore metadata, ICredentialLookup credentials, AccessRules rules, TimeProvider time)
@@ -22,58 +20,44 @@ internal sealed class RuleAuthors(IMetadataStore metadata, ICredentialLookup cre
         Requirements = _ => [],
     };
 
-    /// <summary>Returns the text from which <see cref="FindAsync"/> rebuilds a caller. It contains no secret.</summary>
+    /// <summary>Returns the text from which <see cref="FindAsync"/> rebuilds a caller with long-term credentials. It contains no secret.</summary>
     public static string Describe(Caller.Account caller)
     {
-        var session = caller.Session;
+        if (caller.Session is not null)
+        {
+            throw new ArgumentException("A session cannot be the author of a rule.", nameof(caller));
+        }
+
         var author = new StoredAuthor(caller.AccountId, caller.Arn, caller.PrincipalId)
         {
             User = caller.User,
-            Role = session?.Role,
             IdentityId = caller.IdentityId,
-            AccessKey = caller.KeyPolicy is not null || caller.IsExpiringKey ? caller.SourceKey?.AccessKey ?? caller.AccessKey : null,
-            SessionKind = session?.Kind,
-            SessionName = session?.Name,
-            IssuedAt = session?.IssuedAt,
-            SessionPolicies = session?.Policies?.ToArray(),
-            SessionTags = session?.Tags.ToArray(),
+            AccessKey = caller.KeyPolicy is not null || caller.IsExpiringKey ? caller.AccessKey : null,
         };
         return JsonSerializer.Serialize(author, AuthorJson.Default.StoredAuthor);
     }
 
-    /// <summary>Returns the author as a caller. Returns null if its user, role or restricted key was deleted, renamed or disabled.</summary>
+    /// <summary>Returns the author as a caller. Returns null if its user or restricted key was deleted, renamed or disabled, or has expired.</summary>
     public async ValueTask<Caller.Account?> FindAsync(string described, CancellationToken cancellationToken)
     {
         var author = JsonSerializer.Deserialize(described, AuthorJson.Default.StoredAuthor)!;
-        var (kind, name) = author.Role is null ? (IdentityKind.User, author.User) : (IdentityKind.Role, author.Role);
-        var identity = name is null ? null : await metadata.FindIdentityAsync(author.AccountId, kind, name, cancellationToken);
+        var user = author.User is null ? null : await metadata.FindIdentityAsync(author.AccountId, IdentityKind.User, author.User, cancellationToken);
         var key = author.AccessKey is null ? null : await credentials.FindAsync(author.AccessKey, cancellationToken);
-        if ((name is not null && (identity is not { IsDisabled: false } || identity.Id != author.IdentityId))
-            || (author.AccessKey is not null && (key is not { Active: true } || key.AccountId != author.AccountId)))
+        if ((author.User is not null && (user is not { IsDisabled: false } || user.Id != author.IdentityId))
+            || (author.AccessKey is not null && (key is not { Active: true } || (key.AccountId, key.IdentityId) != (author.AccountId, author.IdentityId))))
         {
             return null;
         }
 
-        ImmutableArray<KeyValuePair<string, string>> tags = [.. author.SessionTags ?? []];
         return new Caller.Account(author.AccountId, author.AccountId, author.AccessKey ?? "", IsRoot: false)
         {
-            HasFullAccountAccess = name is null && key?.KeyPolicy is null && author.SessionPolicies is null,
+            HasFullAccountAccess = author.User is null && key?.KeyPolicy is null,
             Arn = author.Arn,
             PrincipalId = author.PrincipalId,
             User = author.User,
             IdentityId = author.IdentityId,
-            IssuerArn = identity is null || author.SessionKind is null or SessionKind.Own ? null : IdentityArn.Of(identity),
             KeyPolicy = key?.KeyPolicy,
-            Tags = [.. tags.Concat(identity?.Tags ?? []).DistinctBy(tag => tag.Key, StringComparer.OrdinalIgnoreCase)],
-            Session = author.SessionKind is not { } session
-                ? null
-                : new CallerSession(session, author.SessionName ?? "", author.IssuedAt.GetValueOrDefault(), DateTimeOffset.MaxValue)
-                {
-                    Role = author.Role,
-                    RoleArn = author.Role is null ? null : IdentityArn.Of(identity!),
-                    Policies = author.SessionPolicies is { } policies ? [.. policies] : null,
-                    Tags = tags,
-                },
+            Tags = user?.Tags ?? [],
         };
     }
 
@@ -109,21 +93,9 @@ internal sealed record StoredAuthor(string AccountId, string Arn, string Princip
 {
     public string? User { get; init; }
 
-    public string? Role { get; init; }
-
     public string? IdentityId { get; init; }
 
     public string? AccessKey { get; init; }
-
-    public SessionKind? SessionKind { get; init; }
-
-    public string? SessionName { get; init; }
-
-    public DateTimeOffset? IssuedAt { get; init; }
-
-    public string[]? SessionPolicies { get; init; }
-
-    public KeyValuePair<string, string>[]? SessionTags { get; init; }
 }
 
 /// <summary>Source-generated JSON metadata for <see cref="StoredAuthor"/>.</summary>

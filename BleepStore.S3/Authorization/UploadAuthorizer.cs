@@ -6,7 +6,7 @@ using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.S3.Authorization;
 
-/// <summary>Supplies the settings of a multipart upload to the authorization of its parts and its completion.</summary>
+/// <summary>Supplies policy conditions with the settings of an object that a request does not state in its headers.</summary>
 internal sealed class UploadAuthorizer(IMetadataStore metadata, AccessRules rules, EncryptionSettings encryption)
 {
     /// <summary>
@@ -22,6 +22,37 @@ internal sealed class UploadAuthorizer(IMetadataStore metadata, AccessRules rule
             return check;
         }
 
+        return await WithAllowedFormAsync(check, upload, bucket, cancellationToken);
+    }
+
+    /// <summary>Returns false if a policy denies every PutObject request that would create a version with the same settings.</summary>
+    public async ValueTask<bool> IsUndeniedAsync(S3Request request, ObjectRecord version, CancellationToken cancellationToken)
+    {
+        var bucket = request.Bucket;
+        var requirement = new AccessRequirement("s3:PutObject", S3Resource.Bucket, Permission: null, bucket.Name, version.Key) { IsImplied = true };
+        var check = new AuthorizationRequest(request.Verified, request.Definition, requirement, bucket, Object: null);
+        return AccessRules.HasNoPolicy(check.Caller, BucketAccess.ForBucket(bucket))
+            || await rules.IsAllowedAsync(await WithAllowedFormAsync(check, SettingsOf(bucket, version), bucket, cancellationToken), cancellationToken);
+    }
+
+    private static UploadRecord SettingsOf(BucketRecord bucket, ObjectRecord version) => new()
+    {
+        UploadId = version.UploadId ?? "",
+        BucketId = bucket.BucketId,
+        Key = version.Key,
+        InitiatorId = version.Acl.OwnerId,
+        InitiatedAt = version.LastModified,
+        Tags = version.Tags,
+        Acl = version.Acl,
+        StorageClass = version.StorageClass,
+        Lock = version.Lock,
+        WebsiteRedirect = version.WebsiteRedirect,
+        Encryption = version.Encryption,
+    };
+
+    private async ValueTask<AuthorizationRequest> WithAllowedFormAsync(
+        AuthorizationRequest check, UploadRecord upload, BucketRecord bucket, CancellationToken cancellationToken)
+    {
         foreach (var settings in UploadConditionKeys.ListEquivalent(upload, bucket, encryption))
         {
             check = check with { Upload = settings };
@@ -43,20 +74,7 @@ internal sealed class UploadAuthorizer(IMetadataStore metadata, AccessRules rule
 
         // A client repeats CompleteMultipartUpload if the response was lost. The settings are then those of the completed object.
         return await metadata.FindObjectAsync(bucket.BucketId, key, cancellationToken) is { } completed && completed.UploadId == uploadId
-            ? new UploadRecord
-            {
-                UploadId = uploadId,
-                BucketId = bucket.BucketId,
-                Key = key,
-                InitiatorId = completed.Acl.OwnerId,
-                InitiatedAt = completed.LastModified,
-                Tags = completed.Tags,
-                Acl = completed.Acl,
-                StorageClass = completed.StorageClass,
-                Lock = completed.Lock,
-                WebsiteRedirect = completed.WebsiteRedirect,
-                Encryption = completed.Encryption,
-            }
+            ? SettingsOf(bucket, completed)
             : null;
     }
 }

@@ -205,8 +205,8 @@ internal sealed record AccessRequirement(string Action, S3Resource Resource, Acl
     public string? UploadId { get; init; }
 
     /// <summary>
-    /// The key of the missing object, if this requirement was created by <see cref="Listing"/>. Null for all other requirements, including
-    /// those of real list requests.
+    /// The value of <c>s3:prefix</c> if it is not the request's <c>prefix</c> parameter, such as the key of the missing object in
+    /// <see cref="Listing"/>.
     /// </summary>
     public string? ListedKey { get; init; }
 

@@ -21,7 +21,8 @@ internal sealed record ReplicationRoute(BucketRecord Source, ReplicationDestinat
 /// <summary>The services and limits that the runners of all replication queues share.</summary>
 [System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "The semaphore never allocates a wait handle.")]
 internal sealed partial class ReplicationContext(
-    IMetadataStore metadata, RuleAuthors authors, DestinationOpener open, ReplicationSettings settings, TimeProvider time, ILogger<ReplicationWorker> logger)
+    IMetadataStore metadata, RuleAuthors authors, DestinationOpener open, ReplicationEvents events, ReplicationSettings settings, TimeProvider time,
+    ILogger<ReplicationWorker> logger)
 {
     // Each request holds at most one 256 KiB buffer.
     private const int MaxRequests = 256;
@@ -33,6 +34,8 @@ internal sealed partial class ReplicationContext(
     public IMetadataStore Metadata => metadata;
 
     public RuleAuthors Authors => authors;
+
+    public ReplicationEvents Events => events;
 
     public TimeProvider Time => time;
 
@@ -63,8 +66,12 @@ internal sealed partial class ReplicationContext(
             cancellationToken);
 
     /// <summary>Executes an idempotent command, and retries until it commits.</summary>
-    public Task<T> ExecuteAsync<T>(MetadataCommand<T> command, CancellationToken cancellationToken)
-        => RetryAsync(async () => await metadata.ExecuteAsync(command, cancellationToken), cancellationToken);
+    public async Task<T> ExecuteAsync<T>(MetadataCommand<T> command, CancellationToken cancellationToken)
+    {
+        var result = await RetryAsync(async () => await metadata.ExecuteAsync(command, cancellationToken), cancellationToken);
+        events.OnCommitted((command as SettleReplicationTask)?.Event?.Intent);
+        return result;
+    }
 
     /// <summary>Repeats an operation until it succeeds. Throws only on cancellation, so that no error can drop a task or change their order.</summary>
     public async Task<T> RetryAsync<T>(Func<Task<T>> operation, CancellationToken cancellationToken)

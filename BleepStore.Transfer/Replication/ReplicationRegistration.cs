@@ -14,6 +14,7 @@ internal static class ReplicationRegistration
         // Resolve the destinations on first use, so that a server without rules does not load the HTTP client.
         services.AddSingleton<DestinationOpener>(provider
             => (arn, source, token) => provider.GetRequiredService<ReplicaDestinations>().OpenAsync(arn, source, token));
+        services.AddSingleton<ReplicationEvents>();
         services.AddSingleton<ReplicationContext>();
         services.AddSingleton<ReplicationControl>();
         services.AddSingleton<BacklogCounter>();

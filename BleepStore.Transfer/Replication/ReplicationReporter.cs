@@ -3,6 +3,7 @@ using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Replication;
+using BleepStore.Transfer.Replication.Destinations;
 
 namespace BleepStore.Transfer.Replication;
 
@@ -30,11 +31,19 @@ internal sealed class ReplicationReporter(IMetadataStore metadata, BacklogCounte
             var queue = new ReplicationQueue(bucket.BucketId, destination.Id);
             var progress = ReplicationProgress.Parse(await metadata.FindPropertyAsync(queue.Progress, cancellationToken));
             var backlog = await counter.CountAsync(queue, progress, timeout, cancellationToken);
-            statuses.Add(Describe(bucket, destination, progress ?? new ReplicationProgress(bucket.Name, Home: ""), backlog, blindSpot));
+            var status = Describe(bucket, destination, progress ?? new ReplicationProgress(bucket.Name, Home: ""), backlog, blindSpot);
+            statuses.Add(await IsDeletedAsync(destination, cancellationToken)
+                ? status with { State = status.State == "paused" ? status.State : "failing", Reason = LocalReplicas.Replaced, RecoveryPoint = null }
+                : status);
         }
 
         return statuses;
     }
+
+    // An empty queue says nothing about a bucket that is gone.
+    private async ValueTask<bool> IsDeletedAsync(ReplicationDestination destination, CancellationToken cancellationToken)
+        => destination is { LocalBucketId: { } id, Rules.IsEmpty: false }
+            && (await metadata.FindBucketAsync(ReplicaArn.Parse(destination.Arn)!.Bucket, cancellationToken))?.BucketId != id;
 
     private DestinationStatus Describe(
         BucketRecord bucket, ReplicationDestination destination, ReplicationProgress progress, Backlog backlog, string? blindSpot)
@@ -63,6 +72,6 @@ internal sealed class ReplicationReporter(IMetadataStore metadata, BacklogCounte
             [.. progress.LeftOut],
             progress.Duplicates,
             progress.Scan?.Scanned,
-            progress.Limitations ?? []);
+            [.. progress.Limitations ?? [], .. progress.Notes.Select(note => $"{note.Text} First key: {note.Key}")]);
     }
 }

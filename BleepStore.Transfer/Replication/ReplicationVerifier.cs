@@ -75,7 +75,8 @@ internal sealed class ReplicationVerifier(
             && (destination.Select(version, includesReplicas: true) is not null || version.Replication?.Find(destination.Id) is not null);
     }
 
-    private ValueTask<int> QueueAsync(BucketRecord bucket, string destinationId, ReplicaDifference difference, CancellationToken cancellationToken)
+    private ValueTask<int> QueueAsync(
+        BucketRecord bucket, string destinationId, QueueMode mode, IEnumerable<(string Key, long Order)> versions, CancellationToken cancellationToken)
         => metadata.ExecuteAsync(
             new QueueVersions
             {
@@ -83,8 +84,8 @@ internal sealed class ReplicationVerifier(
                 Bucket = bucket.Name,
                 BucketId = bucket.BucketId,
                 DestinationId = destinationId,
-                Mode = QueueMode.Replicas | (difference.Kind == ReplicaDifference.Attributes ? QueueMode.Attributes : QueueMode.Data),
-                Versions = [(difference.Key, difference.Source!.Order)],
+                Mode = mode | QueueMode.Replicas,
+                Versions = [.. versions],
             },
             cancellationToken);
 
@@ -93,6 +94,14 @@ internal sealed class ReplicationVerifier(
     private sealed class Run(
         ReplicationVerifier owner, BucketRecord bucket, ReplicationDestination destination, VerifyOptions options, Func<VerifyLine, ValueTask> report)
     {
+        private const int BatchSize = 500;
+
+        // Differences are found newest first but queued oldest first. Beyond this number (16 MiB), a key's are queued in several runs.
+        private const int MaxRepairs = 1 << 20;
+
+        private readonly Stack<(long Order, QueueMode Mode)> _repairs = new();
+        private string _key = "";
+
         public VerifyLine Totals { get; private set; } = new(VerifyLine.Progress, destination.Arn)
         {
             Compared = 0,
@@ -111,14 +120,16 @@ internal sealed class ReplicationVerifier(
                 var before = Totals;
                 await comparison.RunAsync(
                     prefix,
-                    async differences =>
+                    difference => AddAsync(difference, features, delivery.Token),
+                    async () =>
                     {
+                        await QueueRepairsAsync(delivery.Token);
                         Totals = Totals with
                         {
-                            Compared = before.Compared + comparison.Compared,
-                            SkippedReplicas = before.SkippedReplicas + comparison.SkippedReplicas,
+                            Compared = before.Compared + comparison.Counts.Compared,
+                            Extra = before.Extra + comparison.Counts.Extra,
+                            SkippedReplicas = before.SkippedReplicas + comparison.Counts.SkippedReplicas,
                         };
-                        await AddAsync(differences, features, delivery.Token);
                         if (owner.Time.GetElapsedTime(reportedAt) >= ProgressInterval)
                         {
                             reportedAt = owner.Time.GetTimestamp();
@@ -143,28 +154,45 @@ internal sealed class ReplicationVerifier(
                 : prefixes.FindAll(prefix => !prefixes.Exists(other => other != prefix && prefix.StartsWith(other, StringComparison.Ordinal)));
         }
 
-        private async Task AddAsync(List<ReplicaDifference> differences, DestinationCheck features, CancellationToken cancellationToken)
+        private async ValueTask AddAsync(ReplicaDifference difference, DestinationCheck features, CancellationToken cancellationToken)
         {
-            foreach (var difference in differences)
+            // A copy with other content is never overwritten, because the source could be the side that is wrong.
+            var isRepairable = difference.Kind is ReplicaDifference.Missing or ReplicaDifference.Attributes
+                || (difference.Kind == ReplicaDifference.Current && !features.KeepsIdentity);
+            var (version, isRepaired) = (difference.Source, options.Repairs && isRepairable);
+            if (isRepaired)
             {
-                if (difference.Kind == ReplicaDifference.Extra)
+                _key = version.Key;
+                _repairs.Push((version.Order, difference.Kind == ReplicaDifference.Attributes ? QueueMode.Attributes : QueueMode.Data));
+            }
+
+            if (_repairs.Count == MaxRepairs)
+            {
+                await QueueRepairsAsync(cancellationToken);
+            }
+
+            Totals = Totals with { Differences = Totals.Differences + 1 };
+            await report(new VerifyLine(difference.Kind, destination.Arn)
+            {
+                Key = version.Key,
+                VersionId = version.VersionId,
+                Detail = difference.Detail,
+                Queued = isRepaired ? 1 : 0,
+            });
+        }
+
+        private async ValueTask QueueRepairsAsync(CancellationToken cancellationToken)
+        {
+            while (_repairs.TryPeek(out var first))
+            {
+                var batch = new List<(string Key, long Order)>();
+                while (batch.Count < BatchSize && _repairs.TryPeek(out var next) && next.Mode == first.Mode)
                 {
-                    Totals = Totals with { Extra = Totals.Extra + 1 };
-                    continue;
+                    batch.Add((_key, _repairs.Pop().Order));
                 }
 
-                // A copy with other content is never overwritten, because the source could be the side that is wrong.
-                var isRepairable = difference.Kind is ReplicaDifference.Missing or ReplicaDifference.Attributes
-                    || (difference.Kind == ReplicaDifference.Current && !features.KeepsIdentity);
-                var queued = options.Repairs && isRepairable ? await owner.QueueAsync(bucket, destination.Id, difference, cancellationToken) : 0;
-                Totals = Totals with { Differences = Totals.Differences + 1, Queued = Totals.Queued + queued };
-                await report(new VerifyLine(difference.Kind, destination.Arn)
-                {
-                    Key = difference.Key,
-                    VersionId = difference.VersionId,
-                    Detail = difference.Detail,
-                    Queued = queued,
-                });
+                var queued = await owner.QueueAsync(bucket, destination.Id, first.Mode, batch, cancellationToken);
+                Totals = Totals with { Queued = Totals.Queued + queued };
             }
         }
     }

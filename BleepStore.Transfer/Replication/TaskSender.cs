@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authorization;
@@ -29,6 +30,7 @@ internal sealed partial class TaskSender(ReplicationContext context, string buck
 
     private readonly SemaphoreSlim _small = new(MaxSmallRequests);
     private readonly SemaphoreSlim _large = new(MaxLargeRequests);
+    private readonly ConcurrentDictionary<string, bool> _notes = new(StringComparer.Ordinal);
     private long _warnedMinute;
     private volatile bool _replicatesDeletes;
 
@@ -58,12 +60,38 @@ internal sealed partial class TaskSender(ReplicationContext context, string buck
 
             if (result.Outcome != DeliveryOutcome.Outage || quickAttempts == MaxQuickAttempts)
             {
-                return Settle(task, result, copy, generation, recheckAt);
+                var command = Settle(task, result, copy, generation, recheckAt);
+                return IsNewFailure(task, result, copy)
+                    ? await context.RetryAsync(() => AddEventAsync(command, cancellationToken), cancellationToken)
+                    : command;
             }
 
             await Task.Delay(quickAttempts++ * QuickRetryDelay, TimeProvider.System, cancellationToken);
         }
     }
+
+    private static bool IsNewFailure(ReplicationTask task, DeliveryResult result, ReplicaCopy? copy)
+        => task.Kind != ReplicationTaskKind.Recheck && (result.Outcome == DeliveryOutcome.NotReplicable
+            || (result.Outcome == DeliveryOutcome.Rejected && (copy is null ? task.Attempts == 0 : copy.Status != ReplicationStatus.Failed)));
+
+    private async Task<SettleReplicationTask> AddEventAsync(SettleReplicationTask command, CancellationToken cancellationToken)
+    {
+        var (task, route) = (command.Task, await context.GetRouteAsync(bucket, queue, cancellationToken));
+        var version = await context.Metadata.FindVersionAsync(queue.BucketId, task.Key, task.Order, cancellationToken) ?? DescribeDeleted(route, task);
+        return context.Events.Describe(route, task, version, command.Retry?.Failure ?? command.LeftOut ?? "") is { } intent
+            ? command with { Event = (intent, bucket, version) }
+            : command;
+    }
+
+    private static ObjectRecord DescribeDeleted(ReplicationRoute route, ReplicationTask task) => new()
+    {
+        Key = task.Key,
+        Order = task.Order,
+        VersionId = task.VersionId,
+        IsNull = task.VersionId == ObjectRecord.NullVersion,
+        IsDeleteMarker = task.IsDeleteMarker,
+        Acl = new AccessControlList(route.Source.OwnerId, []),
+    };
 
     // Where versions keep their identity, a late copy of a new version changes nothing unless that version is deleted there afterward.
     private TimeSpan? FindInheritedDelay(ReplicationTask task)
@@ -111,23 +139,22 @@ internal sealed partial class TaskSender(ReplicationContext context, string buck
             return (stored is null ? new DeliveryResult(DeliveryOutcome.Vanished) : DeliveryResult.Done, null);
         }
 
-        var version = stored ?? new ObjectRecord
-        {
-            Key = task.Key,
-            Order = task.Order,
-            VersionId = task.VersionId,
-            IsNull = task.VersionId == ObjectRecord.NullVersion,
-            IsDeleteMarker = task.IsDeleteMarker,
-            Acl = new AccessControlList(route.Source.OwnerId, []),
-        };
+        var version = stored ?? DescribeDeleted(route, task);
         var settled = task.Kind == ReplicationTaskKind.Version ? copy : null;
         if (await FindDenialAsync(route, stored, cancellationToken) is { } denial)
         {
             return (new DeliveryResult(DeliveryOutcome.Rejected, denial), settled);
         }
 
+        // A request with an unknown outcome can bring the version back after its deletion, so the deletion needs a recheck of its own.
+        var canBeUndone = task.Kind == ReplicationTaskKind.Delete
+            && !(await context.Metadata.ListPropertiesAsync(queue.RechecksOf(task.Key), after: null, limit: 1, cancellationToken)).IsEmpty;
+        var job = CreateJob(route, version, copy ?? task.Copy, mayExist) with { WasDeleted = task.FollowsDeletion && stored is null };
         onSending();
-        return (await CallAsync(route.Destination, task.Kind, CreateJob(route, version, copy ?? task.Copy, mayExist), cancellationToken), settled);
+        var result = await CallAsync(route.Destination, task.Kind, job, cancellationToken);
+        return (canBeUndone && result.Outcome == DeliveryOutcome.Done
+            ? result with { RecheckAfter = gate.Capabilities?.RecheckAfter ?? DefaultRecheckDelay }
+            : result, settled);
     }
 
     private async ValueTask<string?> FindDenialAsync(ReplicationRoute route, ObjectRecord? version, CancellationToken cancellationToken)
@@ -180,6 +207,9 @@ internal sealed partial class TaskSender(ReplicationContext context, string buck
         switch (result.Outcome)
         {
             case DeliveryOutcome.Done:
+                // Only the first occurrence is recorded, so that deliveries do not all write the destination's state.
+                var isNewNote = result.Reason is not null && _notes.Count < ReplicationProgress.MaxReasons && _notes.TryAdd(reason, value: true);
+                command = isNewNote ? command with { Note = reason } : command;
                 return copy is null ? command : command with
                 {
                     Copy = copy with { Status = ReplicationStatus.Completed, IsDelivered = true, RemoteVersionId = result.Receipt ?? copy.RemoteVersionId },

@@ -37,7 +37,8 @@ internal sealed class HistoryGaps(BucketRecord bucket, RewindSettings settings, 
 
     /// <summary>Returns the reason why a key's state at the time of the rewind is uncertain, or null if there is none.</summary>
     public string? Find(KeyHistory key)
-        => key.NewerCount == 0 ? null
+        => key.DependsOnArrival ? "that time is between a replica's own time and its arrival (see --by-arrival)"
+            : key.NewerCount == 0 ? null
             : key.HasNewerNull ? "it was written while versioning was off or suspended, which may have replaced its version from that time"
             : _rules.FirstOrDefault(rule => rule.Filter.MatchesKey(key.Key) && key.NewerCount > KeptVersions(rule)) is { } removing
                 ? $"lifecycle rule '{removing.Id}' may have removed its version from that time"

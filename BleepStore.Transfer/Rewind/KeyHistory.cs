@@ -22,6 +22,9 @@ internal sealed record KeyHistory(ObjectRecord Latest)
     /// <summary>True if one of the newer versions was written without versioning, and so may have replaced a version.</summary>
     public bool HasNewerNull { get; private init; }
 
+    /// <summary>True if the key's state at that time depends on whether its replicas count from their stated times or from their arrival.</summary>
+    public bool DependsOnArrival { get; private init; }
+
     /// <summary>Reads the keys under the prefix in order, one batch per listing page. A batch can be empty.</summary>
     public static async IAsyncEnumerable<List<KeyHistory>> ReadAsync(
         IMetadataStore metadata, long bucketId, RewindSettings settings, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -59,7 +62,15 @@ internal sealed record KeyHistory(ObjectRecord Latest)
     }
 
     private KeyHistory With(ObjectRecord older, RewindSettings settings)
-        => Target is not null ? this
-            : older.LastModified <= settings.To ? this with { Target = older }
-            : this with { NewerCount = NewerCount + 1, HasNewerNull = HasNewerNull || older.IsNull };
+    {
+        if (Target is not null)
+        {
+            return this;
+        }
+
+        var hadArrived = RewindSettings.ArrivalOf(older) <= settings.To;
+        var existed = settings.UsesArrivalTimes ? hadArrived : older.LastModified <= settings.To;
+        var history = existed == hadArrived ? this : this with { DependsOnArrival = true };
+        return existed ? history with { Target = older } : history with { NewerCount = NewerCount + 1, HasNewerNull = HasNewerNull || older.IsNull };
+    }
 }

@@ -70,7 +70,7 @@ internal sealed class RewindRun(
 
     private HistoryGaps GapsOf(BucketRecord bucket) => new(bucket, settings, calendar, time.GetUtcNow());
 
-    private bool IsNew(ObjectRecord latest) => latest.Order > startOrder || latest.LastModified > settings.KeepAfter;
+    private bool IsNew(ObjectRecord latest) => latest.Order > startOrder || RewindSettings.ArrivalOf(latest) > settings.KeepAfter;
 
     private async Task<BucketRecord> RefreshAsync(BucketRecord bucket, CancellationToken cancellationToken)
         => await metadata.FindBucketAsync(bucket.Name, cancellationToken) is not { } current || current.BucketId != bucket.BucketId
@@ -89,7 +89,7 @@ internal sealed class RewindRun(
 
         if (IsNew(key.Latest))
         {
-            return Skip(change, key.Latest.LastModified > settings.KeepAfter
+            return Skip(change, RewindSettings.ArrivalOf(key.Latest) > settings.KeepAfter
                 ? $"it was written after {RewindSettings.Format(settings.KeepAfter.Value)}"
                 : "it was written while the rewind ran");
         }

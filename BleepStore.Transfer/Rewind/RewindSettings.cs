@@ -1,4 +1,5 @@
 using System.Globalization;
+using BleepStore.Metadata.Records;
 
 namespace BleepStore.Transfer.Rewind;
 
@@ -13,6 +14,13 @@ internal sealed record RewindSettings(string Bucket, string Prefix, DateTimeOffs
 
     /// <summary>True to add a delete marker even if the key's history may be incomplete.</summary>
     public bool DeletesUncertain { get; init; }
+
+    /// <summary>True to count each replica from its arrival, instead of from the time that its sender stated.</summary>
+    public bool UsesArrivalTimes { get; init; }
+
+    /// <summary>Returns the time at which a version was stored in this bucket.</summary>
+    public static DateTimeOffset ArrivalOf(ObjectRecord version)
+        => version.Replication is { IsReplica: true } replica ? replica.ArrivedAt : version.LastModified;
 
     /// <summary>Formats a time in UTC without losing precision.</summary>
     public static string Format(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture);

@@ -41,9 +41,16 @@ internal sealed class PutBucketReplication(
             return S3Errors.AccessDenied.WithMessage("Replication uses the permissions of the caller, so the request must be signed.");
         }
 
+        // Rules that outlived the session would extend its access, and rules that ended with it would stop within hours.
+        if (author.Session is not null)
+        {
+            return S3Errors.AccessDenied.WithMessage(
+                "Replication keeps using the permissions of the caller, so temporary credentials cannot store rules. Use a long-term access key.");
+        }
+
         // AWS requires a checksum, but MinIO's clients send none.
         var body = await BucketConfigurations.ReadBodyAsync(request, requireChecksum: false, cancellationToken);
-        var plan = ReplicationConfiguration.Parse(body, RuleAuthors.Describe(author));
+        var plan = await BindAsync(ReplicationConfiguration.Parse(body, RuleAuthors.Describe(author)), cancellationToken);
         if (await FindErrorAsync(request.Bucket, plan, cancellationToken) is { } rejection)
         {
             return rejection;
@@ -63,6 +70,20 @@ internal sealed class PutBucketReplication(
         return outcome.Status == Commands.WriteStatus.VersioningRequired ? VersioningRequired
             : OutcomeErrors.Map(outcome, request) is { } error ? error
             : S3Response.Ok();
+    }
+
+    // No bucket has the ID -1. A disabled rule can name a bucket that does not exist.
+    private async ValueTask<ReplicationPlan> BindAsync(ReplicationPlan plan, CancellationToken cancellationToken)
+    {
+        var bound = new List<ReplicationDestination>();
+        foreach (var destination in plan.Destinations)
+        {
+            bound.Add(ReplicaArn.Parse(destination.Arn) is { Target: null } local
+                ? destination with { LocalBucketId = (await metadata.FindBucketAsync(local.Bucket, cancellationToken))?.BucketId ?? -1 }
+                : destination);
+        }
+
+        return plan with { Destinations = [.. bound] };
     }
 
     private async ValueTask<S3Error?> FindErrorAsync(BucketRecord bucket, ReplicationPlan plan, CancellationToken cancellationToken)

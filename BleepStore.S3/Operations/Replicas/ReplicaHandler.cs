@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Authorization;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Operations.Buckets;
 using BleepStore.S3.Operations.Import;
@@ -88,7 +89,16 @@ internal sealed class ReplicaHandler(
         using var slot = await listings.AcquireAsync(request.Tenant, cancellationToken);
         var query = new VersionListQuery(prefix, Delimiter: "", message.KeyMarker, message.VersionId, PageSize);
         var page = await metadata.ListVersionsAsync(request.Bucket.BucketId, query, cancellationToken);
-        return new ReplicaReply { Listing = [.. page.Versions.Select(row => ReplicaVersion.Of(request.Bucket, row.Version))], IsTruncated = page.IsTruncated };
+        AuthorizationBatch.Begin(request.Verified);
+        var listing = new List<ReplicaVersion>(page.Versions.Length);
+        foreach (var (version, _) in page.Versions)
+        {
+            listing.Add(version.IsDeleteMarker || await rules.MayDescribeAsync(request, version, cancellationToken)
+                ? ReplicaVersion.Of(request.Bucket, version)
+                : new(version.Key, version.VersionId, version.Order, version.LastModified) { Size = version.Size, ETag = version.ETag, IsWithheld = true });
+        }
+
+        return new ReplicaReply { Listing = [.. listing], IsTruncated = page.IsTruncated };
     }
 
     private async Task<ReplicaReply> HashAsync(S3Request request, string key, ReplicaMessage message, CancellationToken cancellationToken)

@@ -88,6 +88,9 @@ internal sealed record ReplicaVersion(string Key, string VersionId, long Order, 
 {
     public bool IsDeleteMarker { get; init; }
 
+    /// <summary>In a listing, true if the caller may see only what ListObjectVersions shows.</summary>
+    public bool IsWithheld { get; init; }
+
     public long Size { get; init; }
 
     [JsonPropertyName("etag")]

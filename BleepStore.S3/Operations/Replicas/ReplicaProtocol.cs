@@ -64,7 +64,16 @@ internal static class ReplicaProtocol
         [Hash] = Define(Hash, "s3:GetObjectVersion"),
         [List] = Define(List) with
         {
-            Requirements = request => [OnKey(ReplicateObject, request), AccessRequirement.OnBucket("s3:ListBucketVersions", permission: null, request)],
+            // Policy conditions would see these parameters, which the listing does not obey.
+            Validate = request => RequireSignedHeaders(request)
+                ?? ((request.Query["delimiter"] ?? request.Query["max-keys"]) is null
+                    ? null
+                    : S3Errors.InvalidRequest.WithMessage("A replication listing has no delimiter or max-keys parameter.")),
+            Requirements = request =>
+            [
+                OnKey(ReplicateObject, request),
+                AccessRequirement.OnBucket("s3:ListBucketVersions", permission: null, request) with { ListedKey = request.Query[KeyParameter] ?? "" },
+            ],
         },
     }.ToImmutableDictionary(StringComparer.Ordinal);
 

@@ -149,8 +149,10 @@ internal sealed class ReplicaReceiver(
     public async ValueTask<(ObjectRecord Version, string? Note)> PrepareAsync(S3Request request, ObjectRecord sent, CancellationToken cancellationToken)
     {
         await RequireReadyAsync(request.Bucket, cancellationToken);
-        await rules.RequireAddableAsync(request, sent, cancellationToken);
-        return await rules.AdaptAsync(request, sent, cancellationToken);
+        var (version, note) = await rules.AdaptAsync(request, sent, cancellationToken);
+        await rules.RequireAddableAsync(request, version, cancellationToken);
+        await rules.WaitForClockAsync(version, cancellationToken);
+        return (version, note);
     }
 
     /// <summary>Finds the stored copy of a version. Throws if a different version has its ID, because that version must not be replaced.</summary>

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
@@ -16,11 +17,18 @@ using Commands = BleepStore.Metadata.Commands;
 namespace BleepStore.S3.Operations.Replicas;
 
 /// <summary>Decides how a replica's owner, ACL, lock and encryption follow from those of its source and from the destination bucket.</summary>
-internal sealed class ReplicaRules(IMetadataStore metadata, Authorizer authorizer, ObjectKeys keys, EncryptionRules encryptions, TimeProvider time)
+internal sealed class ReplicaRules(
+    IMetadataStore metadata, Authorizer authorizer, UploadAuthorizer uploads, ObjectKeys keys, EncryptionRules encryptions, TimeProvider time)
 {
     // MinIO allows more user metadata than S3, and an import keeps it.
     private const int MaxMetadataBytes = 16 << 10;
     private const int MaxGrants = 100;
+
+    private static readonly TimeSpan ClockTolerance = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxClockWait = TimeSpan.FromSeconds(15);
+
+    private static readonly string[] AttributeActions
+        = ["s3:GetObjectVersionTagging", "s3:GetObjectVersionAcl", "s3:GetObjectRetention", "s3:GetObjectLegalHold"];
 
     private volatile bool _isUpgraded;
 
@@ -33,6 +41,30 @@ internal sealed class ReplicaRules(IMetadataStore metadata, Authorizer authorize
         }
 
         _isUpgraded = true;
+    }
+
+    /// <summary>
+    /// Waits until the store's clock has reached a new replica, or throws if that would take long. Every later write gets a higher order than
+    /// the replica, so one from the future would let its sender move the orders of all buckets.
+    /// </summary>
+    public async ValueTask WaitForClockAsync(ObjectRecord version, CancellationToken cancellationToken)
+    {
+        var (now, order) = (time.GetUtcNow(), Math.Max(version.Order, Commands.AddReplica.OriginalOrderOf(version)));
+
+        // The store's orders are ahead of the time after its clock was set back.
+        if (order <= (now + ClockTolerance).UtcTicks || order <= await metadata.ExecuteAsync(new Commands.TakeOrder { Time = now }, cancellationToken))
+        {
+            return;
+        }
+
+        var lead = TimeSpan.FromTicks(order - now.UtcTicks);
+        if (lead > MaxClockWait)
+        {
+            throw ImportProtocol.Invalid(string.Create(
+                CultureInfo.InvariantCulture, $"The version is {lead.TotalSeconds:F0} seconds ahead of the destination's clock. Synchronize the clocks."));
+        }
+
+        await Task.Delay(lead - ClockTolerance, time, cancellationToken);
     }
 
     /// <summary>Validates a version and adapts it to the bucket. The note says what was dropped.</summary>
@@ -78,8 +110,34 @@ internal sealed class ReplicaRules(IMetadataStore metadata, Authorizer authorize
         => RequireUndeniedAsync(request, "s3:ReplicateTags", key, cancellationToken);
 
     /// <summary>Throws if a policy denies the write that a new replica amounts to. Otherwise, <c>s3:*</c> would get around that policy.</summary>
-    public ValueTask RequireAddableAsync(S3Request request, ObjectRecord version, CancellationToken cancellationToken)
-        => RequireUndeniedAsync(request, version.IsDeleteMarker ? "s3:DeleteObject" : "s3:PutObject", version.Key, cancellationToken);
+    public async ValueTask RequireAddableAsync(S3Request request, ObjectRecord version, CancellationToken cancellationToken)
+    {
+        if (version.IsDeleteMarker)
+        {
+            await RequireUndeniedAsync(request, "s3:DeleteObject", version.Key, cancellationToken);
+        }
+        else if (!await uploads.IsUndeniedAsync(request, version with { LastModified = time.GetUtcNow() }, cancellationToken))
+        {
+            throw new S3Exception(S3Errors.AccessDenied.WithMessage("A policy denies s3:PutObject."));
+        }
+    }
+
+    /// <summary>
+    /// Returns whether a listing may show a version's metadata, tags, ACL and lock. <c>s3:ReplicateObject</c> on its key covers a replica, and
+    /// any other version also needs <c>s3:GetObjectVersion</c>. A policy that denies reading one of the attributes hides them all.
+    /// </summary>
+    public async ValueTask<bool> MayDescribeAsync(S3Request request, ObjectRecord version, CancellationToken cancellationToken)
+    {
+        var isAllowed = await IsAllowedAsync(request, ReplicaProtocol.ReplicateObject, version.Key, isImplied: false, cancellationToken)
+            && await IsAllowedOnVersionAsync(
+                request, "s3:GetObjectVersion", AclPermission.Read, version, isImplied: version.Replication is { IsReplica: true }, cancellationToken);
+        foreach (var action in AttributeActions)
+        {
+            isAllowed = isAllowed && await IsAllowedOnVersionAsync(request, action, permission: null, version, isImplied: true, cancellationToken);
+        }
+
+        return isAllowed;
+    }
 
     /// <summary>Throws unless the caller could read a version directly, which can depend on its tags and its owner.</summary>
     public ValueTask RequireReadableAsync(S3Request request, ObjectRecord version, CancellationToken cancellationToken)
@@ -177,8 +235,7 @@ internal sealed class ReplicaRules(IMetadataStore metadata, Authorizer authorize
             throw ImportProtocol.Invalid("The replica's key, version ID or attributes are invalid.");
         }
 
-        // Later writes get a higher order than any stored version, so one order from the far future would affect all of them.
-        if (version.Order < DateTime.UnixEpoch.Ticks || Math.Max(version.Order, Commands.AddReplica.OriginalOrderOf(version)) > now.AddDays(1).UtcTicks)
+        if (version.Order < DateTime.UnixEpoch.Ticks || version.LastModified > now.AddDays(1))
         {
             throw ImportProtocol.Invalid("The version's time is before 1970, or more than a day ahead of the destination's clock.");
         }
@@ -211,16 +268,23 @@ internal sealed class ReplicaRules(IMetadataStore metadata, Authorizer authorize
     private async ValueTask RequireOnVersionAsync(
         S3Request request, string action, AclPermission? permission, ObjectRecord version, bool isImplied, CancellationToken cancellationToken)
     {
-        var requirement = new AccessRequirement(action, S3Resource.Object, permission, request.Bucket.Name, version.Key)
-        {
-            VersionId = version.VersionId,
-            IsImplied = isImplied,
-        };
-        if (!await authorizer.IsAllowedOnVersionAsync(request, requirement, version, cancellationToken))
+        if (!await IsAllowedOnVersionAsync(request, action, permission, version, isImplied, cancellationToken))
         {
             throw new S3Exception(S3Errors.AccessDenied.WithMessage($"The request needs {action} on the destination's version."));
         }
     }
+
+    private ValueTask<bool> IsAllowedOnVersionAsync(
+        S3Request request, string action, AclPermission? permission, ObjectRecord version, bool isImplied, CancellationToken cancellationToken)
+        => authorizer.IsAllowedOnVersionAsync(
+            request,
+            new AccessRequirement(action, S3Resource.Object, permission, request.Bucket.Name, version.Key)
+            {
+                VersionId = version.VersionId,
+                IsImplied = isImplied,
+            },
+            version,
+            cancellationToken);
 
     private ValueTask<bool> IsAllowedAsync(S3Request request, string action, string key, bool isImplied, CancellationToken cancellationToken)
         => authorizer.IsAllowedAsync(

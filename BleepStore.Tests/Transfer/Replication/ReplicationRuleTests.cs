@@ -1,7 +1,9 @@
 using Amazon.S3.Model;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Transfer.Replication;
+using BleepStore.Transfer.Replication.Destinations;
 using Microsoft.Extensions.DependencyInjection;
 using static BleepStore.Tests.Transfer.Replication.ReplicationSource;
 
@@ -181,6 +183,62 @@ public sealed class ReplicationRuleTests
         }
 
         await source.PutRulesAsync(Legacy);
+    }
+
+    [Fact]
+    public async Task A_new_bucket_with_the_name_of_the_destination_gets_nothing_until_the_rules_are_stored_again()
+    {
+        await using var source = await StartAsync(_ => { }, "copy");
+        await source.PutRulesAsync(Rule());
+        (await source.Root.S3Async("DELETE", "/copy")).Status.ShouldBe(204);
+        await source.Root.S3Async("PUT", "/copy", "", ("x-amz-bucket-object-lock-enabled", "true"));
+        var status = await source.StatusAsync();
+        (status.State, status.RecoveryPoint).ShouldBe(("failing", null));
+
+        await source.PutAsync("key");
+        (await source.UntilAsync(status => status.Failed == 1)).Failures[0].Reason.ShouldContain("was deleted after the rules were stored");
+        (await source.Server.Client.ListVersionsAsync("copy", Token)).Versions.ShouldBeNull();
+
+        await source.PutRulesAsync(Rule());
+        await source.RunAsync(0, "backfill", Bucket, "--wait");
+        (await source.HeaderAsync("key", bucket: "copy")).ShouldBe("REPLICA");
+    }
+
+    [Fact]
+    public async Task Temporary_credentials_cannot_store_rules()
+    {
+        await using var source = await StartAsync(_ => { }, "copy");
+        var keys = (await source.Root.StsAsync("GetSessionToken")).Ok();
+        var session = new QueryClient(source.Server, keys["AccessKeyId"]!, keys["SecretAccessKey"]!, keys["SessionToken"]);
+
+        (await session.S3Async("PUT", $"/{Bucket}?replication", Document(Rule()))).ShouldBe((403, "AccessDenied"));
+
+        await source.PutRulesAsync(Rule());
+        (await session.S3Async("DELETE", $"/{Bucket}?replication")).Status.ShouldBe(204);
+    }
+
+    [Fact]
+    public async Task Verify_and_resync_handle_a_key_with_more_versions_than_they_keep_in_memory()
+    {
+        const int Run = CopyWindow.Size + 20;
+        await using var source = await StartAsync(_ => { }, "copy");
+        await source.PutRulesAsync(Rule());
+        var ids = await source.PutManyAsync(Enumerable.Repeat("key", Run + 10));
+        await source.DrainAsync();
+        await DeleteAsync(Bucket, ids[5..(5 + Run)]);
+        await DeleteAsync("copy", [ids[1], ids[^2]]);
+
+        (await source.RunAsync(0, "resync", Bucket)).ShouldContain($"10 versions compared, 2 differ, 2 queued, {Run} only at the destination");
+        await source.DrainAsync();
+        await source.RunAsync(0, "verify", Bucket);
+
+        async Task DeleteAsync(string bucket, string[] versions)
+        {
+            foreach (var chunk in versions.Chunk(1000))
+            {
+                await source.Server.Client.DeleteObjectsAsync(new() { BucketName = bucket, Objects = [.. chunk.Select(id => new KeyVersion { Key = "key", VersionId = id })] }, Token);
+            }
+        }
     }
 
     [Fact]

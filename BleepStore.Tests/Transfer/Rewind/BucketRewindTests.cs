@@ -210,6 +210,33 @@ public sealed class BucketRewindTests : RewindTest
     }
 
     [Fact]
+    public async Task A_replica_that_arrived_after_the_time_is_uncertain_unless_arrivals_count()
+    {
+        await using var source = await ReplicationSource.StartAsync(_ => { }, "copy");
+        await source.PutRulesAsync(ReplicationSource.Rule());
+        await source.PutAsync("a", "first");
+        await source.PutAsync("b");
+        await source.DrainAsync();
+        await source.RunAsync(0, "pause");
+        await source.PutAsync("a", "late");
+        var time = RewindSettings.Format(TimeProvider.System.GetUtcNow());
+        await source.RunAsync(0, "resume", "--wait");
+
+        (await RewindCopyAsync(1)).ShouldContain("1 unchanged, 0 skipped, 1 uncertain");
+        (await source.Root.S3TextAsync("GET", "/copy/a")).ShouldBe("late");
+        await RewindCopyAsync(0, "--by-arrival");
+        (await source.Root.S3TextAsync("GET", "/copy/a")).ShouldBe("first");
+
+        async Task<string> RewindCopyAsync(int exitCode, params string[] options)
+        {
+            await using var output = new StringWriter();
+            string[] command = ["bucket", "rewind", "copy", "--to", time, .. options, "--url", source.Server.AdminEndpoint!.ToString()];
+            (await CommandLineApp.RunAsync(command, new Dictionary<string, string>(), output, output)).ShouldBe(exitCode, output.ToString());
+            return output.ToString();
+        }
+    }
+
+    [Fact]
     public async Task A_key_whose_version_may_have_expired_is_not_deleted()
     {
         await StartAsync(options => options.Set("lifecycle.day", "1m"));

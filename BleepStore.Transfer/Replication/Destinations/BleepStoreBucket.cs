@@ -47,7 +47,7 @@ internal sealed class BleepStoreBucket(IReplicaChannel channel, SourceVersions s
         {
             await UpdateAsync(job, await DescribeAsync(job with { Version = version }, delivery), delivery);
         }
-        else if (await sources.WasDeletedByClientAsync(job, delivery.Token))
+        else if (job.WasDeleted)
         {
             await DeleteAsync(job, delivery);
         }
@@ -72,7 +72,7 @@ internal sealed class BleepStoreBucket(IReplicaChannel channel, SourceVersions s
         };
     }
 
-    public async IAsyncEnumerable<ObjectRecord> ListAsync(string prefix, Caller.Account author, Delivery delivery)
+    public async IAsyncEnumerable<ListedCopy> ListAsync(string prefix, Caller.Account author, Delivery delivery)
     {
         for (var message = new ReplicaMessage(); ;)
         {
@@ -80,7 +80,7 @@ internal sealed class BleepStoreBucket(IReplicaChannel channel, SourceVersions s
             var page = await channel.SendAsync(author, ReplicaProtocol.List, prefix, message, ReplicaBody.Empty, delivery.Token);
             foreach (var version in page.Listing ?? [])
             {
-                yield return version.ToRecord();
+                yield return new ListedCopy(version.ToRecord(), version.IsWithheld);
             }
 
             if (page is not { IsTruncated: true, Listing: [.., var last] })

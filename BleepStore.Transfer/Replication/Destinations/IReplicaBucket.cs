@@ -3,6 +3,10 @@ using BleepStore.S3.Authentication.Signatures;
 
 namespace BleepStore.Transfer.Replication.Destinations;
 
+/// <summary>A version in a destination's listing.</summary>
+/// <param name="IsWithheld">True if the destination does not let the caller read the version's attributes.</param>
+internal sealed record ListedCopy(ObjectRecord Version, bool IsWithheld = false);
+
 /// <summary>The operations of one kind of destination. A failure is thrown, and <see cref="Delivery"/> classifies it.</summary>
 /// <seealso cref="IReplicaDestination"/>
 internal interface IReplicaBucket
@@ -16,9 +20,9 @@ internal interface IReplicaBucket
     Task<DestinationCheck> CheckAsync(BucketRecord source, string prefix, Caller.Account author, Delivery delivery);
 
     /// <summary>Lists what the destination holds. The versions of a key are adjacent, newest first.</summary>
-    IAsyncEnumerable<ObjectRecord> ListAsync(string prefix, Caller.Account author, Delivery delivery);
+    IAsyncEnumerable<ListedCopy> ListAsync(string prefix, Caller.Account author, Delivery delivery);
 
-    /// <summary>Reads the attributes of a listed version. In the result, the version ID is that of the version's source, if it has one.</summary>
+    /// <summary>Reads the attributes of a listed version. The result has the ID and order of the version's source, or an empty ID if it has none.</summary>
     Task<ObjectRecord> InspectAsync(ObjectRecord listed, Delivery delivery);
 
     /// <summary>Returns the SHA-256 of a range of a listed version, in hex.</summary>

@@ -52,6 +52,9 @@ internal sealed record ReplicaJob(BucketRecord Source, ObjectRecord Version, Cal
     /// <summary>Whether the rule also replicates permanent deletes.</summary>
     public bool ReplicatesDeletes { get; init; }
 
+    /// <summary>True in a recheck if a client has permanently deleted the version, and that deletion was replicated.</summary>
+    public bool WasDeleted { get; init; }
+
     /// <summary>Called with the size of each chunk of object data before it is sent, to limit the bandwidth.</summary>
     public Func<int, CancellationToken, ValueTask>? Throttle { get; init; }
 }

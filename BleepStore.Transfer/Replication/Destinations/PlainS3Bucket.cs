@@ -75,7 +75,7 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
 
     public async Task<DeliveryResult> RecheckAsync(ReplicaJob job, Delivery delivery)
     {
-        var isRemoved = await sources.WasDeletedByClientAsync(job, delivery.Token) && await TryRemoveAsync(job, delivery);
+        var isRemoved = job.WasDeleted && await TryRemoveAsync(job, delivery);
         var version = await sources.FindAsync(job, delivery.Token);
         var copies = 0;
         await foreach (var copy in ListCopiesAsync(job.Version.Key, job.Version.VersionId, version?.Size, delivery))
@@ -116,8 +116,8 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
         };
     }
 
-    public IAsyncEnumerable<ObjectRecord> ListAsync(string prefix, Caller.Account author, Delivery delivery)
-        => client.ListAsync(prefix, RemoteListing.PageSize, delivery).Select(listed => new ObjectRecord
+    public IAsyncEnumerable<ListedCopy> ListAsync(string prefix, Caller.Account author, Delivery delivery)
+        => client.ListAsync(prefix, RemoteListing.PageSize, delivery).Select(listed => new ListedCopy(new ObjectRecord
         {
             Key = listed.Key,
             VersionId = listed.VersionId,
@@ -125,7 +125,7 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
             Size = listed.Size,
             ETag = listed.ETag,
             Acl = ImportedAcl.Private,
-        });
+        }));
 
     public async Task<ObjectRecord> InspectAsync(ObjectRecord listed, Delivery delivery)
     {
@@ -142,6 +142,7 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
         return described with
         {
             VersionId = sourceId,
+            Order = copy.SourceOrder.GetValueOrDefault(),
             UserMetadata = described.UserMetadata.RemoveAll(pair => pair.Key == PlainS3Copy.SourceName),
             Tags = [.. (tagging?.Descendants("Tag") ?? []).Select(tag => KeyValuePair.Create(tag.Text("Key") ?? "", tag.Text("Value") ?? ""))],
         };
@@ -181,7 +182,10 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
         if (current is null && features.IsVersioned
             && await ListKeyAsync(job.Version.Key, delivery).FirstOrDefaultAsync(delivery.Token) is { IsDeleteMarker: true } marker)
         {
-            return PlainS3Writer.ResultOf(job.Receipt ?? (job.MayExist ? marker.VersionId : null), note: null);
+            // The receipt allows deleting the marker. It is from an earlier attempt only if it hides the version that was delivered before.
+            var isOwn = job.MayExist && await sources.ListKeyAsync(job.Source, job.Version.Key, delivery.Token)
+                .FirstOrDefaultAsync(other => other.Order < job.Version.Order && job.IsDelivered(other), delivery.Token) is { IsDeleteMarker: false };
+            return PlainS3Writer.ResultOf(job.Receipt ?? (isOwn ? marker.VersionId : null), note: null);
         }
 
         // Without versioning, a delete destroys the object, so it must be one that replication wrote.
@@ -222,7 +226,14 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
             return true;
         }
 
+        // Consecutive markers share one marker at the destination. Removing it would expose the deleted object.
         var version = job.Version;
+        if (version.IsDeleteMarker && job.Receipt is not null && await FindNewestDeliveredAsync(job, delivery) is { IsDeleteMarker: true }
+            && (await ListKeyAsync(version.Key, delivery).FirstOrDefaultAsync(delivery.Token))?.VersionId == job.Receipt)
+        {
+            return true;
+        }
+
         var copies = await ListCopiesAsync(version.Key, version.VersionId, size: null, delivery).ToListAsync(delivery.Token);
         if (copies.Exists(copy => copy.Headers.Describe(version, decodesMetadata: false).Lock.ForbidsRemoval(time.GetUtcNow(), bypassesGovernance: false)))
         {
@@ -244,11 +255,14 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
         return true;
     }
 
+    private ValueTask<ObjectRecord?> FindNewestDeliveredAsync(ReplicaJob job, Delivery delivery)
+        => sources.ListKeyAsync(job.Source, job.Version.Key, delivery.Token).FirstOrDefaultAsync(job.IsDelivered, delivery.Token);
+
     // Makes the key's newest delivered version current again. Returns the number of versions and markers that this adds.
     private async Task<int> RestoreCurrentAsync(ReplicaJob job, bool isRemoved, Delivery delivery)
     {
         var key = job.Version.Key;
-        var expected = await sources.ListKeyAsync(job.Source, key, delivery.Token).FirstOrDefaultAsync(job.IsDelivered, delivery.Token);
+        var expected = await FindNewestDeliveredAsync(job, delivery);
         var current = await client.FindAsync(key, versionId: null, delivery);
         var isStale = current?.SourceOrder < expected?.Order || (isRemoved && current?.SourceId == job.Version.VersionId);
         if (expected is { IsDeleteMarker: false } && (current is null || isStale))

@@ -36,16 +36,25 @@ internal sealed class RemoteChannel(S3Endpoint endpoint, string bucket) : IRepli
 /// <summary>Runs requests on this server, with the permissions of the rule's author.</summary>
 internal sealed class LocalReplicas(RuleAuthors authors, Authorizer authorizer, Reauthorizer reauthorizer, EventIntents events, ReplicaHandler handler)
 {
-    public IReplicaChannel ChannelTo(string bucket) => new Channel(this, bucket);
+    public const string Replaced = "The destination bucket was deleted after the rules were stored. To use a new bucket with its name, store the rules "
+        + "again and run 'bleepstore replication backfill'.";
+
+    /// <param name="bucketId">The ID that the bucket must have, or null for any.</param>
+    public IReplicaChannel ChannelTo(string bucket, long? bucketId = null) => new Channel(this, bucket, bucketId);
 
     private async Task<ReplicaReply> RunAsync(
-        Caller.Account author, string bucket, string action, string key, ReplicaMessage message, ReplicaBody body, CancellationToken cancellationToken)
+        Channel channel, Caller.Account author, string action, string key, ReplicaMessage message, ReplicaBody body, CancellationToken cancellationToken)
     {
-        var definition = ReplicaProtocol.Definitions[action];
+        var (bucket, definition) = (channel.Bucket, ReplicaProtocol.Definitions[action]);
         var query = new S3Query([new(ReplicaProtocol.Parameter, action, HasValue: true), new(ReplicaProtocol.KeyParameter, key, HasValue: true)]);
         await using var data = await body.Open();
         var verified = authors.CreateRequest(author, bucket, query, data, body.Length);
         var (records, denial) = await authorizer.AuthorizeAsync(verified, definition, cancellationToken);
+        if (channel.BucketId is { } expected && records.Bucket?.BucketId != expected)
+        {
+            throw new DeliveryException(DeliveryOutcome.Rejected, Replaced);
+        }
+
         if (denial is not null)
         {
             var needed = string.Join(", ", definition.Requirements(verified.Incoming).Select(requirement => requirement.Action));
@@ -59,10 +68,10 @@ internal sealed class LocalReplicas(RuleAuthors authors, Authorizer authorizer, 
         return reply;
     }
 
-    private sealed class Channel(LocalReplicas server, string bucket) : IReplicaChannel
+    private sealed record Channel(LocalReplicas Server, string Bucket, long? BucketId) : IReplicaChannel
     {
         public Task<ReplicaReply> SendAsync(
             Caller.Account author, string action, string key, ReplicaMessage message, ReplicaBody body, CancellationToken cancellationToken)
-            => server.RunAsync(author, bucket, action, key, message, body, cancellationToken);
+            => Server.RunAsync(this, author, action, key, message, body, cancellationToken);
     }
 }

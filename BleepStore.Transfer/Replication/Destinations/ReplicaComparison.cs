@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Security.Cryptography;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
@@ -6,22 +7,27 @@ using BleepStore.Transfer.Import;
 
 namespace BleepStore.Transfer.Replication.Destinations;
 
-/// <summary>A way in which a destination differs from its source.</summary>
+/// <summary>A way in which a destination differs from a version of its source.</summary>
 /// <param name="Kind">One of the constants of this type.</param>
-/// <param name="Source">The version at the source, or null for <see cref="Extra"/>.</param>
-internal sealed record ReplicaDifference(string Kind, string Key, string VersionId, string Detail, ObjectRecord? Source)
+internal sealed record ReplicaDifference(string Kind, ObjectRecord Source, string Detail)
 {
     public const string Missing = "missing";
     public const string Attributes = "attributes";
     public const string Content = "content";
     public const string Current = "current";
     public const string NotReplicable = "not_replicable";
-
-    /// <summary>A version that only the destination has. Deletes usually do not replicate, so this is not a fault.</summary>
-    public const string Extra = "extra";
+    public const string Unreadable = "unreadable";
 }
 
-/// <summary>Compares what a destination reports with the source's versions. Ignores the recorded replication status.</summary>
+/// <summary>The totals of a comparison.</summary>
+/// <param name="Extra">The versions that only the destination has. Deletes usually do not replicate, so they are not a fault.</param>
+/// <param name="SkippedReplicas">The source's replicas that were not selected.</param>
+internal readonly record struct ComparisonCounts(long Compared, long Extra, long SkippedReplicas);
+
+/// <summary>
+/// Compares what a destination reports with the source's versions. Ignores the recorded replication status. Its memory does not depend on the
+/// number of keys or versions.
+/// </summary>
 /// <param name="selects">Returns whether a rule covers a version.</param>
 /// <param name="readsData">Whether to read and hash the data on both sides.</param>
 internal sealed class ReplicaComparison(
@@ -31,123 +37,124 @@ internal sealed class ReplicaComparison(
     // Versions that are written during the comparison are still on their way.
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
 
-    /// <summary>The number of selected versions that have been compared.</summary>
-    public long Compared { get; private set; }
+    /// <summary>The numbers of versions in the keys that have been compared.</summary>
+    public ComparisonCounts Counts { get; private set; }
 
-    /// <summary>The number of replicas that were not selected.</summary>
-    public long SkippedReplicas { get; private set; }
-
-    /// <summary>Reports the differences of each key in turn, oldest version first. Holds the versions of one key in memory.</summary>
-    public async Task RunAsync(string prefix, Func<List<ReplicaDifference>, ValueTask> report, Delivery delivery)
+    /// <summary>Reports the differences of each key in turn, newest version first, and calls <paramref name="endKey"/> after each key.</summary>
+    public async Task RunAsync(string prefix, Func<ReplicaDifference, ValueTask> report, Func<ValueTask> endKey, Delivery delivery)
     {
-        await using var ours = GroupAsync(sources.ListAsync(bucket, prefix, RemoteListing.PageSize, delivery.Token)).GetAsyncEnumerator(delivery.Token);
-        await using var theirs = GroupAsync(destination.ListAsync(prefix, author, delivery)).GetAsyncEnumerator(delivery.Token);
-        for (var (hasOurs, hasTheirs) = (await ours.MoveNextAsync(), await theirs.MoveNextAsync()); hasOurs || hasTheirs;)
+        await using var ours = await OpenSourceAsync(prefix, RemoteListing.PageSize, delivery);
+        await using var theirs = await OpenDestinationAsync(prefix, delivery);
+        while ((theirs.Key is null || (ours.Key is not null && KeyOrder.Compare(ours.Key, theirs.Key) <= 0) ? ours.Key : theirs.Key) is { } key)
         {
-            var order = !hasTheirs ? -1 : !hasOurs ? 1 : KeyOrder.Compare(ours.Current[0].Key, theirs.Current[0].Key);
-            var (local, remote) = (order <= 0 ? ours.Current : [], order >= 0 ? theirs.Current : []);
-            var key = (order <= 0 ? local : remote)[0].Key;
-            Compared += Selected(local).Count();
-            SkippedReplicas += local.Count(version => version.Replication is { IsReplica: true } && !selects(version));
-            var differences = await CompareAsync(local, remote, delivery);
-
-            // The two listings were read at different times, and some servers list keys out of order.
-            if (differences.Exists(difference => difference.Kind != ReplicaDifference.Extra))
+            var before = Counts;
+            if (await CompareAsync(key, ours, theirs, delivery).AnyAsync(delivery.Token))
             {
-                remote = await destination.ListAsync(key, author, delivery).TakeWhile(version => version.Key == key).ToListAsync(delivery.Token);
-                differences = await CompareAsync(await sources.ListKeyAsync(bucket, key, delivery.Token).ToListAsync(delivery.Token), remote, delivery);
+                // The two listings were read at different times, and some servers list keys out of order.
+                Counts = before;
+                await using var oursAgain = await OpenSourceAsync(key, pageSize: 4, delivery);
+                await using var theirsAgain = await OpenDestinationAsync(key, delivery);
+                await foreach (var difference in CompareAsync(key, oursAgain, theirsAgain, delivery))
+                {
+                    delivery.Pause();
+                    await report(difference);
+                    delivery.ExpectProgress();
+                }
+
+                await ours.SkipAsync(key, delivery);
+                await theirs.SkipAsync(key, delivery);
             }
 
             delivery.Pause();
-            await report(differences);
+            await endKey();
             delivery.ExpectProgress();
-            hasOurs = order <= 0 ? await ours.MoveNextAsync() : hasOurs;
-            hasTheirs = order >= 0 ? await theirs.MoveNextAsync() : hasTheirs;
-        }
-    }
-
-    private static async IAsyncEnumerable<List<ObjectRecord>> GroupAsync(IAsyncEnumerable<ObjectRecord> versions)
-    {
-        List<ObjectRecord> history = [];
-        await foreach (var version in versions)
-        {
-            if (history.Count > 0 && history[0].Key != version.Key)
-            {
-                yield return history;
-                history = [];
-            }
-
-            history.Add(version);
-        }
-
-        if (history.Count > 0)
-        {
-            yield return history;
         }
     }
 
     private static bool AreSame(IEnumerable<KeyValuePair<string, string>> one, IEnumerable<KeyValuePair<string, string>> other)
         => one.ToHashSet().SetEquals(other);
 
-    private static ReplicaDifference Differ(string kind, ObjectRecord version, string detail) => new(kind, version.Key, version.VersionId, detail, version);
-
-    private IEnumerable<ObjectRecord> Selected(List<ObjectRecord> local)
-        => (features.KeepsHistory ? local : local.Take(1)).Where(version => version.LastModified <= _startedAt && selects(version));
-
-    private async Task<List<ReplicaDifference>> CompareAsync(List<ObjectRecord> local, List<ObjectRecord> remote, Delivery delivery)
+    // Other servers add default headers, normalize white space and dates, and drop empty or invalid values.
+    private static bool HasMetadataOf(ObjectRecord version, ObjectRecord copy)
     {
-        var copies = new List<(ObjectRecord Listed, ObjectRecord Copy)>();
-        foreach (var listed in remote)
-        {
-            copies.Add((listed, local.Count == 0 ? listed : await destination.InspectAsync(listed, delivery)));
-        }
+        var (wanted, kept) = (version.Headers, copy.Headers);
+        return Keeps(wanted.ContentType, kept.ContentType) && Keeps(wanted.ContentEncoding, kept.ContentEncoding)
+            && Keeps(wanted.ContentLanguage, kept.ContentLanguage) && Keeps(wanted.ContentDisposition, kept.ContentDisposition)
+            && Keeps(wanted.CacheControl, kept.CacheControl) && (ParseDate(wanted.Expires) is not { } expires || expires == ParseDate(kept.Expires))
+            && version.UserMetadata.All(pair => pair.Key == PlainS3Copy.SourceName
+                || Keeps(pair.Value, copy.UserMetadata.FirstOrDefault(other => other.Key.Equals(pair.Key, StringComparison.OrdinalIgnoreCase)).Value));
 
-        var byId = copies.ToLookup(pair => pair.Copy.VersionId, StringComparer.Ordinal);
-        var differences = new List<ReplicaDifference>();
+        static bool Keeps(string? value, string? stored) => string.IsNullOrWhiteSpace(value) || Words(value).SequenceEqual(Words(stored ?? ""));
 
-        // A delete marker on a plain S3 server cannot name its source, so only its effect on the current version is compared.
-        foreach (var version in Selected(local).Where(version => features.KeepsIdentity || !version.IsDeleteMarker).Reverse())
-        {
-            if (version.Encryption?.Mode == EncryptionMode.SseC)
-            {
-                differences.Add(Differ(ReplicaDifference.NotReplicable, version, "The version is encrypted with a customer key (SSE-C)."));
-            }
-            else if (byId[version.VersionId].FirstOrDefault() is not ({ } listed, { } copy))
-            {
-                differences.Add(Differ(ReplicaDifference.Missing, version, "The destination does not have the version."));
-            }
-            else if (await FindContentDifferenceAsync(version, listed, copy, delivery) is { } content)
-            {
-                differences.Add(Differ(ReplicaDifference.Content, version, $"The copy's {content} differs. Delete the copy, and run resync."));
-            }
-            else if (FindAttributeDifference(version, copy) is { } attribute)
-            {
-                differences.Add(Differ(ReplicaDifference.Attributes, version, $"The copy's {attribute} differs."));
-            }
-        }
+        static string[] Words(string text) => text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
 
-        if (Selected(local).FirstOrDefault() is { } latest && latest.Order == local[0].Order
-            && !differences.Exists(other => other.VersionId == latest.VersionId)
-            && (latest.IsDeleteMarker ? remote is [{ IsDeleteMarker: false }, ..] : copies[0].Copy.VersionId != latest.VersionId))
-        {
-            differences.Add(Differ(ReplicaDifference.Current, latest, "The version is current at the source, but not at the destination."));
-        }
-
-        var known = local.Select(version => version.VersionId).ToHashSet(StringComparer.Ordinal);
-        differences.AddRange(copies
-            .Where(pair => !known.Contains(pair.Copy.VersionId) && (features.KeepsIdentity || !pair.Listed.IsDeleteMarker))
-            .Select(pair => new ReplicaDifference(ReplicaDifference.Extra, pair.Listed.Key, pair.Listed.VersionId, Detail: "", Source: null)));
-        return differences;
+        static DateTimeOffset? ParseDate(string? text)
+            => DateTimeOffset.TryParseExact(text, "r", CultureInfo.InvariantCulture, DateTimeStyles.None, out var date) ? date : null;
     }
+
+    private ValueTask<KeyCursor<ObjectRecord>> OpenSourceAsync(string prefix, int pageSize, Delivery delivery)
+        => new KeyCursor<ObjectRecord>(sources.ListAsync(bucket, prefix, pageSize, delivery.Token), version => version.Key).StartAsync(delivery);
+
+    private ValueTask<KeyCursor<ListedCopy>> OpenDestinationAsync(string prefix, Delivery delivery)
+        => new KeyCursor<ListedCopy>(destination.ListAsync(prefix, author, delivery), copy => copy.Version.Key).StartAsync(delivery);
+
+    private async IAsyncEnumerable<ReplicaDifference> CompareAsync(string key, KeyCursor<ObjectRecord> ours, KeyCursor<ListedCopy> theirs, Delivery delivery)
+    {
+        var copies = new CopyWindow(key, theirs, destination, features.KeepsIdentity, delivery);
+        for (var isLatest = true; ours.Key == key; isLatest = false)
+        {
+            var version = await ours.TakeAsync(delivery);
+            var found = await copies.TakeAsync(version);
+            if (!selects(version))
+            {
+                Counts = Counts with { SkippedReplicas = Counts.SkippedReplicas + (version.Replication is { IsReplica: true } ? 1 : 0) };
+                continue;
+            }
+
+            if (version.LastModified > _startedAt || !(isLatest || features.KeepsHistory))
+            {
+                continue;
+            }
+
+            Counts = Counts with { Compared = Counts.Compared + 1 };
+
+            // A delete marker on a plain S3 server cannot name its source, so only its effect on the current version is compared.
+            if ((features.KeepsIdentity || !version.IsDeleteMarker) && await FindDifferenceAsync(version, found, delivery) is { } difference)
+            {
+                yield return difference;
+            }
+            else if (isLatest && (version.IsDeleteMarker ? copies.Newest is { IsDeleteMarker: false } : copies.Newest?.VersionId != version.VersionId))
+            {
+                yield return new(ReplicaDifference.Current, version, "The version is current at the source, but not at the destination.");
+            }
+        }
+
+        var extra = await copies.CountRestAsync();
+        Counts = Counts with { Extra = Counts.Extra + extra };
+    }
+
+    private async Task<ReplicaDifference?> FindDifferenceAsync(ObjectRecord version, FoundCopy? found, Delivery delivery)
+        => version.Encryption?.Mode == EncryptionMode.SseC
+                ? new(ReplicaDifference.NotReplicable, version, "The version is encrypted with a customer key (SSE-C).")
+            : found is null ? new(ReplicaDifference.Missing, version, "The destination does not have the version.")
+            : found.Listed.IsWithheld
+                ? new(ReplicaDifference.Unreadable, version, "The destination does not allow reading the copy. Grant s3:GetObjectVersion there.")
+            : await FindContentDifferenceAsync(version, found.Listed.Version, found.Copy, delivery) is { } content
+                ? new(ReplicaDifference.Content, version, $"The copy's {content} differs. Delete the copy, and run resync.")
+            : FindAttributeDifference(version, found.Copy) is { } attribute ? new(ReplicaDifference.Attributes, version, $"The copy's {attribute} differs.")
+            : null;
 
     private async Task<string?> FindContentDifferenceAsync(ObjectRecord version, ObjectRecord listed, ObjectRecord copy, Delivery delivery)
     {
         // Another server computes its own ETag, which is comparable only if both are the MD5 of the same data.
         var hasSameETag = features.KeepsIdentity
             || (version is { HasForeignETag: false, Encryption: null, ETag.Length: 32 } && copy is { Encryption: null, ETag.Length: 32 });
+        var hasSameMetadata = features.KeepsIdentity
+            ? (version.Headers, version.WebsiteRedirect) == (copy.Headers, copy.WebsiteRedirect) && AreSame(version.UserMetadata, copy.UserMetadata)
+            : HasMetadataOf(version, copy);
         var difference = (version.IsDeleteMarker, version.Size) != (copy.IsDeleteMarker, copy.Size) ? "size"
             : hasSameETag && version.ETag != copy.ETag ? "ETag"
-            : features.KeepsIdentity && (version.Headers != copy.Headers || !AreSame(version.UserMetadata, copy.UserMetadata)) ? "metadata"
+            : !hasSameMetadata ? "metadata"
             : features.KeepsEncryption && version.Encryption is not null && copy.Encryption is null ? "encryption"
             : null;
         if (difference is not null || !readsData || version.Size == 0)

@@ -22,7 +22,10 @@ internal sealed class ReplicaDestinations(RemoteTargets targets, LocalReplicas l
         => await ResolveAsync(arn, source, cancellationToken);
 
     /// <inheritdoc cref="OpenAsync"/>
-    public async ValueTask<ReplicaDestination> ResolveAsync(string arn, BucketRecord source, CancellationToken cancellationToken)
+    public ValueTask<ReplicaDestination> ResolveAsync(string arn, BucketRecord source, CancellationToken cancellationToken)
+        => ResolveAsync(arn, source, ReplicationPlan.Of(source)?.Destinations.FirstOrDefault(each => each.Arn == arn)?.LocalBucketId, cancellationToken);
+
+    private async ValueTask<ReplicaDestination> ResolveAsync(string arn, BucketRecord source, long? localId, CancellationToken cancellationToken)
     {
         if (ReplicaArn.Parse(arn) is not { } parsed)
         {
@@ -33,7 +36,7 @@ internal sealed class ReplicaDestinations(RemoteTargets targets, LocalReplicas l
         {
             return parsed.Bucket == source.Name
                 ? Rejecting(BleepStoreBucket.SameBucket)
-                : new ReplicaDestination(_ => new(new BleepStoreBucket(local.ChannelTo(parsed.Bucket), sources, allowsUnlocked: false)), LocalRecheck);
+                : new ReplicaDestination(_ => new(new BleepStoreBucket(local.ChannelTo(parsed.Bucket, localId), sources, allowsUnlocked: false)), LocalRecheck);
         }
 
         try
@@ -57,7 +60,7 @@ internal sealed class ReplicaDestinations(RemoteTargets targets, LocalReplicas l
         {
             // Deliveries will run as the stored author, who lacks some attributes of the request.
             var stored = await authors.FindAsync(RuleAuthors.Describe(author), timeout.Token) ?? author;
-            var check = await (await ResolveAsync(arn, source, timeout.Token)).CheckAsync(source, prefix, stored, timeout.Token);
+            var check = await (await ResolveAsync(arn, source, localId: null, timeout.Token)).CheckAsync(source, prefix, stored, timeout.Token);
             return check.Result.Outcome == DeliveryOutcome.Done ? null : check.Result.Reason;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)

@@ -62,14 +62,6 @@ internal sealed class SourceVersions(
     public ValueTask<ObjectRecord?> FindAsync(ReplicaJob job, CancellationToken cancellationToken)
         => metadata.FindVersionAsync(job.Source.BucketId, job.Version.Key, job.Version.VersionId, cancellationToken);
 
-    /// <summary>
-    /// Returns whether a copy that arrived late must be removed, because the permanent delete of its source may have overtaken it. Lifecycle
-    /// rules, whose deletes do not replicate, remove only versions that have a newer one.
-    /// </summary>
-    public async ValueTask<bool> WasDeletedByClientAsync(ReplicaJob job, CancellationToken cancellationToken)
-        => job.ReplicatesDeletes && await FindAsync(job, cancellationToken) is null
-            && !((await metadata.FindLatestVersionAsync(job.Source.BucketId, job.Version.Key, cancellationToken))?.Order > job.Version.Order);
-
     /// <summary>Lists versions by key, and newest first within a key.</summary>
     public async IAsyncEnumerable<ObjectRecord> ListAsync(
         BucketRecord bucket, string prefix, int pageSize, [EnumeratorCancellation] CancellationToken cancellationToken)

@@ -98,6 +98,7 @@ const happenings = [
   ['s3:ObjectRemoved:*', 'A file is deleted'],
   ['s3:ObjectTagging:*', 'A file’s tags change'],
   ['s3:LifecycleExpiration:*', 'A lifecycle rule deletes a file'],
+  ['s3:Replication:*', 'A file fails to replicate'],
 ];
 const words = event => happenings.find(([name]) => name === event)?.[1] ?? event;
 

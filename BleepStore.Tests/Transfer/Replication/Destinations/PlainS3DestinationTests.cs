@@ -112,6 +112,59 @@ public sealed class PlainS3DestinationTests(SitesFixture sites) : IClassFixture<
     }
 
     [Fact]
+    public async Task Deleting_one_of_two_consecutive_markers_does_not_expose_the_object()
+    {
+        var link = await sites.LinkAsync(change: AsPlain);
+        await link.SendAsync("k", await link.PutAsync("k", "data"));
+        var (first, second, third) = (await link.MarkAsync("k"), await link.MarkAsync("k"), await link.MarkAsync("k"));
+        var receipt = (await link.SendAsync("k", first)).Receipt.ShouldNotBeNull();
+        (await link.SendAsync("k", second, change: job => job with { MayExist = true })).Receipt.ShouldBeNull();
+        await link.SendAsync("k", third);
+
+        (await link.DeleteAsync("k", second), await link.DeleteAsync("k", first)).ShouldBe((DeliveryResult.Done, DeliveryResult.Done));
+        (await link.ListAsync()).Single(copy => copy.IsDeleteMarker == true).VersionId.ShouldBe(receipt);
+
+        await link.DeleteAsync("k", third);
+        (await link.ReadAsync("k")).ShouldBe("data");
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_recheck_removes_a_copy_only_after_a_replicated_deletion(bool isPlain)
+    {
+        var link = await sites.LinkAsync(change: isPlain ? AsPlain : null);
+        var (old, latest) = (await link.PutAsync("k", "old"), await link.PutAsync("k", "new"));
+        await link.SendAsync("k", old);
+        await link.SendAsync("k", latest);
+        var (oldJob, latestJob) = (await link.JobAsync("k", old), await link.JobAsync("k", latest));
+        var destination = await link.OpenAsync();
+
+        await sites.Home.Client.DeleteObjectAsync(link.Source, "k", old, Token);
+        await destination.RecheckAsync(oldJob with { ReplicatesDeletes = true, WasDeleted = true }, Token);
+        await sites.Home.Client.DeleteObjectAsync(link.Source, "k", latest, Token);
+        await destination.RecheckAsync(latestJob with { ReplicatesDeletes = true }, Token);
+
+        ((await link.ListAsync()).Count, await link.ReadAsync("k")).ShouldBe((1, "new"));
+    }
+
+    [Theory]
+    [InlineData("text/x-source", "value", true)]
+    [InlineData("text/x-other", "value", false)]
+    [InlineData("text/x-source", "other", false)]
+    public async Task Verify_compares_the_metadata(string contentType, string value, bool isSame)
+    {
+        var link = await sites.LinkAsync(change: AsPlain);
+        var id = await link.PutAsync("k", "data", put => (put.ContentType, put.Metadata["m"]) = ("text/x-source", "value"));
+        var source = PlainS3Copy.FormatSource((await link.JobAsync("k", id)).Version);
+        var put = new PutObjectRequest { BucketName = link.Copy, Key = "k", ContentBody = "data", ContentType = contentType };
+        (put.Metadata[PlainS3Copy.SourceName], put.Metadata["m"]) = (source, value);
+        await link.Remote.PutObjectAsync(put, Token);
+
+        (await link.VerifyAsync()).ShouldBe(isSame ? [] : ["content k"]);
+    }
+
+    [Fact]
     public async Task A_key_with_a_leading_slash_is_left_out()
     {
         var link = await sites.LinkAsync(change: AsPlain);
@@ -154,6 +207,7 @@ public sealed class PlainS3DestinationTests(SitesFixture sites) : IClassFixture<
         var first = await link.PutAsync(Key, "first", put =>
         {
             (put.Metadata["m"], put.ContentType, put.TagSet) = ("two  spaces", "text/x-first", [new Tag { Key = "a b", Value = "c+d" }]);
+            (put.Headers.CacheControl, put.Headers.ContentDisposition, put.Headers["Expires"]) = ("no-cache", "inline", "Wed, 21 Oct 2099 07:28:00 GMT");
             (put.ObjectLockMode, put.ObjectLockRetainUntilDate, put.ObjectLockLegalHoldStatus) = (ObjectLockMode.Governance, until, ObjectLockLegalHoldStatus.On);
         });
         string[] ids =

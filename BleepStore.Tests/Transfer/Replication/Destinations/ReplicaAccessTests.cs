@@ -92,6 +92,75 @@ public sealed class ReplicaAccessTests(SitesFixture sites) : IClassFixture<Sites
     }
 
     [Fact]
+    public async Task A_listing_obeys_conditions_on_its_prefix()
+    {
+        var bucket = await sites.CreateBucketAsync(Server.Client);
+        var (iam, user) = (new QueryClient(Server), sites.NewName());
+        var (accessKey, secret) = await iam.CreateUserWithKeyAsync(user);
+        var policy = Statement("Allow", "s3:ListBucketVersions", """{"StringLike":{"s3:prefix":"open/*"}}""");
+        (await iam.IamAsync("PutUserPolicy", ("UserName", user), ("PolicyName", "list"), ("PolicyDocument", policy))).Ok();
+        (await iam.IamAsync("PutUserPolicy", ("UserName", user), ("PolicyName", "add"), ("PolicyDocument", QueryClient.Allow("s3:ReplicateObject")))).Ok();
+
+        (await ListAsync("key=open%2F"), await ListAsync("key=closed%2F&prefix=open%2F"), await ListAsync("delimiter=%2F&key=open%2F")).ShouldBe((200, 403, 400));
+
+        async Task<int> ListAsync(string query) => (await new QueryClient(Server, accessKey, secret).S3Async(
+            "POST", $"/{bucket}?{ReplicaProtocol.Parameter}=list&{query}", "{}", (ReplicaProtocol.Header, ReplicaProtocol.FormatHeader("{}"u8)))).Status;
+    }
+
+    [Theory]
+    [InlineData("s3:ReplicateObject")]
+    [InlineData("s3:GetObjectVersion")]
+    [InlineData("s3:GetObjectVersionTagging")]
+    public async Task A_listing_withholds_the_attributes_of_a_key_that_a_policy_denies(string action)
+    {
+        var deny = $$"""{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"{{action}}","Resource":"arn:aws:s3:::*/k/secret"}]}""";
+        var (link, lister) = (await LinkAsync(Server.AccessKey), await CreateUserAsync(QueryClient.Allow("s3:*"), deny));
+        await link.SendAsync("k/open", await link.PutAsync("k/open", "data", put => put.Metadata["m"] = "v"));
+        await link.SendAsync("k/secret", await link.PutAsync("k/secret", "data", put => put.Metadata["m"] = "v"));
+
+        var listing = (await SendAsync(lister, link.Copy, ReplicaProtocol.List, new ReplicaMessage())).Listing!;
+
+        listing.Select(version => (version.Metadata?.Length, version.IsWithheld)).ShouldBe([(1, false), (null, true)]);
+        (await (link with { Author = lister }).VerifyAsync()).ShouldBe(["unreadable k/secret"]);
+    }
+
+    [Fact]
+    public async Task Listing_the_attributes_of_a_version_that_is_no_replica_needs_permission_to_read_it()
+    {
+        var (link, lister) = (await LinkAsync(Server.AccessKey), await CreateUserAsync(QueryClient.Allow("s3:ReplicateObject", "s3:ListBucketVersions")));
+        await PutAsync(link.Copy);
+        await link.SendAsync("k", await link.PutAsync("k", "data"));
+
+        (await SendAsync(lister, link.Copy, ReplicaProtocol.List, new ReplicaMessage())).Listing!.Select(version => version.IsWithheld).ShouldBe([false, true]);
+    }
+
+    [Fact]
+    public async Task Conditions_on_a_denied_write_see_the_settings_of_the_replica()
+    {
+        var deny = Statement("Deny", "s3:PutObject", """{"StringNotEquals":{"s3:x-amz-server-side-encryption":"aws:kms"}}""");
+        var link = await LinkAsync(await CreateUserAsync(QueryClient.Allow("s3:*"), deny));
+
+        await link.SendAsync("plain", await link.PutAsync("plain", "data"), DeliveryOutcome.Rejected);
+        await link.SendAsync("kms", await link.PutAsync("kms", "data", put => put.ServerSideEncryptionMethod = ServerSideEncryptionMethod.AWSKMS));
+    }
+
+    [Theory]
+    [InlineData(1500, false, true)]
+    [InlineData(3_600_000, false, false)]
+    [InlineData(3_600_000, true, false)]
+    public async Task A_replica_from_the_future_does_not_move_the_orders_of_other_buckets(int leadMilliseconds, bool isOnlyInId, bool isAccepted)
+    {
+        var (bucket, other, now) = (await sites.CreateBucketAsync(Server.Client), await sites.CreateBucketAsync(Server.Client), TimeProvider.System.GetUtcNow());
+        var order = now.AddMilliseconds(leadMilliseconds).UtcTicks;
+        var marker = new ReplicaVersion("k", VersionIds.Of(order, 1), isOnlyInId ? now.UtcTicks : order, now) { IsDeleteMarker = true };
+
+        var error = await Record.ExceptionAsync(() => SendAsync(Server.AccessKey, bucket, ReplicaProtocol.Marker, new ReplicaMessage { Version = marker }));
+
+        ((error as S3Exception)?.Error.Message.Contains("ahead of the destination's clock", StringComparison.Ordinal)).ShouldBe(isAccepted ? null : true);
+        (await PutAsync(other)).Order.ShouldBeLessThan(TimeProvider.System.GetUtcNow().AddSeconds(1.1).UtcTicks);
+    }
+
+    [Fact]
     public async Task Deleting_a_null_version_removes_its_replica_but_not_the_null_version_of_the_destination()
     {
         var (source, copy) = (await sites.CreateBucketAsync(Server.Client, isVersioned: false), await sites.CreateBucketAsync(Server.Client, isVersioned: false));
@@ -128,6 +197,9 @@ public sealed class ReplicaAccessTests(SitesFixture sites) : IClassFixture<Sites
                 new SettingsRequest("source", new(StringComparer.Ordinal), IsRestricted: false, IsDryRun: true, "scope", Checkpoint: null, isTargetNamed),
                 ImportJson.Default.SettingsRequest));
     }
+
+    private static string Statement(string effect, string action, string condition)
+        => $$"""{"Version":"2012-10-17","Statement":[{"Effect":"{{effect}}","Action":"{{action}}","Resource":"*","Condition":{{condition}} }]}""";
 
     private async Task<ReplicaLink> LinkAsync(string author)
     {
