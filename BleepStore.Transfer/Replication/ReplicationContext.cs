@@ -24,9 +24,6 @@ internal sealed partial class ReplicationContext(
     IMetadataStore metadata, RuleAuthors authors, DestinationOpener open, ReplicationEvents events, ReplicationSettings settings, TimeProvider time,
     ILogger<ReplicationWorker> logger)
 {
-    // Each request holds at most one 256 KiB buffer.
-    private const int MaxRequests = 256;
-
     private static readonly TimeSpan ErrorDelay = TimeSpan.FromSeconds(1);
 
     private long _warnedMinute;
@@ -41,7 +38,7 @@ internal sealed partial class ReplicationContext(
 
     public ILogger Logger => logger;
 
-    public SemaphoreSlim Requests { get; } = new(MaxRequests);
+    public SemaphoreSlim Requests { get; } = new(BandwidthLimiter.CountTransfers(settings.BytesPerSecond));
 
     public BandwidthLimiter? Bandwidth { get; } = settings.BytesPerSecond > 0 ? new(settings.BytesPerSecond, time) : null;
 

@@ -57,6 +57,9 @@ internal sealed record ReplicaJob(BucketRecord Source, ObjectRecord Version, Cal
 
     /// <summary>Called with the size of each chunk of object data before it is sent, to limit the bandwidth.</summary>
     public Func<int, CancellationToken, ValueTask>? Throttle { get; init; }
+
+    /// <summary>The size of the largest chunk.</summary>
+    public int ChunkBytes { get; init; } = int.MaxValue;
 }
 
 /// <summary>The result of one attempt.</summary>

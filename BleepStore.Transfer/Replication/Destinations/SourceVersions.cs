@@ -118,7 +118,7 @@ internal sealed class SourceData(ObjectReader reader, PartReader parts, ObjectWi
 
     /// <summary>Opens a range for sending. Reading it counts as progress, and toward the job's bandwidth limit.</summary>
     public async ValueTask<Stream> OpenAsync(SourceRange range, ReplicaJob? job, Delivery delivery)
-        => new MeteredStream(await reader.OpenAsync(found, range.Offset, range.Length, key, delivery.Token), job?.Throttle, delivery);
+        => new MeteredStream(await reader.OpenAsync(found, range.Offset, range.Length, key, delivery.Token), job, delivery);
 
     /// <summary>Reads a range and returns its hash in hex.</summary>
     public async Task<string> HashAsync(SourceRange range, HashAlgorithmName algorithm, Delivery delivery)
@@ -129,12 +129,12 @@ internal sealed class SourceData(ObjectReader reader, PartReader parts, ObjectWi
 
     public void Dispose() => pin.Dispose();
 
-    private sealed class MeteredStream(Stream source, Func<int, CancellationToken, ValueTask>? throttle, Delivery delivery) : ReadOnlyStream
+    private sealed class MeteredStream(Stream source, ReplicaJob? job, Delivery delivery) : ReadOnlyStream
     {
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {
-            var count = await source.ReadAsync(buffer, cancellationToken);
-            if (throttle is not null && count > 0)
+            var count = await source.ReadAsync(buffer[..Math.Min(buffer.Length, job?.ChunkBytes ?? int.MaxValue)], cancellationToken);
+            if (job?.Throttle is { } throttle && count > 0)
             {
                 delivery.Pause();
                 await throttle(count, cancellationToken);

@@ -10,6 +10,7 @@ using BleepStore.S3.Rules.Quotas;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Storage.Gateways;
+using BleepStore.Transfer.Replication;
 using BleepStore.Transfer.Replication.Destinations;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -262,6 +263,27 @@ public sealed class BleepStoreDestinationTests(SitesFixture sites) : IClassFixtu
             var error = await Should.ThrowAsync<S3Exception>(() => channel.SendAsync(job.Author, ReplicaProtocol.Put, key, new ReplicaMessage { Version = sent }, body, Token));
             return error.Error.Code;
         }
+    }
+
+    [Theory]
+    [InlineData(64 << 10)]
+    [InlineData(4 << 20)]
+    public async Task Under_a_bandwidth_limit_every_transfer_sends_each_second(long rate)
+    {
+        var (link, chunks) = (await sites.LinkAsync(), new List<int>());
+
+        await link.SendAsync("k", await link.PutAsync("k", new string('x', 100_000)), change: job => job with
+        {
+            ChunkBytes = new BandwidthLimiter(rate, TimeProvider.System).ChunkBytes,
+            Throttle = (bytes, _) =>
+            {
+                chunks.Add(bytes);
+                return ValueTask.CompletedTask;
+            },
+        });
+
+        chunks.Sum().ShouldBe(100_000);
+        ((long)chunks.Max() * BandwidthLimiter.CountTransfers(rate)).ShouldBeLessThanOrEqualTo(rate);
     }
 
     [Fact]
