@@ -42,7 +42,7 @@ internal sealed class ReplicationReporter(IMetadataStore metadata, BacklogCounte
 
     // An empty queue says nothing about a bucket that is gone.
     private async ValueTask<bool> IsDeletedAsync(ReplicationDestination destination, CancellationToken cancellationToken)
-        => destination is { LocalBucketId: { } id, Rules.IsEmpty: false }
+        => destination is { LocalBucketId: >= 0 and var id, Rules.IsEmpty: false }
             && (await metadata.FindBucketAsync(ReplicaArn.Parse(destination.Arn)!.Bucket, cancellationToken))?.BucketId != id;
 
     private DestinationStatus Describe(

@@ -53,7 +53,7 @@ public sealed class ReplicationReportTests
         await source.PutAsync("left-out");
 
         await source.UntilAsync(status => status.LeftOut == 1);
-        await TestTimeout.UntilAsync(async () => (await source.Metadata.CountEventsAsync(Token)).Events == 0);
+        await TestTimeout.UntilAsync(() => sink.Taken.Length >= 3);
         var records = sink.Taken.Select(message => JsonNode.Parse(message.Body.Span)!["Records"]?[0]).OfType<JsonNode>()
             .OrderBy(record => (string?)record["s3"]!["object"]!["key"], StringComparer.Ordinal).ToList();
         records.Select(record => (string?)record["replicationEventData"]!["failureReason"]).ShouldBe(["Access denied.", "It uses SSE-C."]);

@@ -59,7 +59,7 @@ internal sealed class ReplicationSource(TestServer server) : IAsyncDisposable
                 Time = server.Services.GetRequiredService<TimeProvider>().GetUtcNow(),
                 Bucket = Bucket,
                 BucketId = bucket.BucketId,
-                Object = new ObjectRecord { Key = key, Acl = bucket.Acl },
+                Object = new ObjectRecord { Key = key, Acl = bucket.Acl, ETag = "d41d8cd98f00b204e9800998ecf8427e" },
             },
             Token).AsTask()));
         return [.. outcomes.OrderBy(outcome => outcome.Order).Select(outcome => outcome.VersionId!)];

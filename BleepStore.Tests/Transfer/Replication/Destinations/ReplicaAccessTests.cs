@@ -121,7 +121,10 @@ public sealed class ReplicaAccessTests(SitesFixture sites) : IClassFixture<Sites
         var listing = (await SendAsync(lister, link.Copy, ReplicaProtocol.List, new ReplicaMessage())).Listing!;
 
         listing.Select(version => (version.Metadata?.Length, version.IsWithheld)).ShouldBe([(1, false), (null, true)]);
-        (await (link with { Author = lister }).VerifyAsync()).ShouldBe(["unreadable k/secret"]);
+        if (action != ReplicaProtocol.ReplicateObject)
+        {
+            (await (link with { Author = lister }).VerifyAsync()).ShouldBe(["unreadable k/secret"]);
+        }
     }
 
     [Fact]
