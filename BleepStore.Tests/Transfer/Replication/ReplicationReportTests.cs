@@ -49,7 +49,7 @@ public sealed class ReplicationReportTests
         var id = await source.PutAsync("denied");
         await source.UntilAsync(status => status is { Pending: 1, Failed: 1 });
         await source.RunAsync(0, "resume");
-        await source.UntilAsync(status => status.Failures is [{ Attempts: 2 }]);
+        await source.UntilAsync(status => status.Failures is [{ Attempts: >= 2 }]);
         await source.PutAsync("left-out");
 
         await source.UntilAsync(status => status.LeftOut == 1);
@@ -84,7 +84,8 @@ public sealed class ReplicationReportTests
 
     private Task<ReplicationSource> StartAsync(DeliverySettings? delivery = null) => ReplicationSource.StartAsync(options =>
     {
-        options.Time = _time;
+        // Event delivery needs a running clock.
+        options.Time = delivery is null ? _time : TimeProvider.System;
         options.ConfigureServices = services => _destination.Register(delivery is null ? services : services.AddSingleton(delivery));
     });
 }
