@@ -222,7 +222,7 @@ public sealed class BucketRewindTests : RewindTest
         var time = RewindSettings.Format(TimeProvider.System.GetUtcNow());
         await source.RunAsync(0, "resume", "--wait");
 
-        (await RewindCopyAsync(1)).ShouldContain("1 unchanged, 0 skipped, 1 uncertain");
+        (await RewindCopyAsync(1)).ShouldContain("2 unchanged, 0 skipped, 1 uncertain");
         (await source.Root.S3TextAsync("GET", "/copy/a")).ShouldBe("late");
         await RewindCopyAsync(0, "--by-arrival");
         (await source.Root.S3TextAsync("GET", "/copy/a")).ShouldBe("first");
