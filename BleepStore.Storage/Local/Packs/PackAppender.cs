@@ -10,7 +10,7 @@ internal sealed class PackAppender : IAsyncDisposable
 {
     private readonly PackDirectory _directory;
     private readonly StorageRoot _root;
-    private readonly long _packSize;
+    private readonly PackOptions _options;
     private readonly SyncThreads _thread = new(maximum: 1);
     private readonly BatchWorker<PackAppend> _work;
     private readonly List<(PackAppend Append, long Offset)> _written = [];
@@ -27,11 +27,11 @@ internal sealed class PackAppender : IAsyncDisposable
     {
         _directory = directory;
         _root = root;
-        _packSize = options.PackSizeBytes;
+        _options = options;
         _work = new BatchWorker<PackAppend>(_thread, Append);
     }
 
-    private bool IsFull => _isFull || _tail >= _packSize;
+    private bool IsFull => _isFull || _tail >= _options.PackSizeBytes || _ids.Count >= _options.MaxEntries;
 
     /// <summary>Durably appends a blob. Cancellation takes effect only until the write starts.</summary>
     public async Task<PackLocator> AppendAsync(PackAppend append, CancellationToken cancellationToken)

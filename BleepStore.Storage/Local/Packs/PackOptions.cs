@@ -27,6 +27,12 @@ public sealed record PackOptions
     /// </summary>
     public long MaximumBufferedBytes { get; init; } = 64 * 1024 * 1024;
 
+    /// <summary>
+    /// The number of blobs at which a pack stops accepting more. Appending, listing and deleting need memory for each blob in a pack, and a
+    /// pack of tiny blobs would have 131,000.
+    /// </summary>
+    internal int MaxEntries { get; init; } = 16_384;
+
     /// <summary>The maximum number of packs kept open for reading.</summary>
     public int MaximumOpenPacks { get; init; } = 128;
 

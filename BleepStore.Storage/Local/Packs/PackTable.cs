@@ -6,10 +6,10 @@ namespace BleepStore.Storage.Local.Packs;
 /// or rebuilt by scanning the pack.
 /// </summary>
 /// <param name="isCorrupt">Whether the pack contains unrecognized data or entries with a corrupt state.</param>
-internal sealed class PackTable(bool isCorrupt = false)
+internal sealed class PackTable(bool isCorrupt = false, int capacity = 0)
 {
     private readonly Lock _lock = new();
-    private readonly List<PackEntry> _entries = [];
+    private readonly List<PackEntry> _entries = new(capacity);
     private int _live;
     private long _liveBytes;
     private long _deadBytes;

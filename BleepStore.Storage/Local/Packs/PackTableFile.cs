@@ -129,7 +129,7 @@ internal static class PackTableFile
         }
 
         byte live = BinaryPrimitives.ReadUInt16LittleEndian(bytes.AsSpan(VersionOffset)) == FirstVersion ? (byte)0 : Live;
-        var table = new PackTable((BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(FlagsOffset)) & 1) != 0);
+        var table = new PackTable((BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(FlagsOffset)) & 1) != 0, count);
         for (int i = 0; i < count; i++)
         {
             byte state = bytes[HeaderSize + (count * EntrySize) + i];

@@ -172,14 +172,23 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
     public async IAsyncEnumerable<Shard> ListAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var session = GetSession();
-        var files = Enumerable.Range(0, byte.MaxValue + 1).Select(session.Storage.ListFiles);
-        foreach (var group in files.Concat(session.Storage.Packs.Directory.All().Select(pack => ListPack(session, pack))))
+        foreach (var group in Enumerable.Range(0, byte.MaxValue + 1).Select(session.Storage.ListFiles))
         {
             var shards = new List<Shard>();
             await session.RunAsync(() => Collect(group, shards), cancellationToken);
             foreach (var shard in shards)
             {
                 yield return shard;
+            }
+        }
+
+        foreach (var pack in session.Storage.Packs.Directory.All())
+        {
+            IEnumerable<PackEntry> entries = [];
+            await session.RunAsync(() => { entries = ReadLiveEntries(session, pack); }, cancellationToken);
+            foreach (var blob in entries.Select(entry => entry.ToBlob(pack.Number)))
+            {
+                yield return new Shard(blob.Id, blob.Locator, blob.Length);
             }
         }
 
@@ -213,25 +222,20 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
     private static StoredBlob ToBlob(Shard shard)
         => new(shard.Id, LocalObjectStorage.BackendName, shard.Locator, shard.Length, BlobLayout.StoredLength(shard.Length));
 
-    private static IEnumerable<StoredBlob> ListPack(DiskSession session, Pack pack)
+    private static IEnumerable<PackEntry> ReadLiveEntries(DiskSession session, Pack pack)
     {
-        PackEntry[] entries = [];
         try
         {
             // The table still lists the entries of a pack that was truncated, or that was deleted while it was open.
             using var file = session.Files.OpenFile(pack.Path, writable: false);
             var length = file?.Length ?? 0;
-            entries = Array.FindAll(
-                pack.ReadTable()?.ToArray() ?? [], entry => entry.Offset + PackLayout.HeaderSize + BlobLayout.StoredLength(entry.Length) <= length);
+            return (pack.ReadTable()?.ToArray() ?? [])
+                .Where(entry => !entry.IsDead && entry.Offset + PackLayout.HeaderSize + BlobLayout.StoredLength(entry.Length) <= length);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException && !DiskHealth.IsProcessError(e))
         {
             // Skip this pack file. The error is reported later, when a shard in the pack is read.
-        }
-
-        foreach (var entry in entries.Where(entry => !entry.IsDead))
-        {
-            yield return entry.ToBlob(pack.Number);
+            return [];
         }
     }
 
