@@ -11,6 +11,9 @@ namespace BleepStore.Cluster.Coordination;
 /// <summary>Coordinates a cluster whose nodes share a metadata database, which also holds the <see cref="MemberTable"/> (ADR 41).</summary>
 internal sealed class DatabaseCoordinator : ICoordinator
 {
+    // The reachable nodes with the lowest IDs greet the absent ones. If all nodes did, an outage would cost nodes × nodes requests.
+    private const int MaxGreeters = 7;
+
     private static readonly TimeSpan GreetingInterval = TimeSpan.FromSeconds(1);
 
     private readonly ClusterSettings _settings;
@@ -184,6 +187,12 @@ internal sealed class DatabaseCoordinator : ICoordinator
             {
                 await Task.Delay(GreetingInterval, _time, cancellationToken);
                 var (others, offline) = (_others, ListOfflinePeers());
+                var lower = others.Where(peer => peer.Id.Length > 0 && string.CompareOrdinal(peer.Id, _settings.Self.Id) < 0);
+                if (lower.Count(peer => !offline.Contains(peer.Id)) >= MaxGreeters)
+                {
+                    continue;
+                }
+
                 var greeting = string.Create(CultureInfo.InvariantCulture, $"{storeId} {others.Length + 1} none {PeerProtocol.Write(_settings.Self)}");
                 pending = pending.Where(static call => !call.Value.IsCompleted).ToDictionary();
                 foreach (var peer in others.Where(peer => (peer.Id.Length == 0 || offline.Contains(peer.Id)) && !pending.ContainsKey(peer)))

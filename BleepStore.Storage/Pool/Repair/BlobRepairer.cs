@@ -55,33 +55,6 @@ internal sealed class BlobRepairer(PoolContext pool)
     /// <summary>Repairs a blob. Returns true if its locator changed or the blob no longer exists.</summary>
     public ValueTask<bool> RepairAsync(BlobId id, CancellationToken cancellationToken) => RepairAsync(id, pool.SeedFor(id), cancellationToken);
 
-    private async ValueTask<bool> RepairAsync(BlobId id, ulong seed, CancellationToken cancellationToken)
-    {
-        Interlocked.Increment(ref _repairsStarted);
-        if ((await pool.Catalog.FindAsync(id, cancellationToken)).Blob is not { } blob)
-        {
-            await pool.Catalog.ForgetRepairAsync(id, cancellationToken);
-            return true;
-        }
-
-        var layout = pool.Layout;
-        var before = layout.PlacementOf(blob);
-        var (source, _) = await VerifyAsync(layout, blob, before, slot => slot.IsSuspect, cancellationToken);
-
-        // If the plan would discard a readable shard, first verify the blob's shards by reading them in full, and then plan again.
-        var (plan, areKeepersIntact) = (RepairPlan.Create(layout, source, blob.Length, seed), false);
-        if (plan.Existing.Index().Any(slot => !slot.Item.IsMissing && plan.Keepers.ElementAtOrDefault(slot.Index).IsNone
-            && (slot.Index >= plan.Code.Width || (slot.Item.IsConfirmed && layout.IsOnline(slot.Item.Disk)))))
-        {
-            (source, var unreachable) = await VerifyAsync(layout, blob, source, slot => slot.IsConfirmed, cancellationToken);
-            plan = RepairPlan.Create(layout, source, blob.Length, seed);
-            areKeepersIntact = !plan.Keepers.Any(unreachable.Contains);
-        }
-
-        var (after, unused) = await RebuildAsync(layout, blob, source, plan, areKeepersIntact, cancellationToken);
-        return await CommitAsync(blob, before, layout.Stamp(after, blob.Length), unused, cancellationToken);
-    }
-
     /// <summary>Moves one shard of a blob that has all its shards. Returns false if the move failed or the blob's locator has changed.</summary>
     public async ValueTask<bool> MoveAsync(StoredBlob blob, DiskId source, IDisk target, CancellationToken cancellationToken)
     {
@@ -120,6 +93,33 @@ internal sealed class BlobRepairer(PoolContext pool)
         {
             return null;
         }
+    }
+
+    private async ValueTask<bool> RepairAsync(BlobId id, ulong seed, CancellationToken cancellationToken)
+    {
+        Interlocked.Increment(ref _repairsStarted);
+        if ((await pool.Catalog.FindAsync(id, cancellationToken)).Blob is not { } blob)
+        {
+            await pool.Catalog.ForgetRepairAsync(id, cancellationToken);
+            return true;
+        }
+
+        var layout = pool.Layout;
+        var before = layout.PlacementOf(blob);
+        var (source, _) = await VerifyAsync(layout, blob, before, slot => slot.IsSuspect, cancellationToken);
+
+        // If the plan would discard a readable shard, first verify the blob's shards by reading them in full, and then plan again.
+        var (plan, areKeepersIntact) = (RepairPlan.Create(layout, source, blob.Length, seed), false);
+        if (plan.Existing.Index().Any(slot => !slot.Item.IsMissing && plan.Keepers.ElementAtOrDefault(slot.Index).IsNone
+            && (slot.Index >= plan.Code.Width || (slot.Item.IsConfirmed && layout.IsOnline(slot.Item.Disk)))))
+        {
+            (source, var unreachable) = await VerifyAsync(layout, blob, source, slot => slot.IsConfirmed, cancellationToken);
+            plan = RepairPlan.Create(layout, source, blob.Length, seed);
+            areKeepersIntact = !plan.Keepers.Any(unreachable.Contains);
+        }
+
+        var (after, unused) = await RebuildAsync(layout, blob, source, plan, areKeepersIntact, cancellationToken);
+        return await CommitAsync(blob, before, layout.Stamp(after, blob.Length), unused, cancellationToken);
     }
 
     /// <summary>

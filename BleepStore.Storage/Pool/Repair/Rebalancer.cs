@@ -116,18 +116,21 @@ internal sealed partial class Rebalancer(PoolContext pool, RepairDispatcher disp
     // The result is thread-safe.
     private Func<ValueTask<bool>> UntilPaused(Func<bool> mayContinue, CancellationToken cancellationToken)
     {
-        var (checkedAt, isPaused) = (pool.Time.GetTimestamp(), false);
+        var (checkedAt, isPaused) = (pool.Time.GetTimestamp(), Task.FromResult(false));
         return async () =>
         {
-            var last = Interlocked.Read(ref checkedAt);
-            if (pool.Time.GetElapsedTime(last) >= PauseCheckInterval && Interlocked.CompareExchange(ref checkedAt, pool.Time.GetTimestamp(), last) == last
-                && await pool.Catalog.IsRebalancingPausedAsync(cancellationToken))
+            lock (_lock)
             {
-                Volatile.Write(ref isPaused, value: true);
+                if (pool.Time.GetElapsedTime(checkedAt) >= PauseCheckInterval)
+                {
+                    (checkedAt, isPaused) = (pool.Time.GetTimestamp(), CheckAsync(isPaused));
+                }
             }
 
-            return !Volatile.Read(ref isPaused) && mayContinue();
+            return !await isPaused && mayContinue();
         };
+
+        async Task<bool> CheckAsync(Task<bool> wasPaused) => await wasPaused || await pool.Catalog.IsRebalancingPausedAsync(cancellationToken);
     }
 
     private async ValueTask<bool> MoveAsync(

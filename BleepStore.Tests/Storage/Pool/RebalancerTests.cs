@@ -94,6 +94,26 @@ public sealed class RebalancerTests : RandomPoolTest
     }
 
     [Fact]
+    public async Task A_pause_stops_the_moves_that_are_already_planned()
+    {
+        await GrowAsync("...", ".");
+        await new PoolSurvey(Pool.Context).RunStepAsync(Cancellation);
+        Disks[3].Hang();
+        var pass = new Rebalancer(Pool.Context, Pool.Dispatcher).RunPassAsync(() => true, Cancellation).AsTask();
+        await TestTimeout.UntilAsync(() => Disks[3].Hung == 16);
+
+        await Pool.Admin.SetRebalancingPausedAsync(isPaused: true, Cancellation);
+        Clock.Advance(TimeSpan.FromSeconds(1));
+        Disks[3].Resume();
+        await pass;
+        Disks[3].Shards.Count.ShouldBe(16);
+
+        await Pool.Admin.SetRebalancingPausedAsync(isPaused: false, Cancellation);
+        await BalanceAsync();
+        (await StateAsync()).ShouldBe("balanced");
+    }
+
+    [Fact]
     public async Task Rebalancing_waits_for_repairs_and_offline_disks()
     {
         await GrowAsync("...", ".");
