@@ -17,7 +17,14 @@ internal sealed class ScaleCommand : Command
         ("backlog", BacklogScenario.RunAsync),
         ("cluster", ThroughputScenarios.ClusterAsync),
         ("quota", ThroughputScenarios.QuotaAsync),
+        ("pool-writes", PoolScenarios.WritesAsync),
+        ("pool-rebuild", PoolScenarios.RebuildAsync),
+        ("pool-idle", PoolScenarios.IdleAsync),
+        ("pool-backlog", BacklogScenario.RunOnPoolAsync),
     ];
+
+    // These scenarios choose their own objects, so they run once.
+    private static readonly string[] Unsized = ["pool-rebuild", "pool-idle"];
 
     private readonly Option<FileInfo> _server = new("--server") { HelpName = "FILE", Description = "Server executable (default: the one from this build)" };
     private readonly Option<FileInfo> _baseline = new("--baseline")
@@ -35,7 +42,8 @@ internal sealed class ScaleCommand : Command
     private readonly ByteSizeOption _size = new("--size", "0") { Description = "Object size, or 0 for both 1KiB and 64KiB" };
     private readonly PositiveOption<int> _connections = new("--connections", "Connections per server", 16);
     private readonly PositiveOption<double> _seconds = new("--seconds", "Seconds per round", 4.0);
-    private readonly PositiveOption<double> _longSeconds = new("--long-seconds", "Seconds that a server is paused, and that the backlog scenario runs", 45.0);
+    private readonly PositiveOption<double> _longSeconds = new(
+        "--long-seconds", "Seconds that a server is paused, and that the backlog, rebuild and idle scenarios run", 45.0);
     private readonly PositiveOption<double> _warmup = new("--warmup", "Seconds of warmup before the first round", 5.0);
     private readonly PositiveOption<double> _jitSeconds = new(
         "--jit-seconds", "Maximum seconds of warmup load while waiting for JIT compilation to finish", 120);
@@ -85,10 +93,11 @@ internal sealed class ScaleCommand : Command
         var hasFailed = false;
         foreach (var (name, runAsync) in Scenarios.Where(scenario => only.Length == 0 || only.Contains(scenario.Name, StringComparer.Ordinal)))
         {
-            foreach (var sizeBytes in sizes)
+            var isSized = !Unsized.Contains(name, StringComparer.Ordinal);
+            foreach (var sizeBytes in isSized ? sizes : sizes[..1])
             {
-                await output.WriteLineAsync(
-                    FormattableString.Invariant($"\n{name}, {sizeBytes / 1024.0:0.###} KiB objects, {settings.Load.Connections} connections per server"));
+                var load = FormattableString.Invariant($", {sizeBytes / 1024.0:0.###} KiB objects, {settings.Load.Connections} connections per server");
+                await output.WriteLineAsync($"\n{name}{(isSized ? load : "")}");
                 var run = new ScaleRun(settings, sizeBytes, output, cancellationToken);
                 try
                 {

@@ -1,5 +1,6 @@
 using System.Globalization;
 using BleepStore.Benchmarks.Baselines;
+using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Shared.Rows;
 using Npgsql;
 
@@ -30,24 +31,50 @@ internal static class BacklogScenario
             run.Cancellation);
         await using var deployment = new Deployment(run.Settings.Program, run.Settings.Delay);
         var servers = await deployment.StartSharedAsync(Schema, 3, run.Cancellation, webhook: new Uri(webhook.Urls.First()));
-        await using var database = NpgsqlDataSource.Create(deployment.Database);
+        var writes = await OverwriteAsync(run, deployment, servers, ("garbage", [RangeOf(RowKind.Garbage)]), ("event", [RangeOf(RowKind.Event)]));
+        run.Note($"events delivered during the run: {Interlocked.Read(ref delivered):n0} for {writes:n0} PUTs");
+    }
 
+    /// <summary>Overwrites objects on six nodes of a database cluster. Its backlog also includes the shards that wait for their nodes.</summary>
+    public static async Task RunOnPoolAsync(ScaleRun run)
+    {
+        await using var deployment = new Deployment(run.Settings.Program, run.Settings.Delay);
+
+        // Without inline storage, every size leaves shards to delete.
+        var nodes = await deployment.StartDatabaseClusterAsync(Schema, 6, new { delete_grace_period = "0s", inline_threshold = "0" }, run.Cancellation);
+        var (releases, cpu) = (RowKeys.Property(PoolRows.ReleasePrefix), new MachineCpu());
+        await OverwriteAsync(run, deployment, nodes, ("garbage", [RangeOf(RowKind.Garbage), (releases, releases.PrefixEnd())]));
+        PoolScenarios.Describe(run, deployment.Delay, cpu.Percent);
+    }
+
+    private static (RowKey From, RowKey To) RangeOf(RowKind kind) => (RowKeys.First(kind), RowKeys.End(kind));
+
+    /// <summary>Sends the load, reports the growth of each backlog, and returns the number of writes.</summary>
+    private static async Task<long> OverwriteAsync(
+        ScaleRun run, Deployment deployment, ScaleServer[] servers, params (string Name, (RowKey From, RowKey To)[] Ranges)[] backlogs)
+    {
+        await using var database = NpgsqlDataSource.Create(deployment.Database);
         var load = run.PutAsync(
             servers,
             run.Settings.Load with { Warmup = TimeSpan.Zero, Duration = run.Settings.LongDuration },
             static number => (number % Keys).ToString(CultureInfo.InvariantCulture));
-        var (garbage, events) = (new List<long>(), new List<long>());
+        var samples = backlogs.Select(_ => new List<long>()).ToArray();
         using var timer = new PeriodicTimer(run.Settings.LongDuration / (3 * SamplesPerThird));
-        while (garbage.Count < 3 * SamplesPerThird && await timer.WaitForNextTickAsync(run.Cancellation))
+        while (samples[0].Count < 3 * SamplesPerThird && await timer.WaitForNextTickAsync(run.Cancellation))
         {
-            garbage.Add(await CountAsync(database, RowKind.Garbage, run.Cancellation));
-            events.Add(await CountAsync(database, RowKind.Event, run.Cancellation));
+            foreach (var (backlog, counts) in backlogs.Zip(samples))
+            {
+                counts.Add((await Task.WhenAll(backlog.Ranges.Select(range => CountAsync(database, range.From, range.To, run.Cancellation)))).Sum());
+            }
         }
 
         var writes = run.Show("overwrites", await load).Operations;
-        run.Note($"events delivered during the run: {Interlocked.Read(ref delivered):n0} for {writes:n0} PUTs");
-        Report(run, "garbage", garbage, writes);
-        Report(run, "event", events, writes);
+        foreach (var (backlog, counts) in backlogs.Zip(samples))
+        {
+            Report(run, backlog.Name, counts, writes);
+        }
+
+        return writes;
     }
 
     // The first third of the run is the warmup. Compare the lowest samples of the second and last thirds, because background work runs in
@@ -59,11 +86,11 @@ internal static class BacklogScenario
         run.Check($"Growth of the {name} backlog", 100 * (lowest[2] - lowest[1]) / (writes / 3.0), "% of writes", MaxGrowthPercent, isAtMost: true);
     }
 
-    private static async Task<long> CountAsync(NpgsqlDataSource database, RowKind kind, CancellationToken cancellationToken)
+    private static async Task<long> CountAsync(NpgsqlDataSource database, RowKey from, RowKey to, CancellationToken cancellationToken)
     {
         await using var count = database.CreateCommand($"SELECT count(*) FROM {Schema}.rows WHERE key >= $1 AND key < $2");
-        count.Parameters.Add(new NpgsqlParameter { Value = RowKeys.First(kind).Bytes });
-        count.Parameters.Add(new NpgsqlParameter { Value = RowKeys.End(kind).Bytes });
+        count.Parameters.Add(new NpgsqlParameter { Value = from.Bytes });
+        count.Parameters.Add(new NpgsqlParameter { Value = to.Bytes });
         return (long)(await count.ExecuteScalarAsync(cancellationToken))!;
     }
 }

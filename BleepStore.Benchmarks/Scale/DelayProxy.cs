@@ -11,18 +11,25 @@ internal sealed class DelayProxy : IDisposable
 {
     private const int BufferBytes = 256 << 10;
 
-    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private readonly TcpListener _listener;
     private readonly int _targetPort;
-    private readonly long _oneWayTicks;
+    private long _requests;
 
-    public DelayProxy(int targetPort, TimeSpan roundTrip)
+    /// <summary>Starts listening.</summary>
+    /// <param name="address">Where to listen, or null for a free loopback port.</param>
+    public DelayProxy(int targetPort, TimeSpan roundTrip, IPEndPoint? address = null)
     {
-        (_targetPort, _oneWayTicks) = (targetPort, (long)(roundTrip.TotalSeconds / 2 * Stopwatch.Frequency));
+        (_targetPort, RoundTrip, _listener) = (targetPort, roundTrip, new TcpListener(address ?? new(IPAddress.Loopback, 0)));
         _listener.Start();
         Start(Accept);
     }
 
     public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
+
+    public TimeSpan RoundTrip { get; set; }
+
+    /// <summary>The number of times that data has arrived from a client. A small request arrives at once.</summary>
+    public long Requests => Interlocked.Read(ref _requests);
 
     public void Dispose() => _listener.Dispose();
 
@@ -61,11 +68,11 @@ internal sealed class DelayProxy : IDisposable
         using var server = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         client.NoDelay = true;
         server.Connect(IPAddress.Loopback, _targetPort);
-        Start(() => Forward(client, server));
-        Forward(server, client);
+        Start(() => Forward(client, server, isRequest: true));
+        Forward(server, client, isRequest: false);
     }
 
-    private void Forward(Socket from, Socket to)
+    private void Forward(Socket from, Socket to, bool isRequest)
     {
         using var queue = new BlockingCollection<(long Due, byte[] Bytes)>();
         var sender = Start(() =>
@@ -83,7 +90,8 @@ internal sealed class DelayProxy : IDisposable
             var buffer = new byte[BufferBytes];
             while (from.Receive(buffer) is > 0 and var length)
             {
-                queue.Add((Stopwatch.GetTimestamp() + _oneWayTicks, buffer[..length]));
+                Interlocked.Add(ref _requests, isRequest ? 1 : 0);
+                queue.Add((Stopwatch.GetTimestamp() + (long)(RoundTrip.TotalSeconds / 2 * Stopwatch.Frequency), buffer[..length]));
             }
         });
         queue.CompleteAdding();

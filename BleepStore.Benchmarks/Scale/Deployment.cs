@@ -1,4 +1,6 @@
+using System.Diagnostics;
 using System.Globalization;
+using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -14,6 +16,9 @@ namespace BleepStore.Benchmarks.Scale;
 /// <summary>A server process and the bucket that the benchmark uses on it.</summary>
 internal sealed record ScaleServer(ChildServer Process, S3Endpoint Endpoint)
 {
+    /// <summary>The server's data directory.</summary>
+    public string Data { get; init; } = "";
+
     public RequestFactory Requests { get; } = new(Endpoint, TimeProvider.System);
 
     public void CreateBucket() => new Preparation(Endpoint, connections: 1).EnsureBucket(Requests);
@@ -34,8 +39,11 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
     private const string Bucket = "benchmark";
     private const int PortsPerNode = 3;
 
+    private static readonly TimeSpan HealthTimeout = TimeSpan.FromMinutes(3);
+
     private readonly string _directory = Directory.CreateTempSubdirectory("bleepstore-scale-").FullName;
     private readonly List<ChildServer> _processes = [];
+    private readonly List<DelayProxy> _peerProxies = [];
     private TemporaryPostgres? _postgres;
     private DelayProxy? _proxy;
     private WebApplication? _provider;
@@ -43,6 +51,16 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
 
     /// <summary>True if the scenario reads objects back. Otherwise, the <see cref="StubProvider"/> discards their data.</summary>
     public bool ReadsObjects { get; init; }
+
+    /// <summary>True if the nodes of a database cluster reach each other through proxies, which count <see cref="PeerRequests"/>.</summary>
+    public bool CountsPeerMessages { get; init; }
+
+    /// <summary>The time added to each round trip to PostgreSQL, once a server has started.</summary>
+    public TimeSpan Delay { get => _proxy!.RoundTrip; set => _proxy!.RoundTrip = value; }
+
+    public long DatabaseRequests => _proxy!.Requests;
+
+    public long PeerRequests => _peerProxies.Sum(proxy => proxy.Requests);
 
     /// <summary>A connection string that bypasses the delay proxy.</summary>
     public string Database => TemporaryPostgres.ConnectionString(_postgres!.Port);
@@ -136,6 +154,49 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
         return nodes;
     }
 
+    /// <summary>Starts a cluster that keeps its metadata in PostgreSQL, behind the delay proxy, and waits until it is healthy.</summary>
+    /// <param name="schema">The name of the store.</param>
+    /// <param name="storage">The <c>storage</c> settings.</param>
+    public async Task<ScaleServer[]> StartDatabaseClusterAsync(string schema, int count, object storage, CancellationToken cancellationToken)
+    {
+        _postgres ??= await TemporaryPostgres.StartAsync(cancellationToken);
+        _proxy ??= new DelayProxy(_postgres.Port, delay);
+
+        // A node listens on the port that it advertises, so its proxy uses the same port on another loopback address.
+        var (first, host) = (FreePorts.Find(count), IPAddress.Parse(CountsPeerMessages ? "127.0.0.2" : "127.0.0.1"));
+        _peerProxies.AddRange(Enumerable.Range(first, CountsPeerMessages ? count : 0).Select(port => new DelayProxy(port, TimeSpan.Zero, new(host, port))));
+        var peers = Enumerable.Range(0, count).Select(i => new { id = NodeId(i), addr = FormattableString.Invariant($"{host}:{first + i}") }).ToArray();
+        var metadata = new { engine = "postgres", postgres = new { schema, connection_string = TemporaryPostgres.ConnectionString(_proxy.Port) } };
+        var nodes = await Task.WhenAll(peers.Select(peer => StartAsync(
+            tested,
+            new { metadata, storage, cluster = new { enabled = true, node_id = peer.id, bind_addr = "127.0.0.1", secret = new string('c', 64), peers } },
+            cancellationToken)));
+        await WaitUntilHealthyAsync(nodes[0], cancellationToken);
+        nodes[0].CreateBucket();
+        return nodes;
+    }
+
+    public static string NodeId(int index) => FormattableString.Invariant($"n{index:d2}");
+
+    public static async Task WaitUntilHealthyAsync(ScaleServer node, CancellationToken cancellationToken)
+    {
+        using var http = CreateAdminClient(node);
+        for (var clock = Stopwatch.StartNew(); ; await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken))
+        {
+            using var response = await http.GetAsync(new Uri("/admin/cluster/status", UriKind.Relative), cancellationToken);
+            var status = JsonNode.Parse(await response.Content.ReadAsStringAsync(cancellationToken))!;
+            if ((bool?)status["is_degraded"] == false)
+            {
+                return;
+            }
+
+            if (clock.Elapsed > HealthTimeout)
+            {
+                throw new LoadException($"The cluster did not become healthy: {status["problems"] ?? status}");
+            }
+        }
+    }
+
     /// <summary>Gives the bucket a quota that the benchmark cannot reach.</summary>
     public static async Task SetQuotaAsync(ScaleServer server, CancellationToken cancellationToken)
     {
@@ -161,6 +222,7 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
         }
 
         _proxy?.Dispose();
+        _peerProxies.ForEach(proxy => proxy.Dispose());
         if (_postgres is not null)
         {
             await _postgres.DisposeAsync();
@@ -194,6 +256,6 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
             _processes.Add(process);
         }
 
-        return new ScaleServer(process, new S3Endpoint(process.Url, AccessKey, SecretKey, Region, Bucket));
+        return new ScaleServer(process, new S3Endpoint(process.Url, AccessKey, SecretKey, Region, Bucket)) { Data = Path.Combine(home, "data") };
     }
 }

@@ -22,6 +22,9 @@ internal sealed class ScaleRun(ScaleSettings settings, long sizeBytes, TextWrite
     /// <summary>Whether a request failed or an update was lost.</summary>
     public bool HasFailed { get; private set; }
 
+    /// <summary>The highest use of the host's processors in a measured round.</summary>
+    public double PeakCpuPercent { get; private set; }
+
     /// <summary>Sends PUT requests to all of the servers at once and combines the results.</summary>
     /// <param name="load">The settings for each server.</param>
     /// <param name="keyOf">Maps a request's unique number to its key. By default, every request creates a new object.</param>
@@ -39,14 +42,24 @@ internal sealed class ScaleRun(ScaleSettings settings, long sizeBytes, TextWrite
     /// </summary>
     public async Task<LoadResult[]> CompareAsync(params (string Name, ScaleServer[] Servers)[] groups)
     {
+        await WarmUpAsync([.. groups.SelectMany(group => group.Servers).Distinct()]);
+        return await MeasureAsync(groups);
+    }
+
+    /// <summary>Sends load until the servers have compiled their code.</summary>
+    public async Task WarmUpAsync(ScaleServer[] servers)
+    {
         _progress.Show("waiting for JIT compilation");
-        var servers = groups.SelectMany(group => group.Servers).Distinct().ToArray();
         if (!await JitWarmup.RunAsync(duration => PutAsync(servers, settings.Load with { Warmup = TimeSpan.Zero, Duration = duration }), settings.JitLimit))
         {
             Note($"JIT compilation had not finished before the first round.");
         }
+    }
 
-        var probes = groups.Select(group => new Probe(group.Name, load => PutAsync(group.Servers, load), settings.Load));
+    /// <summary>Like <see cref="CompareAsync"/>, for servers that are warmed up.</summary>
+    public async Task<LoadResult[]> MeasureAsync(params (string Name, ScaleServer[] Servers)[] groups)
+    {
+        var probes = groups.Select(group => new Probe(group.Name, load => RunRoundAsync(group.Servers, load), settings.Load));
         var rounds = await InterleavedRounds.RunAsync([.. probes], settings.Rounds, _progress.Show, cancellationToken);
         return [.. groups.Select(group => Show(group.Name, LoadResult.MedianOf(rounds[group.Name])))];
     }
@@ -90,11 +103,24 @@ internal sealed class ScaleRun(ScaleSettings settings, long sizeBytes, TextWrite
             ComparisonKind.Ratio, ratio, atMost, IsAtMost: true, result.Operations > 0 && ratio <= atMost));
     }
 
+    /// <summary>Prints the ratio of two figures beside its upper limit.</summary>
+    public void CheckRatio(string text, string unit, double figure, string referenceName, double reference, double atMost)
+        => Write(new(
+            text, unit, figure, referenceName, reference, ComparisonKind.Ratio, figure / reference, atMost, IsAtMost: true, figure <= atMost * reference));
+
     /// <summary>Prints a figure beside its limit.</summary>
     public void Check(string text, double figure, string unit, double limit, bool isAtMost)
         => Write(new(
             text, unit, figure, ReferenceName: null, Reference: null,
             ComparisonKind.Value, figure, limit, isAtMost, isAtMost ? figure <= limit : figure >= limit));
+
+    private async Task<LoadResult> RunRoundAsync(ScaleServer[] servers, LoadSettings load)
+    {
+        var cpu = new MachineCpu();
+        var result = await PutAsync(servers, load);
+        PeakCpuPercent = Math.Max(PeakCpuPercent, cpu.Percent);
+        return result;
+    }
 
     private void Write(TargetResult result)
     {

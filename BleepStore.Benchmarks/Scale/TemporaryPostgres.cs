@@ -30,7 +30,7 @@ internal sealed class TemporaryPostgres : IAsyncDisposable
             cancellationToken.ThrowIfCancellationRequested();
 
             // Turn fsync off so that results do not depend on this host's disk. The delay proxy simulates both network and disk latency.
-            var options = string.Create(CultureInfo.InvariantCulture, $"-h 127.0.0.1 -p {server.Port} -k '' -c fsync=off -c max_connections=300");
+            var options = string.Create(CultureInfo.InvariantCulture, $"-h 127.0.0.1 -p {server.Port} -k '' -c fsync=off -c max_connections=600");
             await server.RunAsync(Command("pg_ctl", "start", "-D", "db", "-l", "log", "-o", options));
             return server;
         }

@@ -10,7 +10,7 @@ internal sealed partial class ChildServer : IAsyncDisposable
 {
     private const int SigStop = 19;
 
-    private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ReadyTimeout = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
 
     private readonly Process _process;
