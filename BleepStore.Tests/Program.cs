@@ -27,7 +27,7 @@ internal static class Program
     private static Task<int> RunAsync(string[] args) => args switch
     {
         [MutantWorker.Word, .. var testClasses] => new MutantWorker(testClasses).RunAsync(Console.In),
-        [ClusterFaultRun.Word, .. var numbers] => ClusterFaultRun.Of([.. numbers.Select(number => int.Parse(number, CultureInfo.InvariantCulture))]).RunAsync(Console.Out),
+        [ClusterFaultRun.Word, .. var arguments] => ClusterFaultRun.Of(arguments).RunAsync(Console.Out),
         [OperatorFaultRun.Word, var seed, var seconds] => OperatorFaultRun.RunAsync(
             int.Parse(seed, CultureInfo.InvariantCulture), TimeSpan.FromSeconds(int.Parse(seconds, CultureInfo.InvariantCulture)), Console.Out, Console.Error),
         _ when args.Any(arg => arg is "--server" or "--internal-msbuild-node") => TestPlatformTestFramework.RunAsync(args, SelfRegisteredExtensions.AddSelfRegisteredExtensions),

@@ -7,19 +7,19 @@ using static BleepStore.Tests.Cluster.Faults.ProcessTree;
 namespace BleepStore.Tests.Cluster.Faults;
 
 /// <summary>
-/// Injects random faults into a three-node cluster while clients read and write through every node. The run needs its own network namespace
+/// Injects random faults into a cluster while clients read and write through every node. The run needs its own network namespace
 /// to create partitions. Its first output line is the result, and its last line has the totals.
 /// </summary>
 /// <param name="seed">Selects the faults. A seed that is divisible by three uses an external etcd. Nodes have three disks, or one if it is divisible by seven.</param>
 /// <param name="length">How long to inject faults.</param>
 /// <param name="pause">The delay after each client request, which limits the load.</param>
-/// <param name="firstOutage">The kind of long outage to start with: 0 for an isolated node, 1 for a lost quorum, 2 for a cut peer port.</param>
+/// <param name="firstOutage">The kind of long outage to start with: 0 for an isolated node, 1 for a lost quorum or database, 2 for a cut peer port.</param>
+/// <param name="databaseNodes">The number of nodes of a database cluster, or null for a Raft cluster of three nodes.</param>
 #pragma warning disable CA1001 // The run disposes the pool when it ends.
-internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause, int firstOutage)
+internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause, int firstOutage, int? databaseNodes)
 {
     public const string Word = "cluster-faults";
 
-    private const int Machines = 3;
     private const int Port = 9000;
 
     public static readonly TimeSpan Recovery = TimeSpan.FromSeconds(90);
@@ -36,11 +36,18 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
     private readonly List<Func<Task>> _followUps = [];
     private PoolFaults _pool = null!;
     private ExternalEtcd? _etcd;
+    private ReplicatedPostgres? _database;
     private bool _isUpgraded = string.IsNullOrEmpty(OtherRelease);
 
-    /// <summary>Creates a run from the arguments: the seed, the duration in seconds, the pause in milliseconds, and the first outage.</summary>
-    public static ClusterFaultRun Of(int[] numbers)
-        => new(numbers[0], TimeSpan.FromSeconds(numbers[1]), TimeSpan.FromMilliseconds(numbers.ElementAtOrDefault(2)), numbers.ElementAtOrDefault(3));
+    private int Machines => databaseNodes ?? 3;
+
+    /// <summary>Creates a run from the arguments <c>[--postgres NODES] SEED SECONDS [PAUSE_MS [FIRST_OUTAGE]]</c>.</summary>
+    public static ClusterFaultRun Of(string[] arguments)
+    {
+        var (nodes, rest) = arguments is ["--postgres", var count, .. var others] ? (int.Parse(count, CultureInfo.InvariantCulture), others) : (default(int?), arguments);
+        int[] numbers = [.. rest.Select(number => int.Parse(number, CultureInfo.InvariantCulture))];
+        return new(numbers[0], TimeSpan.FromSeconds(numbers[1]), TimeSpan.FromMilliseconds(numbers.ElementAtOrDefault(2)), numbers.ElementAtOrDefault(3), nodes);
+    }
 
     /// <summary>Runs until its time is up, and returns the exit code.</summary>
     public async Task<int> RunAsync(TextWriter output)
@@ -52,7 +59,9 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
         var started = Stopwatch.StartNew();
         try
         {
-            _etcd = seed % 3 == 0 ? new ExternalEtcd(network, Machines, _data.FullName) : null;
+            _database = databaseNodes is null ? null : new ReplicatedPostgres(_data.FullName);
+            await (_database?.StartAsync() ?? Task.CompletedTask);
+            _etcd = seed % 3 == 0 && _database is null ? new ExternalEtcd(network, Machines, _data.FullName) : null;
             for (var machine = 0; machine < Machines; machine++)
             {
                 Directory.CreateDirectory(FolderOf(machine));
@@ -85,6 +94,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
             }
 
             _etcd?.Dispose();
+            await (_database?.DisposeAsync() ?? ValueTask.CompletedTask);
             _data.Delete(recursive: true);
         }
     }
@@ -95,8 +105,8 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
     {
         var registers = new RegisterClients(clients, seed, pause);
         var crowd = new CrashWorkload(clients, seed, pause);
-        var (disks, outages) = (new DiskFaults(_random), new LongOutages(network, _servers, clients, _random));
-        var audit = new ShardAudit(FolderOf(0), [.. Enumerable.Range(0, Machines).Select(machine => _pool.DisksOf(machine).ToArray())], hasExternalEtcd: _etcd is not null);
+        var (disks, outages) = (new DiskFaults(_random), new LongOutages(network, _servers, clients, _database, _random));
+        var audit = new ShardAudit(FolderOf(0), [.. Enumerable.Range(0, Machines).Select(machine => _pool.DisksOf(machine).ToArray())], hasExternalEtcd: _etcd is not null) { HasDatabase = _database is not null };
         for (var round = 0; started.Elapsed < length || round < 2; round++)
         {
             // Older releases do not survive damage. The others must repair all of it before another node is damaged.
@@ -125,6 +135,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
             var outage = round % 4 == 1 ? await outages.RunAsync(firstOutage + (round / 4)) : default;
             var heal = outage.Heal is not null ? Counted(outage.Name, outage.Heal)
                 : isDamaging ? await DamageAsync(seed + (round / 2), clocks, disks, clients) : await BreakAsync(network);
+            heal += round % 4 == 0 && _database is not null ? await _database.FailOverAsync() : null;
             await Task.Delay(outage.Heal is null ? _random.Next(500, 6000) : 0, CancellationToken.None);
             if (outage.Heal is null && _random.Next(3) == 0)
             {
@@ -170,6 +181,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
             (_faults["rounds"], _faults["shards audited"]) = (round + 1, audit.Shards);
             (_faults["requests to registers answered"], _faults["not answered"], _faults["changes acknowledged"]) = (registers.Answered, registers.Unanswered, crowd.Acknowledged);
             (_faults["ms at most"], _faults["rejoins"]) = ((int)registers.Longest.TotalMilliseconds, outages.Rejoins);
+            _faults["database failovers"] = _database?.Failovers ?? 0;
         }
 
         return null;
@@ -187,7 +199,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
             case 1:
                 Count("bit flips in blobs", disks.CorruptBlobs(_pool.DisksOf(victim)));
                 _followUps.Add(() => _pool.ScrubAsync(victim));
-                Count("bit flips in metadata", disks.CorruptMetadata(FolderOf(victim)));
+                Count("bit flips in metadata", _database is null ? disks.CorruptMetadata(FolderOf(victim)) : 0);
                 await Task.Delay(_random.Next(4000), CancellationToken.None);
 
                 // The restart scrubs the metadata, so undetected flips do not accumulate on all nodes.
@@ -231,7 +243,7 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
     {
         var victim = _random.Next(Machines);
         var other = (victim + 1 + _random.Next(Machines - 1)) % Machines;
-        switch (_random.Next(9))
+        switch (_random.Next(_database is null ? 9 : 12))
         {
             case 0 or 1 or 2:
                 return await KillAsync("kills", victim);
@@ -239,6 +251,12 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
                 return await KillAsync("kills", victim) + await KillAsync("kills", other);
             case 4:
                 return Pause("pauses of a machine", [_servers[victim].Id, .. ChildrenOf(_servers[victim].Id)]);
+            case 5 when _database is not null:
+                return Counted("machines cut off from the database", FaultNetwork.CutDatabase(victim));
+            case 9 or 10:
+                return Counted("database crashes", await _database!.StopAsync(isPrimary: _random.Next(2) == 0));
+            case 11:
+                return await _database!.FailOverAsync();
             case 5:
                 return Pause("pauses of an etcd", _etcd is null ? ChildrenOf(_servers[victim].Id) : [_etcd.ProcessOn(victim)]);
             case 6:
@@ -359,33 +377,10 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
 
     private ServerProcessOptions OptionsOf(int machine, FaultNetwork network, ClockFaults clocks)
     {
-        var settings = new Dictionary<string, string?>
-        {
-            ["BLEEPSTORE__METADATA__SQLITE__PATH"] = null,
-            ["BLEEPSTORE__AUTH__ALLOW_DEFAULT_CREDENTIALS"] = "true",
-            ["BLEEPSTORE__LOGGING__ACCESS_LOG"] = "false",
-            ["BLEEPSTORE__SERVER__ADMIN_PORT"] = "9001",
-            ["BLEEPSTORE__CLUSTER__ENABLED"] = "true",
-            ["BLEEPSTORE__CLUSTER__NODE_ID"] = "n" + Text(machine),
-            ["BLEEPSTORE__CLUSTER__SECRET"] = new string('s', 32),
-            // Make returning nodes find that the entries they missed have been compacted.
-            ["BLEEPSTORE__CLUSTER__SNAPSHOT_THRESHOLD"] = seed % 2 == 0 ? "100" : "100000",
-            ["BLEEPSTORE__CLUSTER__DATA_DIR"] = Path.Combine(FolderOf(machine), "cluster"),
-        };
-        for (var peer = 0; peer < Machines; peer++)
-        {
-            settings[$"BLEEPSTORE__CLUSTER__PEERS__{Text(peer)}__ID"] = "n" + Text(peer);
-            settings[$"BLEEPSTORE__CLUSTER__PEERS__{Text(peer)}__ADDR"] = $"{FaultNetwork.AddressOf(peer)}:9100";
-        }
-
-        if (_etcd is not null)
-        {
-            settings["BLEEPSTORE__CLUSTER__ETCD__ENDPOINTS"] = ExternalEtcd.EndpointsFor(machine, Machines);
-        }
-
+        var settings = FaultSettings.Create(machine, Machines, FolderOf(machine), seed, hasDatabase: _database is not null, hasExternalEtcd: _etcd is not null);
         clocks.Configure(machine, settings);
         _pool.Configure(machine, settings);
         var executable = OtherRelease is { Length: > 0 } older ? older : RepositoryPaths.ServerExecutable;
-        return new ServerProcessOptions { Executable = executable, DataDirectory = FolderOf(machine), Environment = settings, Host = "0.0.0.0", Port = Port, Launcher = network.LauncherOf(machine) };
+        return new ServerProcessOptions { Executable = executable, DataDirectory = FolderOf(machine), Environment = settings, Host = "0.0.0.0", Port = Port, Launcher = network.LauncherOf(machine), ReadyTimeout = Machines * Recovery };
     }
 }

@@ -25,9 +25,19 @@ public sealed class ClusterFaultTests(ITestOutputHelper output)
     [Release]
     public Task Five_minutes_of_random_faults_lose_no_data_and_cause_no_stale_reads() => RunAsync(Seed + 1, seconds: 300, firstOutage: 1);
 
-    private async Task<string> RunAsync(int seed, int seconds, int firstOutage)
+    // The seed makes the first round lose a disk.
+    [Fact]
+    [Release]
+    public Task Eight_nodes_over_PostgreSQL_survive_lost_disks_partitions_and_failovers() => RunAsync(Seed, seconds: 180, firstOutage: 0, "--postgres", "8");
+
+    private async Task<string> RunAsync(int seed, int seconds, int firstOutage, params string[] mode)
     {
         ThreeNodeCluster.RequireEtcd();
+        if (mode.Length > 0 && ReplicatedPostgres.Programs is null)
+        {
+            TestRequirement.Missing("/usr/lib/postgresql was not found. Install the postgresql package.");
+        }
+
         if (ClockFaults.Library is null)
         {
             TestRequirement.Missing("libfaketime was not found. Install the libfaketime package.");
@@ -43,7 +53,7 @@ public sealed class ClusterFaultTests(ITestOutputHelper output)
         var program = Path.Combine(AppContext.BaseDirectory, "BleepStore.Tests");
         string[] arguments =
         [
-            .. namespaces, program, ClusterFaultRun.Word, .. new[] { seed, seconds, 0, firstOutage }.Select(number => number.ToString(CultureInfo.InvariantCulture)),
+            .. namespaces, program, ClusterFaultRun.Word, .. mode, .. new[] { seed, seconds, 0, firstOutage }.Select(number => number.ToString(CultureInfo.InvariantCulture)),
         ];
         var run = await ToolProcess.RunAsync(new ToolCommand("unshare", arguments) { Environment = Surroundings, Timeout = TimeSpan.FromMinutes(20) }, TestContext.Current.CancellationToken);
         output.WriteLine(run.StandardOutput);

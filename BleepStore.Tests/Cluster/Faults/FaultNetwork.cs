@@ -9,7 +9,12 @@ namespace BleepStore.Tests.Cluster.Faults;
 /// </summary>
 internal sealed class FaultNetwork : IDisposable
 {
+    /// <summary>The address of the calling process, and so of the clients and the database.</summary>
+    public const string ClientAddress = "10.77.0.254";
+
     private const string Nowhere = "02:00:00:00:00:01";
+
+    private static int _lastRule;
 
     private readonly Process[] _machines;
     private readonly HashSet<(int From, int To)> _cut = [];
@@ -24,13 +29,13 @@ internal sealed class FaultNetwork : IDisposable
             WaitForOwn(_machines[machine]);
         }
 
-        Run("ip link set lo up", "ip address add 10.77.0.254/32 dev lo");
+        Run("ip link set lo up", $"ip address add {ClientAddress}/32 dev lo");
         for (var machine = 0; machine < machines; machine++)
         {
             RunOn(machine, "ip link set lo up", $"ip address add {AddressOf(machine)}/32 dev lo");
             Run($"ip link add to{Text(machine)} type veth peer name clients netns {PidOf(machine)}", $"ip link set to{Text(machine)} up");
-            RunOn(machine, "ip link set clients up", $"ip route add 10.77.0.254/32 dev clients src {AddressOf(machine)}");
-            Run($"ip route add {AddressOf(machine)}/32 dev to{Text(machine)} src 10.77.0.254");
+            RunOn(machine, "ip link set clients up", $"ip route add {ClientAddress}/32 dev clients src {AddressOf(machine)}");
+            Run($"ip route add {AddressOf(machine)}/32 dev to{Text(machine)} src {ClientAddress}");
             for (var other = 0; other < machine; other++)
             {
                 RunOn(machine, $"ip link add to{Text(other)} type veth peer name to{Text(machine)} netns {PidOf(other)}");
@@ -90,6 +95,20 @@ internal sealed class FaultNetwork : IDisposable
         };
 
         void Change(string verb) => RunOn(machine, [.. sides.Select(side => $"ip rule {verb} pref 100 ipproto tcp {side} {Text(port)} blackhole")]);
+    }
+
+    /// <summary>Silently drops the database's traffic to a node. Returns the action that restores it.</summary>
+    /// <remarks>Requests still arrive on open connections, so the node cannot tell whether its last commit was applied.</remarks>
+    public static Func<Task> CutDatabase(int machine)
+    {
+        var ports = $"{Text(ReplicatedPostgres.FirstPort)}-{Text(ReplicatedPostgres.FirstPort + 1)}";
+        var rule = $"pref {Text(Interlocked.Increment(ref _lastRule))} to {AddressOf(machine)} ipproto tcp sport {ports} blackhole";
+        Run("ip rule add " + rule);
+        return () =>
+        {
+            Run("ip rule del " + rule);
+            return Task.CompletedTask;
+        };
     }
 
     public void Dispose()

@@ -6,7 +6,8 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Cluster.Faults;
 
 /// <summary>Partitions that outlast the eviction timeout. Checks which nodes report that they are ready in the meantime.</summary>
-internal sealed class LongOutages(FaultNetwork network, IReadOnlyList<ServerProcess> servers, CrashClient[] clients, Random random)
+/// <param name="database">The database of a database cluster, or null for a Raft cluster.</param>
+internal sealed class LongOutages(FaultNetwork network, IReadOnlyList<ServerProcess> servers, CrashClient[] clients, ReplicatedPostgres? database, Random random)
 {
     private const int PeerPort = 9100;
 
@@ -25,7 +26,8 @@ internal sealed class LongOutages(FaultNetwork network, IReadOnlyList<ServerProc
         var lasting = Task.Delay(TimeSpan.FromSeconds(turn == 0 ? 0 : random.Next(35, 121)), CancellationToken.None);
         (string Name, Func<Task> Heal) outage = (turn % 3) switch
         {
-            0 => ("long isolations", network.Cut(network.WaysOf(victim))),
+            0 => ("long isolations", network.Cut(network.WaysOf(victim)) + (database is null ? null : FaultNetwork.CutDatabase(victim))),
+            1 when database is not null => ("long database outages", await database.StopAsync(isPrimary: true)),
             1 => ("long losses of quorum", network.Cut([.. Enumerable.Range(0, servers.Count).SelectMany(network.WaysOf).Distinct()])),
             _ => ("peer ports cut", network.CutPort(victim, PeerPort, isBothWays: random.Next(2) == 0)),
         };

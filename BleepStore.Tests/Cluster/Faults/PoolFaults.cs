@@ -42,6 +42,7 @@ internal sealed class PoolFaults(IReadOnlyList<string> homes, int disksPerNode, 
     {
         const string key = "BLEEPSTORE__STORAGE__CODE";
         string[] codes = HasSeveralDisks ? ["4+2", "2+1", "1+2", "2+2"] : ["1+2", "2+1"];
+        codes = homes.Count < 6 ? codes : ["4+2", "2+1", "2+2", HasSeveralDisks ? "8+3" : "5+2"];
         var others = codes.Where(code => code != _settings[0].GetValueOrDefault(key, codes[0])).ToArray();
         var chosen = others[random.Next(others.Length)];
         _settings.ForEach(settings => settings[key] = chosen);

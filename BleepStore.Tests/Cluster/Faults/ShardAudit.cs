@@ -2,6 +2,7 @@ using System.Diagnostics;
 using BleepStore.Cluster;
 using BleepStore.Maintenance.Pool;
 using BleepStore.Metadata.Etcd;
+using BleepStore.Metadata.Postgres;
 using BleepStore.Metadata.Shared;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
@@ -25,6 +26,9 @@ internal sealed class ShardAudit(string home, IReadOnlyList<string[]> disks, boo
         Secret = new string('s', 32),
         Etcd = hasExternalEtcd ? new EtcdOptions([.. ExternalEtcd.EndpointsFor(0, 3).Split(',').Select(url => new Uri(url))], "bleepstore-cluster/") : null,
     };
+
+    /// <summary>True to read the metadata from the <see cref="ReplicatedPostgres"/>.</summary>
+    public bool HasDatabase { get; init; }
 
     /// <summary>The number of shards found intact so far.</summary>
     public int Shards { get; private set; }
@@ -51,8 +55,11 @@ internal sealed class ShardAudit(string home, IReadOnlyList<string[]> disks, boo
         {
             try
             {
+                var rows = HasDatabase
+                    ? await PostgresRowStore.OpenAsync(ReplicatedPostgres.ConnectionString, "bleepstore", CancellationToken.None, isReadOnly: true)
+                    : RaftCoordinator.OpenRowsForCommand(_settings, TimeProvider.System);
                 await using var metadata = await SharedMetadataStore.OpenAsync(
-                    RaftCoordinator.OpenRowsForCommand(_settings, TimeProvider.System), new SharedStoreOptions { IsReadOnly = true, ChecksClock = false }, crashPoint: null, fatal: static _ => { }, CancellationToken.None);
+                    rows, new SharedStoreOptions { IsReadOnly = true, ChecksClock = false }, crashPoint: null, fatal: static _ => { }, CancellationToken.None);
                 var (catalog, blobs) = (new MetadataPoolCatalog(metadata, TimeProvider.System), new List<StoredBlob>());
                 BlobId? cursor = null;
                 do
