@@ -16,6 +16,7 @@ internal static class ClusterRecovery
     /// <exception cref="ClusterChangeException">The node has no usable metadata, or the other nodes still have a quorum.</exception>
     public static async Task RunAsync(ClusterSettings settings, TimeProvider time, CancellationToken cancellationToken)
     {
+        RaftFence.RequireNone(settings);
         var rows = new ReplicaDirectory(settings.ReplicaDirectory);
         if (!rows.HasRows)
         {

@@ -99,9 +99,10 @@ internal sealed partial class AdminPipeline(
         }
 
         // Read-only mode allows fsck, scrub and backup: they are started with POST but do not change the store.
-        if (readOnly.Rejects(chosen.Method) && chosen.Path is not ("/admin/fsck" or "/admin/scrub" or "/admin/backup"))
+        // A hold allows only fsck, because the store is writable: a scrub would repair shards, and a backup would claim its target.
+        if (readOnly.Rejects(chosen.Method) && !(chosen.Path == "/admin/fsck" || (readOnly.IsEnabled && chosen.Path is "/admin/scrub" or "/admin/backup")))
         {
-            return AdminResponse.Error(ReadOnlyMode.Error.Status, ReadOnlyMode.Error.Code, ReadOnlyMode.Error.Message);
+            return AdminResponse.Error(readOnly.Rejection.Status, readOnly.Rejection.Code, readOnly.Rejection.Message);
         }
 
         RequestTracing.SetName(chosen.Name);

@@ -39,6 +39,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
             [],
             (_, options, cancellationToken) => RecoverAsync(options.Cluster, cancellationToken)),
         cli.CreateConfigured("to-standalone", "Convert the last node of a cluster to a standalone server (offline).", [_discardEvents], ConvertAsync),
+        new ConversionCommands(cli).Create(),
     };
 
     private static ClusterSettings Require(ClusterSettings? settings) => settings switch

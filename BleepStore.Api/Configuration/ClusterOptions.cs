@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
 using BleepStore.Cluster;
+using BleepStore.Cluster.Coordination;
 using BleepStore.Cluster.Members;
 
 namespace BleepStore.Api.Configuration;
@@ -49,20 +50,14 @@ internal static class ClusterOptions
 
         var zone = settings.Read("cluster.zone", "", SettingTypes.TextWhere(text => text.Length == 0 || IsName(text), "letters, digits and hyphens"));
         var usesDatabase = settings.Has("metadata.engine", "postgres");
-        var etcd = EtcdSettings.Read(settings, "cluster.etcd", "bleepstore-cluster/");
-        if (usesDatabase && etcd is not null)
-        {
-            settings.Reject("cluster.etcd.endpoints", "conflicts with metadata.engine = postgres: a cluster that shares a database uses no etcd.");
-        }
-
-        return new ClusterSettings
+        var cluster = new ClusterSettings
         {
             UsesDatabase = usesDatabase,
             IsListed = peers.Any(peer => peer.Id == id),
             Self = self with { Zone = zone.Length == 0 ? null : zone },
             Others = peers.RemoveAll(peer => peer.Id == id),
             Discovery = ReadDiscovery(settings, maxNodes: usesDatabase ? 256 : 7),
-            Etcd = etcd,
+            Etcd = EtcdSettings.Read(settings, "cluster.etcd", "bleepstore-cluster/"),
             BindHost = HostOf(bind),
             Directory = folder.ReadClusterPath(),
             Secret = settings.Read(
@@ -78,6 +73,14 @@ internal static class ClusterOptions
             ElectionTimeoutMs = settings.Read("cluster.election_timeout_ms", 1000, SettingTypes.Number(100, 50_000)),
             HeartbeatIntervalMs = settings.Read("cluster.heartbeat_interval_ms", 100, SettingTypes.Number(10, 5_000)),
         };
+
+        // A conversion from Raft reads the external etcd.
+        if (cluster is { UsesDatabase: true, Etcd: not null } && !Directory.Exists(cluster.ReplicaDirectory) && RaftFence.Find(cluster) is null)
+        {
+            settings.Reject("cluster.etcd.endpoints", "conflicts with metadata.engine = postgres: a cluster that shares a database uses no etcd.");
+        }
+
+        return cluster;
     }
 
     private static ClusterPeer ReadSelf(SettingReader settings, string id, ImmutableArray<ClusterPeer> peers, string bind)

@@ -60,9 +60,14 @@ internal static class UnusedSettings
         settings.WarnUnused("cluster.max_append_entries", shared ?? "the server sizes its replication batches itself");
         settings.WarnUnused("storage.metadata_snapshot_interval", shared ?? "a cluster replicates its metadata");
         settings.WarnUnused("storage.metadata_log", shared ?? "a cluster replicates its metadata");
-        foreach (var key in shared is null ? [] : (string[])["consistency", "snapshot_threshold", "election_timeout_ms", "heartbeat_interval_ms", "etcd"])
+        foreach (var key in shared is null ? [] : (string[])["consistency", "snapshot_threshold", "election_timeout_ms", "heartbeat_interval_ms"])
         {
             settings.WarnUnused("cluster." + key, shared!);
+        }
+
+        if (shared is not null && !Directory.Exists(options.Cluster.ReplicaDirectory))
+        {
+            settings.WarnUnused("cluster.etcd", shared);
         }
 
         if (options.Cluster.Discovery is null)

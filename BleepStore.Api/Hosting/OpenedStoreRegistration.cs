@@ -29,7 +29,7 @@ internal static class OpenedStoreRegistration
     {
         services.AddSingleton(store);
         services.AddSingleton(environment.Time);
-        services.AddSingleton<IMetadataStore>(_ => new TracedMetadataStore(store.Metadata));
+        services.AddSingleton<IMetadataStore>(provider => new TracedMetadataStore(store.Metadata, provider.GetRequiredService<ReadOnlyMode>()));
 
         // The container would dispose the result of a factory, and so close the disks before the metadata log on them.
 #pragma warning disable CA2000 // The store owns the storage.

@@ -46,6 +46,11 @@ internal static class ServerRegistration
         services.AddObservability(LibrarySettings.ForObservability(options), provider => () => provider.GetRequiredService<DrainState>().IsReady);
         AddIdentities(services, options);
         AddHosting(services, options, environment);
+        if (store.Conversion is not null)
+        {
+            ConversionHold.Register(services);
+        }
+
         environment.ConfigureServices?.Invoke(services);
     }
 

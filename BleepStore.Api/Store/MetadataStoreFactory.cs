@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Cluster;
+using BleepStore.Cluster.Coordination;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Cosmos;
 using BleepStore.Metadata.DynamoDb;
@@ -72,12 +73,18 @@ internal static class MetadataStoreFactory
                 cancellationToken),
         };
 
+    /// <summary>Connects to a shared database without opening or creating a store in it.</summary>
+    public static ValueTask<IRowStore> OpenDatabaseAsync(
+        MetadataOptions options, HostEnvironmentValues environment, bool isReadOnly, CancellationToken cancellationToken)
+        => ConnectAsync(options, environment, node: null, isReadOnly, warn: null, cancellationToken);
+
     private static void WriteToStandardError(LogLevel level, string message) => Console.Error.WriteLine($"bleepstore: {LogText.EscapeControls(message)}");
 
     private static async ValueTask<IRowStore> ConnectAsync(
         MetadataOptions options, HostEnvironmentValues environment, ClusterNode? node, bool isReadOnly, Action<string>? warn,
         CancellationToken cancellationToken)
     {
+        RaftFence.RequireNone(options.Etcd.Cluster);
         var rows = await (options.Etcd.Cluster is null ? StartupRetries : QuorumRetries)
             .ReadAsync(token => OpenRowsOnceAsync(options, environment, node, isReadOnly, warn, token), cancellationToken);
         try

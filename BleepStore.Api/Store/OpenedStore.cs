@@ -1,3 +1,4 @@
+using BleepStore.Api.Store.Conversion;
 using BleepStore.Api.Store.Snapshots;
 using BleepStore.Cluster;
 using BleepStore.Maintenance.Background;
@@ -16,6 +17,9 @@ internal sealed record OpenedStore(IMetadataStore Metadata, IObjectStorage Stora
 {
     /// <summary>The local cluster node; null outside a cluster.</summary>
     public ClusterNode? Cluster { get; init; }
+
+    /// <summary>The conversion from Raft that awaited confirmation at startup, or null.</summary>
+    public DatabaseConversion? Conversion { get; init; }
 
     /// <summary>The disk pool. Null if a standalone store uses a single directory, or if the storage backend is not <c>local</c>.</summary>
     public PoolObjectStorage? Pool => Storage as PoolObjectStorage;
@@ -50,6 +54,7 @@ internal sealed record OpenedStore(IMetadataStore Metadata, IObjectStorage Stora
 
         await Storage.DisposeAsync();
         await Metadata.DisposeAsync();
+        await (Conversion?.DisposeAsync() ?? ValueTask.CompletedTask);
         Loggers?.Dispose();
         if (Cluster is not null)
         {

@@ -6,6 +6,7 @@ using BleepStore.Api.Store.Conversion;
 using BleepStore.Api.Store.Restore;
 using BleepStore.Api.Store.Snapshots;
 using BleepStore.Cluster;
+using BleepStore.Cluster.Coordination;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Engines;
@@ -25,6 +26,7 @@ internal sealed partial class StoreStartup
     private readonly BleepStoreOptions _options;
     private readonly HostEnvironmentValues _environment;
     private readonly ClusterConversion? _conversion;
+    private DatabaseConversion? _unconfirmed;
     private ClusterNode? _cluster;
     private IMetadataStore? _metadata;
     private StorageFactory? _storageFactory;
@@ -48,12 +50,14 @@ internal sealed partial class StoreStartup
     {
         RequireRestored(options.Metadata);
         MetadataRecovery.RequireMetadata(options);
+        RaftFence.RequireNone(options.Metadata.Etcd.Cluster);
         await using var conversion = options.Cluster is not { UsesDatabase: false }
             ? null
             : await ClusterConversion.BeginAsync(options.Cluster, options.Metadata, options.Storage.IsRemote);
         var startup = new StoreStartup(options, environment, conversion);
         try
         {
+            startup._unconfirmed = options.Metadata.HoldsCluster ? await DatabaseConversion.PrepareAsync(options, environment, cancellationToken) : null;
             await startup.JoinClusterAsync(cancellationToken);
             var metadata = await startup.OpenMetadataAsync(cancellationToken);
             var singleServer = await startup.RequireAloneAsync(metadata, cancellationToken);
@@ -74,13 +78,11 @@ internal sealed partial class StoreStartup
             await ProtectMetadataAsync(store, cancellationToken);
             await startup.FinishPendingChangesAsync(store, cancellationToken);
             await new StoreSeeding(metadata, rootKey, options, environment).SeedAsync(cancellationToken);
-            if (store.Disks?.Disks.Any(disk => disk.Status.IsWritable) != false)
-            {
-                await RenewOwnershipAsync(ownership, cancellationToken);
-            }
+            store = store with { Ownership = ownership, Conversion = startup._unconfirmed, SingleServer = singleServer };
 
-            var ignoresPublicAcls = await PublicAclDefault.IsIgnoreAsync(metadata, options, cancellationToken);
-            return store with { Ownership = ownership, IgnoresPublicAclsByDefault = ignoresPublicAcls, SingleServer = singleServer };
+            // A new token would make the Raft metadata outdated, and it is still needed for an undo.
+            await (store.Conversion is null ? RenewOwnershipAsync(store, cancellationToken) : Task.CompletedTask);
+            return store with { IgnoresPublicAclsByDefault = await PublicAclDefault.IsIgnoreAsync(metadata, options, cancellationToken) };
         }
         catch
         {
@@ -101,11 +103,15 @@ internal sealed partial class StoreStartup
         }
     }
 
-    private static async Task RenewOwnershipAsync(StorageOwnership ownership, CancellationToken cancellationToken)
+    /// <summary>Makes every other copy of the metadata outdated, if a disk is writable.</summary>
+    public static async Task RenewOwnershipAsync(OpenedStore store, CancellationToken cancellationToken)
     {
         try
         {
-            await ownership.RenewAsync(cancellationToken);
+            if (store.Disks?.Disks.Any(disk => disk.Status.IsWritable) != false)
+            {
+                await store.Ownership.RenewAsync(cancellationToken);
+            }
         }
         catch (Exception e) when (e is StorageFullException or MetadataFullException)
         {
@@ -223,6 +229,7 @@ internal sealed partial class StoreStartup
             CreateSnapshotLogger = () => PoolLoggers.CreateLogger<MetadataSnapshots>(),
         };
         _storageFactory = await pairing.OpenAsync(DiskAccess.Serve, cancellationToken);
+        await (_cluster?.Raft is null ? Task.CompletedTask : DatabaseConversion.RequireRaftDisksAsync(_storageFactory, cancellationToken));
         return (pairing, _storageFactory);
     }
 
@@ -306,7 +313,7 @@ internal sealed partial class StoreStartup
     private async ValueTask CloseAsync()
     {
         // The metadata commits until it is closed, and its log is on the disks.
-        IAsyncDisposable?[] parts = [_protection is null ? null : _metadata, _protection, _storageFactory, _storage, _metadata];
+        IAsyncDisposable?[] parts = [_protection is null ? null : _metadata, _protection, _storageFactory, _storage, _metadata, _unconfirmed];
         foreach (var part in parts.OfType<IAsyncDisposable>())
         {
             await part.DisposeAsync();

@@ -56,7 +56,8 @@ internal sealed class StaleNodeDetector(
     /// <exception cref="IOException">The conflict is unresolved.</exception>
     public static void RequireNoConflict(ClusterSettings settings)
     {
-        if (File.Exists(ConflictPath(settings)))
+        // A fence uses the same file to stop earlier releases.
+        if (File.Exists(ConflictPath(settings)) && RaftFence.Find(settings) is null)
         {
             throw new IOException($"{File.ReadAllText(ConflictPath(settings))}.");
         }
@@ -156,7 +157,7 @@ internal sealed class StaleNodeDetector(
         _shutdown.Dispose();
     }
 
-    private static string ConflictPath(ClusterSettings settings) => Path.Join(settings.Directory, "store-conflict");
+    public static string ConflictPath(ClusterSettings settings) => Path.Join(settings.Directory, "store-conflict");
 
     private void StopServing(string message)
     {

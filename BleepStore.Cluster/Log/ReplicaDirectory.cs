@@ -1,6 +1,7 @@
 using System.Globalization;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Files;
+using BleepStore.Metadata.Shared;
 
 namespace BleepStore.Cluster.Log;
 
@@ -55,6 +56,20 @@ internal sealed class ReplicaDirectory(string path)
         }
 
         DurableFile.Write(RecoveryMarker, "");
+    }
+
+    /// <summary>Returns the ID of the store in the replica, or null if the replica is corrupt or is being recovered.</summary>
+    /// <exception cref="MetadataUnavailableException">The server is running.</exception>
+    public async Task<string?> FindStoreIdAsync(CancellationToken cancellationToken)
+    {
+        using var _ = MetadataFiles.LockDirectory(path);
+        if (IsRecovering || Latest is not { } latest || ReplicaFile.IsMarkedCorrupt(latest) || ReplicaFile.HasTruncatedWal(latest))
+        {
+            return null;
+        }
+
+        await using var file = ReplicaFile.Open(latest, static () => { });
+        return (await StoreState.ReadAsync(file, known: null, mustBeDurable: false, cancellationToken)).StoreId;
     }
 
     public void EndRecovery() => File.Delete(RecoveryMarker);

@@ -124,7 +124,7 @@ internal sealed partial class MinioAdminRoutes(
 
         if (readOnly.Rejects(operation.Method))
         {
-            throw new S3Exception(ReadOnlyMode.Error);
+            throw new S3Exception(readOnly.Rejection);
         }
 
         var (caller, secret) = (call.Caller, signer.Credential.Secret);

@@ -23,6 +23,9 @@ internal sealed class AccessGuard : IDisposable
 
     private AccessGuard(Recheck recheck) => _recheck = recheck;
 
+    /// <summary>True if the current async flow serves a request.</summary>
+    public static bool IsActive => FindCurrent() is not null;
+
     /// <summary>
     /// Guards the rest of the calling async method, and the tasks that it starts. A nested guard replaces the outer guard until it is disposed.
     /// </summary>

@@ -289,7 +289,7 @@ internal sealed partial class S3Pipeline(
         };
         if (readOnly.Rejects(definition.Method))
         {
-            return ReadOnlyMode.Error;
+            return readOnly.Rejection;
         }
 
         exchange.Guard = definition.Method is "GET" or "HEAD" ? null : reauthorizer.Guard(request);

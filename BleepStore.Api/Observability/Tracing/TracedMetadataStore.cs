@@ -6,14 +6,17 @@ using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Pipeline;
+using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Api.Observability.Tracing;
 
 /// <summary>
 /// Creates a tracing span for each metadata query and command. If tracing is disabled, the overhead is one conditional branch.
-/// Every command of a request passes through this store, so it also applies the request's <see cref="AccessGuard"/>.
+/// Every command of a request passes through this store, so it also applies the request's <see cref="AccessGuard"/> and the
+/// <see cref="ReadOnlyMode.Hold"/>.
 /// </summary>
-internal sealed class TracedMetadataStore(IMetadataStore inner) : IMetadataStore, IBatchReader
+internal sealed class TracedMetadataStore(IMetadataStore inner, ReadOnlyMode? readOnly = null) : IMetadataStore, IBatchReader
 {
     public string Engine => inner.Engine;
 
@@ -177,7 +180,9 @@ internal sealed class TracedMetadataStore(IMetadataStore inner) : IMetadataStore
         => Span.EndAsync(Start("ListBackends"), inner.ListBackendsAsync(cancellationToken));
 
     public ValueTask<TResult> ExecuteAsync<TResult>(MetadataCommand<TResult> command, CancellationToken cancellationToken)
-        => Span.EndAsync(Start(command.GetType().Name), AccessGuard.ExecuteAsync(inner, command, cancellationToken));
+        => readOnly is { Hold.IsCompleted: false } && AccessGuard.IsActive
+            ? throw new S3Exception(readOnly.Rejection)
+            : Span.EndAsync(Start(command.GetType().Name), AccessGuard.ExecuteAsync(inner, command, cancellationToken));
 
     public ValueTask<TimeBounds> CheckTimeAsync(DateTimeOffset now, CancellationToken cancellationToken) => inner.CheckTimeAsync(now, cancellationToken);
 

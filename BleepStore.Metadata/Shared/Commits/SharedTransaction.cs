@@ -307,7 +307,7 @@ internal sealed partial class SharedTransaction(RowBuffer rows, CommandScope sco
     }
 
     /// <summary>Returns the key of the row that holds a small object's data, if any, so that both rows can be fetched together.</summary>
-    private static RowKey? CompanionOf(ObjectRecord record) => record.InlineSegment is { } segment ? RowKeys.InlineBody(segment.BlobId) : null;
+    public static RowKey? CompanionOf(ObjectRecord record) => record.InlineSegment is { } segment ? RowKeys.InlineBody(segment.BlobId) : null;
 
     // Reads a row that other servers may have cached, and delays the command's acknowledgment until those caches expire. The delay applies
     // even if the command writes nothing. Such a command may be a retry of a permission change that has just committed, and other servers

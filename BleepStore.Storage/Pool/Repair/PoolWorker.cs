@@ -32,6 +32,9 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
     private readonly ShardReleaser _releaser = new(pool.Context, pool.Damage, mayDelete);
     private long? _mapReadAt;
 
+    /// <summary>The tasks that change the disks start when this task completes.</summary>
+    public Task Hold { get; init; } = Task.CompletedTask;
+
     /// <summary>Runs until canceled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -43,7 +46,8 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
             RepeatAsync("search for missing shards", Often, pool.Inventory.RunPassAsync, cancellationToken),
             RepeatAsync("offline blob count", SlowInterval, Plain(pool.Census.CountOfflineAsync), cancellationToken),
         };
-        if (!_context.Options.IsReadOnly)
+        await Hold.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!_context.Options.IsReadOnly && Hold.IsCompleted)
         {
             _context.DiskSet.AcceptRepairs(pool.Repairer.RunAsync);
             tasks.AddRange(

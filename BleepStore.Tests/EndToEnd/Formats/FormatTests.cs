@@ -213,6 +213,31 @@ public sealed class FormatTests
         }
     }
 
+    [Fact]
+    public async Task A_cluster_converts_to_PostgreSQL_intact()
+    {
+        ThreeNodeCluster.RequireEtcd();
+        using var fixture = new FormatFixture("cluster-2/stopped");
+        var (connectionString, schema) = ((await SharedServers.GetPostgresAsync()).ConnectionString, SharedEngines.NewName("converted"));
+        await using ServerProcess first = Launch("n0"), second = Launch("n1"), third = Launch("n2");
+        await Task.WhenAll(first.WaitUntilReadyAsync(Token), second.WaitUntilReadyAsync(Token), third.WaitUntilReadyAsync(Token));
+        await fixture.VerifyResponsesAsync(third);
+        await VerifyRecordsAsync(
+            SharedEngines.Open(await PostgresRowStore.OpenAsync(connectionString, schema, Token), new() { IsReadOnly = true }), hasEvents: true);
+
+        await FormatFixture.RunAsync(SettingsOf("n0"), "cluster", "conversion", "confirm");
+        await fixture.VerifyAsync(second);
+
+        ServerProcess Launch(string id) => ServerProcess.Launch(new ServerProcessOptions { Environment = SettingsOf(id) });
+
+        Dictionary<string, string?> SettingsOf(string id) => new(GetNodeSettings(fixture, id))
+        {
+            ["BLEEPSTORE__METADATA__ENGINE"] = "postgres",
+            ["BLEEPSTORE__METADATA__POSTGRES__CONNECTION_STRING"] = connectionString,
+            ["BLEEPSTORE__METADATA__POSTGRES__SCHEMA"] = schema,
+        };
+    }
+
     [Theory]
     [MemberData(nameof(Fixtures), "backup-")]
     public async Task A_backup_restores_intact_and_accepts_new_snapshots(string name)
@@ -290,7 +315,9 @@ public sealed class FormatTests
         ["BLEEPSTORE__STORAGE__AWS__SECRET_ACCESS_KEY"] = ServerProcess.SecretKey,
     };
 
-    private static ServerProcess LaunchNode(FormatFixture fixture, string id)
+    private static ServerProcess LaunchNode(FormatFixture fixture, string id) => ServerProcess.Launch(new ServerProcessOptions { Environment = GetNodeSettings(fixture, id) });
+
+    private static Dictionary<string, string?> GetNodeSettings(FormatFixture fixture, string id)
     {
         var settings = new Dictionary<string, string?>(fixture.GetSettings(id))
         {
@@ -307,6 +334,6 @@ public sealed class FormatTests
             settings[$"BLEEPSTORE__CLUSTER__PEERS__{number}__ADDR"] = address;
         }
 
-        return ServerProcess.Launch(new ServerProcessOptions { Environment = settings });
+        return settings;
     }
 }

@@ -1,0 +1,169 @@
+using System.Security.Cryptography;
+using BleepStore.Api.Configuration;
+using BleepStore.Api.Startup;
+using BleepStore.Cluster;
+using BleepStore.Cluster.Coordination;
+using BleepStore.Cluster.Log;
+using BleepStore.Maintenance.Ownership;
+
+namespace BleepStore.Api.Store.Conversion;
+
+/// <summary>A node's part in the conversion of its Raft cluster to a database cluster, until the operator confirms or undoes it (ADR 43).</summary>
+internal sealed class DatabaseConversion(ConversionLedger ledger, ClusterSettings cluster, string id) : IAsyncDisposable
+{
+    public const string UndoneMessage =
+        "The conversion to PostgreSQL was undone. To return to the Raft cluster, remove metadata.engine and restart every node. "
+        + "To convert again, first drop the schema.";
+
+    /// <summary>How the disks and the replication state of a Raft cluster name its metadata.</summary>
+    public static DatabaseIdentity Raft { get; } = new(Id: "etcd", Path: null);
+
+    /// <summary>Throws if a database cluster has taken over the disks of a Raft node. This catches a restored <c>cluster.data_dir</c>.</summary>
+    public static async Task RequireRaftDisksAsync(StorageFactory storage, CancellationToken cancellationToken)
+    {
+        if (storage is PoolStorageFactory pool
+            && await pool.OwnerFile.ReadAsync(cancellationToken) is { } content
+            && OwnerMarker.TryParse(content)?.Database.Id?.StartsWith("postgres ", StringComparison.Ordinal) == true)
+        {
+            throw new StartException(ExitCodes.StoreUnavailable, "This node's disks belong to a store in PostgreSQL. Set metadata.engine to postgres.");
+        }
+    }
+
+    /// <summary>
+    /// Starts or resumes the conversion if the node has Raft metadata, and waits until the database holds the store. Returns null unless
+    /// the conversion awaits confirmation. Call it before a node of a database cluster opens the store.
+    /// </summary>
+    /// <exception cref="StartException">The node and the database do not belong to the same conversion, or it was undone.</exception>
+    public static async Task<DatabaseConversion?> PrepareAsync(
+        BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        var (cluster, fence) = (options.Cluster!, RaftFence.Find(options.Cluster!));
+        var hasReplica = new ReplicaDirectory(cluster.ReplicaDirectory).HasRows;
+        if (fence is { IsFinal: true } && !hasReplica)
+        {
+            return null;
+        }
+
+        var ledger = await ConversionLedger.OpenAsync(options.Metadata, environment, mayCreate: true, cancellationToken);
+        try
+        {
+            var record = await ledger.FindAsync(cancellationToken);
+            if (fence is not null && record?.Id != fence.Conversion)
+            {
+                throw new StartException(ExitCodes.StoreUnavailable, DescribeOtherDatabase(options.Metadata));
+            }
+
+            if (fence is null && hasReplica)
+            {
+                record = await JoinAsync(ledger, record, options, cancellationToken);
+            }
+
+            if (record is not null
+                && await new DatabaseConversion(ledger, cluster, record.Id).ResumeAsync(options, environment, cancellationToken) is { } pending)
+            {
+                ledger = null;
+                return pending;
+            }
+
+            return null;
+        }
+        finally
+        {
+            await (ledger?.DisposeAsync() ?? ValueTask.CompletedTask);
+        }
+    }
+
+    public static string DescribeOtherDatabase(MetadataOptions options)
+        => $"This node began a conversion to PostgreSQL, but {options.Location} has no record of it. Check metadata.postgres. "
+            + "If that database is lost and the conversion was never confirmed, run 'bleepstore cluster conversion undo --force' on every node.";
+
+    /// <summary>Reports that this node serves reads, and returns the current state.</summary>
+    public async Task<ConversionState> PollAsync(CancellationToken cancellationToken) => (await ReportAsync(NodeStage.Serving, cancellationToken)).State;
+
+    /// <summary>Records on this node's disk that the conversion was confirmed.</summary>
+    public void RetireRaft() => new RaftFence(id, IsFinal: true).Write(cluster);
+
+    /// <summary>Lets this node run in its Raft cluster again, after the conversion was undone.</summary>
+    public async Task ReleaseAsync(CancellationToken cancellationToken)
+    {
+        if (RaftFence.Find(cluster) is { IsFinal: false })
+        {
+            RaftFence.Remove(cluster);
+        }
+
+        await ReportAsync(NodeStage.Undone, cancellationToken);
+    }
+
+    /// <summary>Records this node's stage, unless the node was not in the Raft cluster.</summary>
+    public ValueTask<ConversionRecord> ReportAsync(NodeStage stage, CancellationToken cancellationToken)
+        => ledger.UpdateAsync(id, record => record.Nodes.ContainsKey(cluster.Self.Id) ? record.With(cluster.Self.Id, stage) : record, cancellationToken);
+
+    public ValueTask DisposeAsync() => ledger.DisposeAsync();
+
+    // The record comes first, so that every fence names a conversion that can be undone.
+    private static async Task<ConversionRecord> JoinAsync(
+        ConversionLedger ledger, ConversionRecord? record, BleepStoreOptions options, CancellationToken cancellationToken)
+    {
+        var cluster = options.Cluster!;
+        StaleNodeDetector.RequireNoConflict(cluster);
+        if (RaftCoordinator.IsNew(cluster) || await new ReplicaDirectory(cluster.ReplicaDirectory).FindStoreIdAsync(cancellationToken) is not { } storeId)
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                "This node's Raft cluster cannot be converted yet. If it uses an external etcd, keep the cluster.etcd settings. "
+                + "Otherwise, run the node without metadata.engine until the cluster is healthy. Nothing was changed.");
+        }
+
+        if (record is null && await ledger.Retries.ReadAsync(ledger.Database.ReadHeadAsync, cancellationToken) is null)
+        {
+            var (name, nodes) = (RandomNumberGenerator.GetHexString(16, lowercase: true), new Dictionary<string, NodeStage>(StringComparer.Ordinal));
+            record = await ledger.CreateAsync(new ConversionRecord(name, storeId, ConversionState.Copying, nodes, Rows: 0), cancellationToken);
+        }
+
+        if (record?.StoreId != storeId)
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"This node belongs to a Raft cluster, and {options.Metadata.Location} already holds other metadata. "
+                + "To convert the cluster, choose an empty schema. Otherwise, remove metadata.engine. Nothing was changed.");
+        }
+
+        if (record.State == ConversionState.Copied || (record.State == ConversionState.Copying && record.Nodes.GetValueOrDefault(cluster.Self.Id) > 0))
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                "This node may have run with Raft since the conversion began, so the copy may be outdated. "
+                + "Run 'bleepstore cluster conversion undo', drop the schema, and convert again.");
+        }
+
+        if (record.State != ConversionState.Undone)
+        {
+            new RaftFence(record.Id, IsFinal: false).Write(cluster);
+        }
+
+        return record;
+    }
+
+    private async Task<DatabaseConversion?> ResumeAsync(BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        var isFenced = RaftFence.Find(cluster) is not null;
+        var record = await ledger.GetAsync(id, cancellationToken);
+        if (record.State == ConversionState.Copying)
+        {
+            record = await new RaftExport(ledger, id, options, environment).RunAsync(hasReplica: isFenced, cancellationToken);
+        }
+
+        switch (record.State)
+        {
+            case ConversionState.Undone:
+                await ReleaseAsync(cancellationToken);
+                throw new StartException(ExitCodes.StoreUnavailable, UndoneMessage);
+            case ConversionState.Confirmed:
+                RetireRaft();
+                await ReportAsync(NodeStage.Confirmed, cancellationToken);
+                return null;
+            default:
+                return this;
+        }
+    }
+}
