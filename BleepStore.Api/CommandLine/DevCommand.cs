@@ -14,8 +14,19 @@ internal sealed class DevCommand(CommandBuilder cli)
 {
     private const int PortsPerNode = 10;
     private const int ClusterPorts = 3;
+    private const int MaxDatabaseNodes = 32;
 
-    private readonly Option<int> _nodes = new("--nodes") { Description = "Number of nodes: 1, 3, 5 or 7", HelpName = "N", DefaultValueFactory = _ => 3 };
+    private readonly Option<int> _nodes = new("--nodes")
+    {
+        Description = $"Number of nodes: 1, 3, 5 or 7, or up to {MaxDatabaseNodes} with --postgres",
+        HelpName = "N",
+        DefaultValueFactory = _ => 3,
+    };
+    private readonly Option<string?> _postgres = new("--postgres")
+    {
+        Description = "Keep the metadata in this PostgreSQL database instead of using Raft. Each data directory gets its own schema",
+        HelpName = "URL",
+    };
     private readonly Option<string> _data = new("--data")
     {
         Description = "Parent directory for the nodes' data directories",
@@ -31,15 +42,22 @@ internal sealed class DevCommand(CommandBuilder cli)
 
     public Command Create() => cli.Create(
         "dev",
-        "Run a local development cluster until Ctrl-C. Requires etcd.",
-        [_nodes, _data, _port],
-        (parsed, cancellationToken) => RunAsync(parsed.GetValue(_nodes), parsed.GetValue(_data)!, parsed.GetValue(_port), cancellationToken));
+        "Run a local development cluster until Ctrl-C. Requires etcd or --postgres.",
+        [_nodes, _postgres, _data, _port],
+        (parsed, cancellationToken)
+            => RunAsync(parsed.GetValue(_nodes), parsed.GetValue(_postgres), parsed.GetValue(_data)!, parsed.GetValue(_port), cancellationToken));
 
-    private async Task<int> RunAsync(int nodes, string data, int port, CancellationToken cancellationToken)
+    private async Task<int> RunAsync(int nodes, string? postgres, string data, int port, CancellationToken cancellationToken)
     {
-        if (nodes is not (1 or 3 or 5 or 7))
+        if (postgres is null ? nodes is not (1 or 3 or 5 or 7) : nodes is < 1 or > MaxDatabaseNodes)
         {
-            throw new ConfigurationException($"--nodes {nodes}: must be 1, 3, 5 or 7.");
+            throw new ConfigurationException($"--nodes {nodes}: must be 1, 3, 5 or 7, or from 1 to {MaxDatabaseNodes} with --postgres.");
+        }
+
+        // Starting these nodes with a database would begin a conversion.
+        if (postgres is not null && Directory.Exists(Path.Join(data, Name(0), "cluster", "etcd")))
+        {
+            throw new ConfigurationException($"{data} holds a Raft cluster. With --postgres, choose another --data directory.");
         }
 
         using var signals = new StopSignals(cancellationToken);
@@ -48,7 +66,7 @@ internal sealed class DevCommand(CommandBuilder cli)
         try
         {
             servers.AddRange(await Task.WhenAll(
-                Enumerable.Range(0, nodes).Select(node => StartAsync(node, nodes, Path.GetFullPath(data), port, secret, signals.Stop))));
+                Enumerable.Range(0, nodes).Select(node => StartAsync(node, nodes, postgres, Path.GetFullPath(data), port, secret, signals.Stop))));
             foreach (var server in servers)
             {
                 await cli.Output.WriteLineAsync($"S3 on {server.S3Url}, console and admin API on {server.AdminUrl}");
@@ -71,7 +89,7 @@ internal sealed class DevCommand(CommandBuilder cli)
         }
     }
 
-    private Task<ServerHost> StartAsync(int node, int nodes, string data, int port, string secret, CancellationToken cancellationToken)
+    private Task<ServerHost> StartAsync(int node, int nodes, string? postgres, string data, int port, string secret, CancellationToken cancellationToken)
     {
         var first = port + (node * PortsPerNode);
         var values = new Dictionary<string, string>(cli.Environment, StringComparer.Ordinal)
@@ -84,6 +102,15 @@ internal sealed class DevCommand(CommandBuilder cli)
             ["BLEEPSTORE__CLUSTER__SECRET"] = secret,
             ["BLEEPSTORE__CLUSTER__BIND_ADDR"] = "127.0.0.1",
         };
+        if (postgres is not null)
+        {
+            // The secret is unique to the data directory, so deleting that directory starts a new store.
+            values["BLEEPSTORE__METADATA__ENGINE"] = "postgres";
+            values["BLEEPSTORE__METADATA__POSTGRES__CONNECTION_STRING"] = postgres;
+            values.TryAdd(
+                "BLEEPSTORE__METADATA__POSTGRES__SCHEMA", "bleepstore_dev_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes(secret)), 0, 4));
+        }
+
         for (var peer = 0; peer < nodes; peer++)
         {
             values[string.Create(CultureInfo.InvariantCulture, $"BLEEPSTORE__CLUSTER__PEERS__{peer}__ID")] = Name(peer);

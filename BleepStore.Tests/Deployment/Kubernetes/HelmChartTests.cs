@@ -118,6 +118,43 @@ public sealed class HelmChartTests(KubernetesApi api) : IClassFixture<Kubernetes
     }
 
     [Fact]
+    [Release]
+    public async Task A_cluster_is_converted_to_PostgreSQL_by_an_upgrade_and_then_grows_by_several_pods()
+    {
+        const string Values = "{mode: cluster, config: {metadata: {postgres: {schema: helm_cluster}}}, cluster: {postgres: {existingSecret: db}, replicas: 3}}";
+        var postgres = await SharedServers.GetPostgresAsync();
+        var release = await api.CreateReleaseAsync("converted");
+        await release.SendAsync(HttpMethod.Post, "secrets", "", $"metadata: {{name: db}}\nstringData: {{uri: 'postgresql://bleep@{postgres.Address}/postgres'}}");
+        await release.ApplyAsync("mode: cluster");
+        await using LocalPod first = new(release, "statefulsets", 0), second = new(release, "statefulsets", 1), third = new(release, "statefulsets", 2);
+        await Task.WhenAll(first.StartAsync(), second.StartAsync(), third.StartAsync());
+        await WriteAsync(first);
+
+        await ShouldFailAsync(release.ApplyAsync(Values.Replace("replicas: 3", "replicas: 4", StringComparison.Ordinal)), "in one upgrade");
+        await release.ApplyAsync(Values);
+        await Task.WhenAll(first.StartAsync(), second.StartAsync(), third.StartAsync());
+        await first.ExecAsync("cluster", "conversion", "confirm");
+        (await ReadAsync(third)).ShouldBe(Content);
+
+        await release.ApplyAsync(Values.Replace("replicas: 3", "replicas: 8", StringComparison.Ordinal));
+        var port = (await release.GetAsync("services", "bleepstore-headless"))["spec"]!["ports"]![1]!["port"];
+        await first.ExecAsync("cluster", "add", $"bleepstore-3.bleepstore-headless.converted.svc.cluster.local:{port}");
+        await using var fourth = new LocalPod(release, "statefulsets", 3);
+        await fourth.StartAsync();
+        (await ReadAsync(fourth)).ShouldBe(Content);
+        await ShouldFailAsync(release.ApplyAsync(Values), "one at a time");
+    }
+
+    [Fact]
+    public async Task A_cluster_with_PostgreSQL_can_have_more_than_seven_pods()
+    {
+        TestRequirement.Program("helm", "conda-forge's kubernetes-helm");
+        var rendered = await api.HelmAsync("{mode: cluster, cluster: {replicas: 16, postgres: {existingSecret: db}}}", "template", HelmRelease.Chart, "--values=-");
+
+        rendered.ShouldMatch(@"(?s)bleepstore-15\..*engine: postgres.*replicas: 16.*CONNECTION_STRING\s+valueFrom:\s+secretKeyRef: \{name: ""db"", key: ""uri""");
+    }
+
+    [Fact]
     public async Task Stateless_pods_share_one_store_and_use_existing_secrets()
     {
         var postgres = await SharedServers.GetPostgresAsync();
@@ -201,6 +238,9 @@ public sealed class HelmChartTests(KubernetesApi api) : IClassFixture<Kubernetes
     [InlineData("mode: distributed", "mode")]
     [InlineData("persistance: {size: 1Gi}", "persistance")]
     [InlineData("cluster: {replicas: 2}", "replicas")]
+    [InlineData("{mode: cluster, cluster: {replicas: 8}}", "requires cluster.postgres")]
+    [InlineData("cluster: {postgres: {existingSecret: db}}", "cluster.postgres has no effect")]
+    [InlineData("{mode: cluster, cluster: {postgres: {existingSecret: db}}, config: {storage: {backend: aws}}}", "Remove config.storage.backend")]
     [InlineData("mode: stateless", "requires stateless.postgres.existingSecret")]
     [InlineData("{mode: stateless, stateless: {postgres: {existingSecret: db}}}", "Set config.storage.backend")]
     [InlineData("{mode: cluster, persistence: {existingClaim: shared}}", "requires single mode")]

@@ -2,7 +2,7 @@
 
 # The mode cannot be changed after installation.
 #   single:    one pod with a persistent volume
-#   cluster:   3 to 7 pods that replicate the store across their persistent volumes
+#   cluster:   pods that replicate the store across their persistent volumes: 3 to 7, or up to 256 with cluster.postgres
 #   stateless: any number of pods over PostgreSQL and S3, Azure Blob Storage or Google Cloud Storage
 mode: single
 
@@ -34,8 +34,14 @@ config:
     format: json
 
 cluster:
-  # After installation, change this by one at a time. Each change also needs "bleepstore cluster add" or "bleepstore cluster remove".
+  # After installation, change this by one at a time; with postgres, you can add several pods at once.
+  # Each change also needs "bleepstore cluster add" or "bleepstore cluster remove".
   replicas: 3
+  postgres:
+    # The Secret and key that hold a PostgreSQL URL or connection string. If set, the metadata is kept there and no etcd runs.
+    # Setting this on an installed cluster starts its conversion.
+    existingSecret: ""
+    key: uri
   # "required" keeps the pods on separate Kubernetes nodes. Use "preferred" only for testing.
   antiAffinity: required
   # "RollingUpdate" restarts one pod at a time. With "OnDelete", you restart each pod yourself.

@@ -33,6 +33,11 @@ labels:
 {{ .Values.keys.existingSecret | default (printf "%s-keys" (include "bleepstore.fullname" .)) }}
 {{- end }}
 
+{{/* The mode's reference to the Secret with the PostgreSQL URL. "helm upgrade --reuse-values" can leave cluster.postgres without its defaults. */}}
+{{- define "bleepstore.postgres" -}}
+{{ merge (dict) (dig .Values.mode "postgres" (dict) .Values.AsMap) (dict "key" "uri") | toYaml }}
+{{- end }}
+
 {{- define "bleepstore.scheme" -}}
 {{ if dig "server" "tls" "cert" "" .Values.config }}https{{ else }}http{{ end }}
 {{- end }}
@@ -62,7 +67,8 @@ bleepstore/{{ .Release.Namespace }}/{{ include "bleepstore.fullname" . }}
 {{- end -}}
 {{- if eq .Values.mode "cluster" -}}
   {{- $_ := set $config "cluster" (dict "enabled" true) -}}
-{{- else if eq .Values.mode "stateless" -}}
+{{- end -}}
+{{- if (include "bleepstore.postgres" . | fromYaml).existingSecret -}}
   {{- $_ := set $config "metadata" (dict "engine" "postgres") -}}
 {{- end -}}
 {{- $config = mergeOverwrite $config (deepCopy .Values.config) -}}

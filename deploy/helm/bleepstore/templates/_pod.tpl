@@ -128,10 +128,12 @@ volumeMounts:
 - name: BLEEPSTORE__CLUSTER__NODE_ID
   valueFrom:
     fieldRef: {fieldPath: metadata.name}
-{{- else if eq .Values.mode "stateless" }}
+{{- end }}
+{{- $postgres := include "bleepstore.postgres" . | fromYaml }}
+{{- if $postgres.existingSecret }}
 - name: BLEEPSTORE__METADATA__POSTGRES__CONNECTION_STRING
   valueFrom:
-    secretKeyRef: {name: {{ .Values.stateless.postgres.existingSecret | quote }}, key: {{ .Values.stateless.postgres.key | quote }}}
+    secretKeyRef: {name: {{ $postgres.existingSecret | quote }}, key: {{ $postgres.key | quote }}}
 {{- end }}
 {{- with .Values.extraEnv }}
 {{ toYaml . }}

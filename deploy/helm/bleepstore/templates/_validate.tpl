@@ -22,6 +22,16 @@ mode={{ .Values.mode }}{{ if eq .Values.mode "cluster" }}, cluster.domain={{ .Va
 {{- if and (ne .Values.mode "cluster") (ne (int .Values.cluster.replicas) 3) -}}
   {{- fail (printf "cluster.replicas has no effect in %s mode. Remove it, or install with mode: cluster." .Values.mode) -}}
 {{- end -}}
+{{- if dig "postgres" "existingSecret" "" .Values.cluster -}}
+  {{- if ne .Values.mode "cluster" -}}
+    {{- fail (printf "cluster.postgres has no effect in %s mode. Remove it, or install with mode: cluster." .Values.mode) -}}
+  {{- end -}}
+  {{- if ne (dig "storage" "backend" "local" .Values.config) "local" -}}
+    {{- fail "cluster.postgres keeps object data on the pods' volumes. Remove config.storage.backend, or install with mode: stateless." -}}
+  {{- end -}}
+{{- else if gt (int .Values.cluster.replicas) 7 -}}
+  {{- fail "cluster.replicas above 7 requires cluster.postgres.existingSecret." -}}
+{{- end -}}
 {{- if and (ne .Values.mode "stateless") (or .Values.stateless.postgres.existingSecret (ne (int .Values.stateless.replicas) 2)) -}}
   {{- fail (printf "The stateless values have no effect in %s mode. Remove them, or install with mode: stateless." .Values.mode) -}}
 {{- end -}}
@@ -61,9 +71,14 @@ mode={{ .Values.mode }}{{ if eq .Values.mode "cluster" }}, cluster.domain={{ .Va
       {{- fail (printf "This release was installed as %s with %s, which cannot be changed. Install a new release and copy the data." .metadata.name $layout) -}}
     {{- end -}}
     {{- if eq $.Values.mode "cluster" -}}
-      {{- $current := len (get .data "bleepstore.yaml" | fromYaml).cluster.peers -}}
+      {{- $installed := get .data "bleepstore.yaml" | fromYaml -}}
+      {{- $current := len $installed.cluster.peers -}}
+      {{- $hadDatabase := eq (dig "metadata" "engine" "" $installed) "postgres" -}}
       {{- $change := sub $.Values.cluster.replicas $current -}}
-      {{- if or (gt $change 1) (lt $change -1) -}}
+      {{- if and (ne $change 0) (eq $hadDatabase (empty (dig "postgres" "existingSecret" "" $.Values.cluster))) -}}
+        {{- fail (printf "The cluster has %d nodes. Do not change cluster.replicas and cluster.postgres in one upgrade." $current) -}}
+      {{- end -}}
+      {{- if or (and (gt $change 1) (not $hadDatabase)) (lt $change -1) -}}
         {{- fail (printf "The cluster has %d nodes. Change cluster.replicas by one at a time, as described in docs/deploy/kubernetes.md." $current) -}}
       {{- end -}}
     {{- end -}}
