@@ -16,6 +16,7 @@ namespace BleepStore.Api.Store.Conversion;
 /// </summary>
 internal sealed partial class RaftExport(ConversionLedger ledger, string id, BleepStoreOptions options, HostEnvironmentValues environment)
 {
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(10);
     private static readonly RowKey FirstProgress = RowKeys.Property(ReplicationQueue.ProgressRoot);
 
@@ -62,7 +63,7 @@ internal sealed partial class RaftExport(ConversionLedger ledger, string id, Ble
         await using var node = await ClusterNode.StartAsync(
             raft, hasBlobs: true, isConverting: false, environment.Time, environment.CreateLoggers(options), environment.Leave, cancellationToken);
         await using var rows = node.Raft!.OpenRows(environment.Time);
-        for (var logged = ""; ; await Task.Delay(ConversionLedger.PollInterval, cancellationToken))
+        for (var logged = ""; ; await Task.Delay(RetryInterval, cancellationToken))
         {
             string? reason;
             try

@@ -49,7 +49,17 @@ internal sealed class RowMirror(IRowReader source, IRowReader target, RowStoreRe
             }
 
             yield return new MirrorStep(count, changes);
+            if (from.Equals(kindEnd) && wanted.Rows.Count + present.Rows.Count == 0 && from.CompareTo(end) < 0)
+            {
+                from = new RowKey([Math.Min(await FindKindAsync(source, kindEnd), await FindKindAsync(target, kindEnd))]);
+            }
         }
+
+        // Most kinds are unused, so skip to the next one that has a row.
+        async ValueTask<byte> FindKindAsync(IRowReader rows, RowKey first)
+            => (await retries.ReadAsync(token => rows.ScanAsync(first, end, limit: 1, token), cancellationToken)).Rows is [var row, ..]
+                ? row.Key.Bytes[0]
+                : end.Bytes[0];
     }
 
     private static RowKey EndOf(RowPage page, RowKey limit) => page is { HasMore: true, Rows: [.., var last] } ? last.Key.Next() : limit;

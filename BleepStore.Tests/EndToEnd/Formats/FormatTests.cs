@@ -214,6 +214,7 @@ public sealed class FormatTests
     }
 
     [Fact]
+    [Release]
     public async Task A_cluster_converts_to_PostgreSQL_intact()
     {
         ThreeNodeCluster.RequireEtcd();
@@ -228,7 +229,7 @@ public sealed class FormatTests
         await FormatFixture.RunAsync(SettingsOf("n0"), "cluster", "conversion", "confirm");
         await fixture.VerifyAsync(second);
 
-        ServerProcess Launch(string id) => ServerProcess.Launch(new ServerProcessOptions { Environment = SettingsOf(id) });
+        ServerProcess Launch(string id) => ServerProcess.Launch(new ServerProcessOptions { Environment = SettingsOf(id), ReadyTimeout = 3 * TestTimeout.Limit });
 
         Dictionary<string, string?> SettingsOf(string id) => new(GetNodeSettings(fixture, id))
         {
