@@ -15,9 +15,6 @@ public sealed class ReplicationEngineTests
     [Theory]
     [InlineData("local")]
     [InlineData("postgres")]
-    [InlineData("dynamodb")]
-    [InlineData("cosmos")]
-    [InlineData("firestore")]
     public async Task Changes_that_are_queued_before_a_restart_arrive_after_it(string engine)
     {
         using var directory = new TemporaryDirectory();
@@ -27,6 +24,13 @@ public sealed class ReplicationEngineTests
         await store.ServeAsync(QueueChangesAsync);
         await store.ServeAsync(ResumeAndVerifyAsync);
     }
+
+    [Theory]
+    [Release]
+    [InlineData("dynamodb")]
+    [InlineData("cosmos")]
+    [InlineData("firestore")]
+    public Task Changes_survive_a_restart_in_a_cloud_database(string engine) => Changes_that_are_queued_before_a_restart_arrive_after_it(engine);
 
     [Fact]
     [Release]
