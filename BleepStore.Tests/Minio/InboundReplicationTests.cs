@@ -5,6 +5,7 @@ using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Storage.Gateways;
 using BleepStore.Tests.Support.Processes;
 using BleepStore.Tests.Support.Servers;
+using BleepStore.Tests.Transfer.Import;
 
 namespace BleepStore.Tests.Minio;
 
@@ -48,6 +49,11 @@ public sealed class InboundReplicationTests
         await ConvergeAsync();
         var marker = (await source.DeleteObjectAsync(Bucket, "k", Token)).VersionId;
         await ConvergeAsync();
+
+        // The last steps of a live migration must accept what replication has written.
+        var environment = ImportFixture.CreateEnvironment(MinioServer.AccessKey, MinioServer.SecretKey, server);
+        (await ImportFixture.RunAsync(1, environment, minio.Endpoint, server.Endpoint, $"s3://{Bucket}")).ShouldContain("5 already present, 1 failed");
+        (await ImportFixture.RunAsync(1, environment, minio.Endpoint, server.Endpoint, $"s3://{Bucket}", "--verify")).ShouldNotContain("properties differ");
 
         await source.PutObjectTaggingAsync(
             new PutObjectTaggingRequest { BucketName = Bucket, Key = "parts", Tagging = new Tagging { TagSet = [new Tag { Key = "a", Value = "b" }] } }, Token);

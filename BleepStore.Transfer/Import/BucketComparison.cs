@@ -14,6 +14,8 @@ internal sealed class BucketComparison(ImportRun run, RemoteBucket source, Remot
 {
     public const string NotCompared = "not compared";
 
+    private const string Checksum = "checksum";
+
     public static async Task RunAsync(ImportRun run, BucketMapping mapping, CancellationToken cancellationToken)
     {
         var source = await RemoteBucket.OpenAsync(run.Source, run.Retries, mapping.Source, mapping.Prefix, cancellationToken);
@@ -104,7 +106,10 @@ internal sealed class BucketComparison(ImportRun run, RemoteBucket source, Remot
             run.Retries.RunAsync(() => ReadAsync(target, copy, cancellationToken), cancellationToken));
         run.Progress.Add(ImportCount.Compared);
         run.Progress.Add(ImportCount.Bytes, original.Size);
-        var names = both[0].Zip(both[1]).Where(pair => !Equals(pair.First.Value, pair.Second.Value)).Select(pair => pair.First.Name).ToList();
+
+        // A version that arrived by replication gets a checksum even if its source has none. The data itself is compared.
+        var names = both[0].Zip(both[1]).Where(pair => pair.First is not (Checksum, null) && !Equals(pair.First.Value, pair.Second.Value))
+            .Select(pair => pair.First.Name).ToList();
         return names.Count == 0 ? null : $"These properties differ: {string.Join(", ", names)}.";
     }
 
@@ -134,7 +139,7 @@ internal sealed class BucketComparison(ImportRun run, RemoteBucket source, Remot
             ("tags", Format(record.Tags)),
             ("ACL", ImportedAcl.Format(record.Acl, "")),
             ("storage class", record.StorageClass),
-            ("checksum", record.Checksum),
+            (Checksum, record.Checksum),
             ("retention", (record.Lock.Mode, record.Lock.RetainUntil.ToUnixTimeMilliseconds())),
             ("legal hold", record.Lock.LegalHold == LegalHold.On),
             ("encryption", (record.Encryption?.Mode, record.Encryption?.KeyId)),

@@ -60,6 +60,12 @@ internal sealed class ImportChangeHandler(IMetadataStore metadata, TimeProvider 
     /// </summary>
     private ObjectRecord Merge(ObjectRecord stored, ObjectRecord sent, string ownerId, List<string> losses)
     {
+        // A marker that arrived by replication has no attributes. Its empty ACL would look like a local change.
+        if (stored is { IsDeleteMarker: true, ImportMark: null })
+        {
+            return stored;
+        }
+
         var wanted = (ImportMark.Parse(sent.ImportMark) ?? throw ImportProtocol.Invalid("The import request is incomplete.")).WithAttributes(sent, ownerId);
         var local = wanted.WithAttributes(stored, ownerId);
         var imported = ImportMark.Parse(stored.ImportMark);
