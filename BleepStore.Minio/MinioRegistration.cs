@@ -8,6 +8,7 @@ using BleepStore.Minio.Requests;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Operations;
 using BleepStore.S3.Operations.Buckets;
+using BleepStore.S3.Operations.Configurations;
 using BleepStore.S3.Operations.Import;
 using BleepStore.S3.Operations.Objects;
 using BleepStore.S3.Operations.QueryApi.Sts;
@@ -28,7 +29,7 @@ internal static class MinioRegistration
     public static ImmutableArray<S3Route> Routes =>
     [
         .. S3Operations.All.Select(Adapt), .. ImportProtocol.Routes, .. ReplicaProtocol.Routes, .. ListenNotification.Routes, .. InboundRoutes.Routes,
-        S3Route.To<ExtractArchive>(), S3Route.To<ForceDeleteBucket>(), S3Route.To<ForceDeletePrefix>(),
+        S3Route.To<ExtractArchive>(), S3Route.To<ForceDeleteBucket>(), S3Route.To<ForceDeletePrefix>(), S3Route.To<GetReplicationMetrics>(),
     ];
 
     /// <summary>Call this before <c>AddS3</c>, which then omits its defaults for the services that the adapter provides.</summary>
@@ -64,12 +65,14 @@ internal static class MinioRegistration
         services.AddSingleton(provider => new AlternateEventFormat(provider.GetRequiredService<MinioEventFormat>().WriteMessage));
         services.AddSingleton<IRoleSessionActions, MinioAssumeRole>();
         services.AddMinioAdmin();
+        services.AddSingleton<IAdminOperations, TargetOperations>();
         return services;
     }
 
     private static S3Route Adapt(S3Route route) => route.Definition.Name switch
     {
         nameof(ListBuckets) => S3Route.To<FilteredListBuckets>(),
+        nameof(DeleteBucketReplication) => DeleteRulesAndTargets.Route,
         nameof(PutObjectRetention) => route with { Definition = route.Definition with { Notification = MinioEventNames.RetentionChanged } },
         nameof(PutObjectLegalHold) => route with { Definition = route.Definition with { Notification = MinioEventNames.LegalHoldChanged } },
         _ => route,

@@ -1,9 +1,6 @@
 using BleepStore.Metadata;
-using BleepStore.Metadata.Listing;
-using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
-using BleepStore.S3.Rules.Replication;
 
 namespace BleepStore.Api.Admin;
 
@@ -56,15 +53,12 @@ internal sealed class ReplicationTargetRoutes(IMetadataStore metadata, RemoteTar
     private async ValueTask<AdminResponse> DeleteAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var name = request.Argument;
-        if (!request.Flag("force") && await metadata.EnumerateBucketsAsync(cancellationToken).FirstOrDefaultAsync(Uses, cancellationToken) is { } user)
+        if (!request.Flag("force") && await targets.FindUserAsync(name, cancellationToken) is { } user)
         {
             return AdminResponse.Conflict($"The bucket {user.Name} replicates to the target {name}. Delete its rules first, or force the removal.");
         }
 
         return await targets.RemoveAsync(name, cancellationToken) ? AdminResponse.NoContent : AdminResponse.NotFound($"The target {name} does not exist.");
-
-        bool Uses(BucketRecord bucket)
-            => ReplicationPlan.Of(bucket)?.Destinations.Any(destination => ReplicaArn.Parse(destination.Arn)?.Target == name) == true;
     }
 
     /// <summary>The body of a request that defines a target. See <see cref="RemoteTarget"/>.</summary>

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using BleepStore.Minio.Replication;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Pipeline.Admission;
@@ -21,8 +22,12 @@ internal sealed record AdminOperation(string Method, string Name, string? Action
     /// <summary>Whether the response is encrypted with the caller's secret.</summary>
     public bool IsEncrypted { get; init; }
 
-    /// <summary>True for the calls that read all identities of a kind. They wait their turn with the S3 listings.</summary>
-    public bool IsListing => Name.StartsWith("list-", StringComparison.Ordinal) || Name is "groups" or "group" or "idp/builtin/policy-entities";
+    /// <summary>Whether the handler's array is sent as one JSON document per line.</summary>
+    public bool IsJsonLines { get; init; }
+
+    /// <summary>True for the calls that read all identities of a kind, or a replication backlog. They wait their turn with the S3 listings.</summary>
+    public bool IsListing
+        => Name.StartsWith("list-", StringComparison.Ordinal) || Name is "groups" or "group" or "idp/builtin/policy-entities" or "replication/mrf";
 
     /// <summary>The query parameter that identifies the changed resource, for the audit log.</summary>
     public string? Parameter { get; init; }
@@ -116,6 +121,7 @@ internal sealed class AdminCall(VerifiedRequest request, Signer signer, PayloadC
 /// <summary>Source-generated JSON metadata for request bodies.</summary>
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web, GenerationMode = JsonSourceGenerationMode.Metadata, Converters = [typeof(TimestampConverter)])]
 [JsonSerializable(typeof(QuotaOperations.NewQuota))]
+[JsonSerializable(typeof(TargetOperations.NewTarget))]
 [JsonSerializable(typeof(UserOperations.NewUser))]
 [JsonSerializable(typeof(GroupOperations.MemberChange))]
 [JsonSerializable(typeof(AttachmentOperations.Association))]

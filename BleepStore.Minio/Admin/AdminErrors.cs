@@ -25,6 +25,8 @@ internal static class AdminErrors
 
     public static MinioAdminException NotSupported(string message) => new(StatusCodes.Status501NotImplemented, "NotImplemented", message);
 
+    public static MinioAdminException NoSuchBucket() => new(StatusCodes.Status404NotFound, "NoSuchBucket", "The specified bucket does not exist.");
+
     public static MinioAdminException NoSuchKey()
         => new(StatusCodes.Status404NotFound, "XMinioInvalidIAMCredentials", "The specified service account is not found.");
 

@@ -112,7 +112,7 @@ internal sealed partial class MinioAdminRoutes(
         {
             throw AdminErrors.NotSupported(
                 $"The MinIO admin call {incoming.Method} {path} is not supported by BleepStore. "
-                    + "It supports mc quota and mc admin info, user, group, policy and accesskey. For other tasks, see 'bleepstore --help'.");
+                    + "It supports mc quota, mc replicate and mc admin info, user, group, policy and accesskey. For other tasks, see 'bleepstore --help'.");
         }
 
         var call = new AdminCall(verified, signer, cipher, record);
@@ -149,7 +149,10 @@ internal sealed partial class MinioAdminRoutes(
 
         // The call may have waited in a queue.
         await AccessGuard.CheckAsync(cancellationToken);
-        return await operation.Handler(call, cancellationToken) is { } result ? Encoding.UTF8.GetBytes(result.ToJsonString()) : [];
+        var result = await operation.Handler(call, cancellationToken);
+        return Encoding.UTF8.GetBytes(result is JsonArray lines && operation.IsJsonLines
+            ? string.Concat(lines.Select(line => line!.ToJsonString() + "\n"))
+            : result?.ToJsonString() ?? "");
     }
 
     private async Task<(VerifiedRequest Request, Signer Signer)> AuthenticateAsync(IncomingRequest incoming, CancellationToken cancellationToken)

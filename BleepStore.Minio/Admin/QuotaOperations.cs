@@ -16,8 +16,6 @@ internal sealed class QuotaOperations(BucketQuotas quotas, AdminAuthorizer autho
         new("GET", "get-bucket-quota", "admin:GetBucketQuota", GetAsync),
     ];
 
-    private static MinioAdminException NoSuchBucket() => new(StatusCodes.Status404NotFound, "NoSuchBucket", "The specified bucket does not exist.");
-
     private async Task<JsonNode?> SetAsync(AdminCall call, CancellationToken cancellationToken)
     {
         authorizer.RequireRootAccount(call);
@@ -30,14 +28,14 @@ internal sealed class QuotaOperations(BucketQuotas quotas, AdminAuthorizer autho
         // Clients send the limit in either Size or Quota. Zero removes the limit.
         var bytes = body.Size > 0 ? body.Size : body.Quota;
         call.AddDetail("max_bytes", bytes > 0 ? bytes.ToString(CultureInfo.InvariantCulture) : "none");
-        var current = await quotas.FindAsync(call.Get("bucket"), cancellationToken) ?? throw NoSuchBucket();
+        var current = await quotas.FindAsync(call.Get("bucket"), cancellationToken) ?? throw AdminErrors.NoSuchBucket();
         var quota = current.Quota with { MaxBytes = bytes > 0 ? bytes : null };
-        return await quotas.SetAsync(current.Bucket.Name, quota, cancellationToken) is null ? throw NoSuchBucket() : null;
+        return await quotas.SetAsync(current.Bucket.Name, quota, cancellationToken) is null ? throw AdminErrors.NoSuchBucket() : null;
     }
 
     private async Task<JsonNode?> GetAsync(AdminCall call, CancellationToken cancellationToken)
     {
-        var status = await quotas.FindAsync(call.Get("bucket"), cancellationToken) ?? throw NoSuchBucket();
+        var status = await quotas.FindAsync(call.Get("bucket"), cancellationToken) ?? throw AdminErrors.NoSuchBucket();
         if (status.Bucket.OwnerId != call.Account)
         {
             authorizer.RequireRootAccount(call);

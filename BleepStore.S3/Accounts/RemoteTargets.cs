@@ -62,6 +62,16 @@ internal sealed class RemoteTargets(IMetadataStore metadata, StoreKeys storeKeys
     public IAsyncEnumerable<RemoteTarget> ListAsync(CancellationToken cancellationToken)
         => metadata.EnumerateIdentitiesAsync(root.Id, Kind, after: null, cancellationToken).Select(identity => Parse(identity.Document!).Target);
 
+    /// <summary>Returns a target, or null if it does not exist.</summary>
+    public async ValueTask<RemoteTarget?> FindAsync(string name, CancellationToken cancellationToken)
+        => await FindDocumentAsync(name, cancellationToken) is { } document ? Parse(document).Target : null;
+
+    /// <summary>Returns a bucket whose rules name a target, or null if there is none.</summary>
+    public ValueTask<BucketRecord?> FindUserAsync(string name, CancellationToken cancellationToken)
+        => metadata.EnumerateBucketsAsync(cancellationToken).FirstOrDefaultAsync(
+            bucket => ReplicationPlan.Of(bucket)?.Destinations.Any(destination => ReplicaArn.Parse(destination.Arn)?.Target == name) == true,
+            cancellationToken);
+
     /// <summary>Returns a target in its stored form, which changes whenever the target does. Returns null if the target does not exist.</summary>
     public async ValueTask<string?> FindDocumentAsync(string name, CancellationToken cancellationToken)
         => (await metadata.FindIdentityAsync(root.Id, Kind, name, cancellationToken))?.Document;

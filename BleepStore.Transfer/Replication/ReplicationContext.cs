@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
@@ -39,6 +40,9 @@ internal sealed partial class ReplicationContext(
     public ILogger Logger => logger;
 
     public SemaphoreSlim Requests { get; } = new(BandwidthLimiter.CountTransfers(settings.BytesPerSecond));
+
+    /// <summary>The new versions and delete markers that this server has delivered to each destination since it started.</summary>
+    public ConcurrentDictionary<ReplicationQueue, (long Count, long Bytes)> Sent { get; } = new();
 
     public BandwidthLimiter? Bandwidth { get; } = settings.BytesPerSecond > 0 ? new(settings.BytesPerSecond, time) : null;
 

@@ -1,3 +1,4 @@
+using BleepStore.S3.Accounts;
 using BleepStore.Transfer.Replication.Destinations;
 
 namespace BleepStore.Transfer.Replication;
@@ -19,6 +20,7 @@ internal static class ReplicationRegistration
         services.AddSingleton<ReplicationControl>();
         services.AddSingleton<BacklogCounter>();
         services.AddSingleton<ReplicationReporter>();
+        services.AddSingleton<IReplicationMonitor, ReplicationMonitor>();
         if (isWritable)
         {
             services.AddHostedService<ReplicationWorker>();

@@ -142,6 +142,7 @@ internal sealed class ReplicationWorker(
         var (now, rows) = (context.Time.GetUtcNow(), await Metadata.ListPropertiesAsync(queue.Tasks, after: null, PageSize, cancellationToken));
         if (rows.IsEmpty)
         {
+            context.Sent.TryRemove(queue, out _);
             var tombstone = await Metadata.FindPropertyAsync(queue.Progress, cancellationToken);
             await Metadata.ExecuteAsync(new UpdateProperty { Time = now, Name = queue.Progress, Expected = tombstone, Value = null }, cancellationToken);
             return;

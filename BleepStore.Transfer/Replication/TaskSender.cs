@@ -53,6 +53,11 @@ internal sealed partial class TaskSender(ReplicationContext context, string buck
             var (result, copy) = await context.RetryAsync(() => AttemptAsync(task, mayExist, onSending, cancellationToken), cancellationToken);
             recheckAt = context.Time.GetUtcNow() + (result.RecheckAfter ?? (isInherited ? FindInheritedDelay(task) : null)) ?? recheckAt;
             isInherited = false;
+            if (result.Outcome == DeliveryOutcome.Done && copy is { IsDelivered: false })
+            {
+                context.Sent.AddOrUpdate(queue, static (_, size) => (1, size), static (_, sent, size) => (sent.Count + 1, sent.Bytes + size), task.Size);
+            }
+
             if (result.Outcome == DeliveryOutcome.Outage && !await gate.ProbeAsync(cancellationToken))
             {
                 continue;
