@@ -1,0 +1,120 @@
+// The replication status of a bucket's destinations: the same figures as "bleepstore replication status".
+import { confirm } from '../lib/dialogs.js';
+import { button, h } from '../lib/dom.js';
+import { bytes, count, duration, moment, number } from '../lib/format.js';
+import { attempt } from '../lib/notices.js';
+import { group, nothing } from '../panels/panels.js';
+import { figures, live, verdict } from './overview.js';
+
+const PAGE_SIZE = 100;
+const STATES = {
+  scanning: ['', 'search', 'Backfilling'],
+  failing: ['bad', 'alert', 'Failing'],
+  outage: ['bad', 'alert', 'Destination unavailable'],
+  paused: ['warn', 'alert', 'Paused'],
+};
+
+export function replication({ admin, signal }, bucket) {
+  const path = `/admin/buckets/${encodeURIComponent(bucket)}/replication`;
+
+  // The status includes only the first failures. This counts the pages that the user has requested for each destination.
+  const pages = new Map();
+
+  async function listFailures({ destination, failures }) {
+    if (!pages.has(destination)) return failures;
+    const all = [];
+    let after;
+    for (let loaded = 0; loaded === 0 || (after && loaded < pages.get(destination)); loaded++) {
+      const page = await admin('GET', `${path}/failures`, { query: { destination, after, limit: PAGE_SIZE }, signal });
+      all.push(...page.failures);
+      after = page.next_after ?? undefined;
+    }
+    return all;
+  }
+
+  async function load() {
+    try {
+      const view = await admin('GET', path, { signal });
+      for (const status of view.destinations) status.failures = await listFailures(status);
+      return view;
+    } catch (e) {
+      if (e.status !== 404) throw e;
+      return { destinations: [] };
+    }
+  }
+
+  function render({ time, destinations }, refresh) {
+    if (destinations.length === 0)
+      return nothing('copy', 'No replication rules', 'To copy this bucket to another bucket or site, add a rule with "aws s3api put-bucket-replication".');
+
+    return destinations.map(status => {
+      const { destination, state } = status;
+      const send = change => admin('POST', `${path}/${change}`, { query: { destination }, body: '' });
+      const action = (label, act) =>
+        button(label, attempt(async () => { await act(); await refresh(); }),
+          { 'aria-label': `${label}: ${destination}`, 'data-action': `${label} ${destination}` });
+      const resume = () => confirm({
+        title: 'Resume replication?',
+        text: 'If this store was restored or copied, first make sure that the original no longer replicates to this destination.',
+        action: 'Resume',
+        look: 'main',
+        send: () => send('resume'),
+      });
+      return group(
+        `To ${destination}`,
+        h('div', { class: 'headline' }, headline(status), h('div', { class: 'buttons' },
+          state === 'failing' && action('Retry now', () => send('resume')),
+          state === 'paused' ? action('Resume', resume) : action('Pause', () => send('pause')))),
+        totals(status, time),
+        list('Failed changes', status.failures.map(failure)),
+        status.failed > status.failures.length && h('div', { class: 'footer' },
+          h('p', { class: 'soft' }, `Showing ${number(status.failures.length)} of ${number(status.failed)}`),
+          action('Show more', () => pages.set(destination, (pages.get(destination) ?? 0) + 1))),
+        list('Versions left out', status.left_out_reasons.map(entry => [count(entry.count, 'version'), entry.reason, `Most recent: ${entry.last_key}`])),
+        list('Limitations', status.limitations.map(text => [undefined, text])),
+      );
+    });
+  }
+
+  return live(load, render, signal);
+}
+
+/** "Up to date" needs a recovery point, an empty backlog and nothing left out. */
+function headline({ state, reason, recovery_point: point, pending, rechecks, left_out: leftOut }) {
+  if (state === 'failing' && point)
+    return verdict(...STATES.failing, 'Failed changes are retried automatically. They hold back the recovery point until they arrive.');
+  if (state !== 'active') return verdict(...(STATES[state] ?? ['warn', 'alert', state]), reason);
+  if (reason || !point) return verdict('warn', 'alert', point ? 'Needs attention' : 'Recovery point unknown', reason);
+  if (pending + rechecks > 0) return verdict('', 'refresh', 'Replicating', 'Changes made after the recovery point are being sent.');
+  return leftOut > 0
+    ? verdict('warn', 'alert', 'Some versions were left out', 'Every other change that the rules select has arrived.')
+    : verdict('good', 'check', 'Up to date', 'Every change that the rules select has arrived.');
+}
+
+function totals(status, time) {
+  const point = status.recovery_point && new Date(status.recovery_point), lag = point && (new Date(time) - point) / 1000;
+  const notes = [bytes(status.pending_bytes), status.rechecks > 0 && count(status.rechecks, 'recheck'),
+    status.scanned > 0 && `${number(status.scanned)} scanned`];
+  return figures(
+    point ? ['Recovery point', lag < 1 ? 'Now' : `${duration(lag)} ago`, moment(point)] : ['Recovery point', 'Unknown', undefined, 'warn'],
+    ['Backlog', `${status.is_counted ? '' : 'At least '}${count(status.pending, 'change')}`, notes.filter(Boolean).join(', ')],
+    ['Failed', count(status.failed, 'change'), undefined, status.failed > 0 ? 'bad' : ''],
+    ['Left out', count(status.left_out, 'version'), undefined, status.left_out > 0 ? 'warn' : ''],
+    status.duplicates > 0 && ['Duplicates', count(status.duplicates, 'version'), 'Surplus copies at the destination', 'warn'],
+  );
+}
+
+const failure = ({ key, version_id: version, operation, reason, attempts, retry_at: retryAt }) => [
+  key,
+  reason,
+  [`${{ delete: 'Deletion of version', recheck: 'Recheck of version' }[operation] ?? 'Version'} ${version}`, count(attempts, 'attempt'),
+    retryAt && `next ${moment(new Date(retryAt))}`].filter(Boolean).join(' · '),
+];
+
+/** Lists [title, text, note] entries under a heading. Returns false if there are none. */
+const list = (title, entries) =>
+  entries.length > 0 && [
+    h('h3', { class: 'divider' }, title),
+    h('ul', { class: 'reasons', 'aria-label': title }, entries.map(([name, text, note]) =>
+      h('li', {}, name && h('b', {}, name), h('p', {}, text), note && h('p', { class: 'hint' }, note)))),
+  ];
