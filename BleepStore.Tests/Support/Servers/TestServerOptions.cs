@@ -19,6 +19,9 @@ public sealed class TestServerOptions
     /// <summary>A directory for the durable engines. The test owns it, and it outlives the server.</summary>
     public string? DataDirectory { get; set; }
 
+    /// <summary>A configuration file. The other options take precedence over it.</summary>
+    public string? ConfigFile { get; set; }
+
     /// <summary>The clock.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
@@ -93,7 +96,7 @@ public sealed class TestServerOptions
         }
 
         var flags = settings.ToDictionary(setting => setting.Key.Replace('.', ':'), setting => new SourcedValue(setting.Value, "test"));
-        return ConfigurationLoader.Load(file: null, Variables, flags);
+        return ConfigurationLoader.Load(ConfigFile, Variables, flags);
     }
 
     internal HostEnvironmentValues ToEnvironment() => new()
