@@ -13,6 +13,9 @@ try
     if (settings.Profile is Profiles.Cluster or Profiles.Full)
         AddCluster(builder, settings);
 
+    if (settings.Profile is Profiles.Sites)
+        AddSites(builder, settings);
+
     if (settings.Profile is Profiles.Gateway or Profiles.Full)
         AddGateways(builder, settings, settings.Profile is Profiles.Full ? "gateway" : "bleepstore");
 
@@ -47,6 +50,14 @@ static void AddCluster(IDistributedApplicationBuilder builder, HostSettings sett
         if (etcd is not null)
             peer.WithExternalEtcd(etcd).WaitFor(etcd[index]);
     }
+}
+
+// Two independent servers that replicate one bucket to each other.
+static void AddSites(IDistributedApplicationBuilder builder, HostSettings settings)
+{
+    var (first, second) = (builder.AddSite("bleepstore", settings), builder.AddSite("bleepstore-b", settings));
+    first.ReplicateTo(second);
+    second.ReplicateTo(first);
 }
 
 // Two stateless servers that share a PostgreSQL database for metadata and an upstream S3 bucket for object data.

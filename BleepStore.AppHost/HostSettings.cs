@@ -91,7 +91,7 @@ internal sealed record HostSettings
         return isPublishing || containers == true ? settings : settings with
         {
             NoContainersReason = containers == false ? "--containers is false"
-                : profile == Profiles.Embedded ? "the profile has no dependencies"
+                : profile is Profiles.Embedded or Profiles.Sites ? "the profile has no dependencies"
                 : DetectContainerRuntime(configuration),
         };
 

@@ -8,9 +8,10 @@ internal static class Profiles
     public const string Gateway = "gateway";
     public const string Clouds = "clouds";
     public const string Cluster = "cluster";
+    public const string Sites = "sites";
     public const string Full = "full";
 
-    public static IReadOnlyList<string> All { get; } = [Embedded, Events, Gateway, Clouds, Cluster, Full];
+    public static IReadOnlyList<string> All { get; } = [Embedded, Events, Gateway, Clouds, Cluster, Sites, Full];
 
     /// <summary>Returns the name if the profile can be used.</summary>
     /// <exception cref="SettingException">The profile is unknown or cannot be published.</exception>

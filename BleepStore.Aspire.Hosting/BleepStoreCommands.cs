@@ -21,7 +21,7 @@ internal static class BleepStoreCommands
             context =>
             {
                 var name = context.Arguments["name"].Value?.Trim() ?? "";
-                return SendAsync(
+                return ExecuteAsync(
                     credentials,
                     store.GetEndpoint(BleepStoreResource.S3EndpointName),
                     HttpMethod.Put,
@@ -43,7 +43,7 @@ internal static class BleepStoreCommands
         => store.WithCommand(
             "scrub",
             "Verify object data",
-            context => SendAsync(
+            context => ExecuteAsync(
                 credentials,
                 store.GetEndpoint(BleepStoreResource.AdminEndpointName),
                 HttpMethod.Post,
@@ -57,25 +57,36 @@ internal static class BleepStoreCommands
                 UpdateState = WhenHealthy,
             });
 
+    /// <summary>Sends a signed request. A query in <paramref name="path"/> must be in canonical form.</summary>
+    /// <exception cref="HttpRequestException">The server is unreachable, or returned an error.</exception>
+    public static async Task SendAsync(
+        BleepStoreCredentials credentials, EndpointReference endpoint, HttpMethod method, string path, string? body, CancellationToken cancellationToken)
+    {
+        using var http = new HttpClient();
+        using var request = new HttpRequestMessage(method, new Uri(new Uri(endpoint.Url), path)) { Content = body is null ? null : new StringContent(body) };
+        await SignAsync(request, credentials, cancellationToken);
+        using var response = await http.SendAsync(request, cancellationToken);
+        if (!response.IsSuccessStatusCode)
+        {
+            var message = GetErrorMessage(await response.Content.ReadAsStringAsync(cancellationToken));
+            throw new HttpRequestException($"{(int)response.StatusCode}: {message}", inner: null, response.StatusCode);
+        }
+    }
+
     private static ResourceCommandState WhenHealthy(UpdateCommandStateContext context)
         => context.ResourceSnapshot.HealthStatus is HealthStatus.Healthy ? ResourceCommandState.Enabled : ResourceCommandState.Disabled;
 
-    private static async Task<ExecuteCommandResult> SendAsync(
+    private static async Task<ExecuteCommandResult> ExecuteAsync(
         BleepStoreCredentials credentials, EndpointReference endpoint, HttpMethod method, string path, string successMessage, ExecuteCommandContext context)
     {
-        using var http = new HttpClient();
-        using var request = new HttpRequestMessage(method, new Uri(new Uri(endpoint.Url), path));
-        await SignAsync(request, credentials, context.CancellationToken);
         try
         {
-            using var response = await http.SendAsync(request, context.CancellationToken);
-            return response.IsSuccessStatusCode
-                ? CommandResults.Success(successMessage)
-                : CommandResults.Failure($"{(int)response.StatusCode}: {GetErrorMessage(await response.Content.ReadAsStringAsync(context.CancellationToken))}");
+            await SendAsync(credentials, endpoint, method, path, body: null, context.CancellationToken);
+            return CommandResults.Success(successMessage);
         }
         catch (HttpRequestException e)
         {
-            return CommandResults.Failure($"Failed to reach the server: {e.Message}");
+            return CommandResults.Failure(e.StatusCode is null ? $"Failed to reach the server: {e.Message}" : e.Message);
         }
     }
 
@@ -84,8 +95,8 @@ internal static class BleepStoreCommands
         var (uri, now) = (request.RequestUri!, TimeProvider.System.GetUtcNow().UtcDateTime);
         var time = now.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
         var canonical =
-            $"{request.Method}\n{uri.AbsolutePath}\n\nhost:{uri.Authority}\nx-amz-content-sha256:{UnsignedPayload}\nx-amz-date:{time}\n\n"
-            + $"{SignedHeaders}\n{UnsignedPayload}";
+            $"{request.Method}\n{uri.AbsolutePath}\n{uri.Query.TrimStart('?')}\n"
+            + $"host:{uri.Authority}\nx-amz-content-sha256:{UnsignedPayload}\nx-amz-date:{time}\n\n{SignedHeaders}\n{UnsignedPayload}";
         var signature = AWS4Signer.ComputeSignature(
             await credentials.AccessKey.GetValueAsync(cancellationToken),
             await credentials.SecretKey.GetValueAsync(cancellationToken),

@@ -25,6 +25,7 @@ internal static class ServerDefaults
             server.AddKey("access-key", "ACCESS_KEY", "bleepstore"),
             server.AddKey("secret-key", "SECRET_KEY", "bleepstore-secret"),
             () => server.ApplicationBuilder.Configuration["BLEEPSTORE:SERVER:REGION"] ?? "us-east-1");
+        server.WithAnnotation(new CredentialsAnnotation(credentials));
         server.WithListener("s3", "server.port", ports.S3Port).WithS3Dashboard(credentials);
         if (ports.AdminPort is { } adminPort)
             server.WithListener("admin", "server.admin_port", adminPort).WithAdminDashboard(credentials);
@@ -41,6 +42,9 @@ internal static class ServerDefaults
     /// <summary>Returns the servers that have been added so far.</summary>
     public static IReadOnlyList<Server> GetServers(this IDistributedApplicationBuilder builder)
         => [.. builder.Resources.SelectMany(resource => resource.Annotations.OfType<ServerAnnotation>()).Select(annotation => annotation.Server)];
+
+    /// <summary>Returns the root credentials of a server that runs locally.</summary>
+    public static BleepStoreCredentials GetCredentials(this Server server) => server.Resource.Annotations.OfType<CredentialsAnnotation>().Single().Credentials;
 
     /// <summary>Replaces Aspire's <c>always_on</c> sampler, which would fill the dashboard with a trace for every heartbeat and database poll.</summary>
     public static IResourceBuilder<T> WithParentBasedSampling<T>(this IResourceBuilder<T> server)
@@ -115,4 +119,6 @@ internal static class ServerDefaults
 
     /// <summary>Marks a resource as a server, even if the resource has been converted to a container for publishing.</summary>
     private sealed record ServerAnnotation(Server Server) : IResourceAnnotation;
+
+    private sealed record CredentialsAnnotation(BleepStoreCredentials Credentials) : IResourceAnnotation;
 }

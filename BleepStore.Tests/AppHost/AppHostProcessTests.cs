@@ -31,7 +31,7 @@ public sealed class AppHostProcessTests
     }
 
     [Theory]
-    [InlineData(2, "Unknown profile 'big'. Available profiles: embedded, events, gateway, clouds, cluster, full.", "--profile", "big")]
+    [InlineData(2, "Unknown profile 'big'. Available profiles: embedded, events, gateway, clouds, cluster, sites, full.", "--profile", "big")]
     public async Task An_unknown_profile_is_rejected_with_a_one_line_error(int code, string message, params string[] arguments)
     {
         using var run = AppHostRun.Start([.. arguments, "--s3:port", "0", "--admin:port", "0", "--no-dashboard"]);

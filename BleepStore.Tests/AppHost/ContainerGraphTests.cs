@@ -22,6 +22,7 @@ public sealed class ContainerGraphTests
     [InlineData("gateway", "bleepstore bleepstore-2 upstream", "postgres")]
     [InlineData("clouds", "bleepstore bleepstore-azure bleepstore-google", "dynamodb bleepstore-s3 cosmos azure firestore gcs")]
     [InlineData("cluster", "bleepstore bleepstore-2 bleepstore-3", "etcd etcd-2 etcd-3")]
+    [InlineData("sites", "bleepstore bleepstore-b", "")]
     [InlineData(
         "full",
         "bleepstore bleepstore-2 bleepstore-3 gateway gateway-2 upstream cloud cloud-azure cloud-google",
