@@ -31,7 +31,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")" || exit 1
 configuration=${CONFIGURATION:-Release}
 # Debian lacks these programs. Its mc package is Midnight Commander.
 conda_packages=(minio-client=2025.08.13.08.35.41 minio-server=2025.01.20.14.49.07 kubernetes-helm=4.2.0 kubernetes-server=1.34.3)
-conda_packages+=(opentofu=1.11.5 terraform-provider-aws=6.46.0 actionlint=1.7.12 shellcheck=0.11.0)
+conda_packages+=(opentofu=1.11.5 terraform-provider-aws=6.46.0 actionlint=1.7.12 shellcheck=0.11.0 garage=2.2.0)
 [[ " $* " == *" --release "* ]] && conda_packages+=(docker-compose=2.40.1)
 conda_root=$PWD/BleepStore.Tests/bin/tools
 for package in "${conda_packages[@]}"; do

@@ -10,6 +10,7 @@ root.Subcommands.Add(new BarsCommand());
 root.Subcommands.Add(new ScaleCommand());
 root.Subcommands.Add(new PeersCommand());
 root.Subcommands.Add(new RebuildCommand());
+root.Subcommands.Add(new ReplicationCommand());
 root.Subcommands.Add(new MicroCommand());
 root.Subcommands.Add(new SpikeCommand());
 root.Subcommands.Add(new PostgresCommand());

@@ -8,6 +8,7 @@ namespace BleepStore.Benchmarks.Targets;
 /// <summary>A server child process that is killed on disposal.</summary>
 internal sealed partial class ChildServer : IAsyncDisposable
 {
+    private const int SigCont = 18;
     private const int SigStop = 19;
 
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromMinutes(5);
@@ -87,13 +88,10 @@ internal sealed partial class ChildServer : IAsyncDisposable
     }
 
     /// <summary>Suspends the process with SIGSTOP.</summary>
-    public void Pause()
-    {
-        if (_process.HasExited || SendSignal(_process.Id, SigStop) != 0)
-        {
-            throw new Load.LoadException($"Failed to pause {_process.StartInfo.FileName}:\n{Log()}");
-        }
-    }
+    public void Pause() => Send(SigStop);
+
+    /// <summary>Continues a paused process.</summary>
+    public void Resume() => Send(SigCont);
 
     /// <summary>Kills the process and its children, such as etcd. BleepStore is crash-safe, and the baseline servers' data is disposable.</summary>
     public void Kill() => _process.Kill(entireProcessTree: true);
@@ -108,6 +106,14 @@ internal sealed partial class ChildServer : IAsyncDisposable
     [LibraryImport("libc", EntryPoint = "kill")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static partial int SendSignal(int processId, int signal);
+
+    private void Send(int signal)
+    {
+        if (_process.HasExited || SendSignal(_process.Id, signal) != 0)
+        {
+            throw new Load.LoadException($"Failed to signal {_process.StartInfo.FileName}:\n{Log()}");
+        }
+    }
 
     private async Task WaitAsync(string readyFile, long started, CancellationToken cancellationToken)
     {

@@ -34,6 +34,9 @@ internal sealed class RequestFactory(S3Endpoint endpoint, TimeProvider time)
 
     public PreparedRequest CreateBucket() => Presigned("PUT", BucketPath, [], Payload.Empty);
 
+    /// <summary>Builds a request that stores a bucket's configuration, such as <c>versioning</c>.</summary>
+    public PreparedRequest PutConfiguration(string name, string document) => Document(BucketPath, [(name, "")], document, method: "PUT");
+
     public PreparedRequest Get(string key, long lengthBytes)
         => Presigned("GET", endpoint.PathOf(key), [], null, responseBytes: lengthBytes);
 
@@ -116,12 +119,12 @@ internal sealed class RequestFactory(S3Endpoint endpoint, TimeProvider time)
         => SignedHead("PUT", path, RequestSigner.CanonicalQuery(parameters), payload, payloadHash, headers);
 
     // S3 expects a digest of the XML body. These operations can report an error in the body of a 200 response.
-    private PreparedRequest Document(string path, IEnumerable<(string Name, string Value)> parameters, string document)
+    private PreparedRequest Document(string path, IEnumerable<(string Name, string Value)> parameters, string document, string method = "POST")
     {
         var bytes = Encoding.UTF8.GetBytes(document);
         var payload = new Payload(bytes);
         return SignedHead(
-            "POST",
+            method,
             path,
             RequestSigner.CanonicalQuery(parameters),
             payload,

@@ -87,6 +87,19 @@ public sealed class BenchmarkRunTests
     }
 
     [Fact]
+    [Release]
+    public async Task The_replication_benchmark_prints_each_figure_beside_its_target()
+    {
+        TestRequirement.Program("minio", "conda-forge's minio-server");
+        TestRequirement.Program("mc", "conda-forge's minio-client");
+        var result = await ToolProcess.RunAsync(
+            Command("replication", "--objects", "50", "--large-size", "2MiB", "--pending", "500", "--seconds", "1", "--rounds", "1", "--jit-seconds", "1"), Token);
+
+        result.ExitCode.ShouldBe(0, result.Describe());
+        result.StandardOutput.Split('\n').Count(line => line.Contains('≤', StringComparison.Ordinal) || line.Contains('≥', StringComparison.Ordinal)).ShouldBe(5);
+    }
+
+    [Fact]
     public async Task The_peer_comparison_names_a_missing_program()
     {
         using var directory = new TemporaryDirectory();

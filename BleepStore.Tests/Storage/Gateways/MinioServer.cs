@@ -18,10 +18,12 @@ internal sealed class MinioServer : IAsyncDisposable
 
     private readonly string _directory = Directory.CreateTempSubdirectory("bleepstore-minio-").FullName;
     private readonly int _port = TestPorts.Allocate();
-    private readonly DaemonProcess _process;
+    private readonly ToolCommand _command;
+    private DaemonProcess _process;
 
-    private MinioServer() => _process = new DaemonProcess(
-        new ToolCommand("minio", "server", Path.Join(_directory, "data"), "--address", $"127.0.0.1:{_port}", "--quiet")
+    private MinioServer()
+    {
+        _command = new ToolCommand("minio", "server", Path.Join(_directory, "data"), "--address", $"127.0.0.1:{_port}", "--quiet")
         {
             Environment = new Dictionary<string, string>
             {
@@ -32,7 +34,9 @@ internal sealed class MinioServer : IAsyncDisposable
                 ["MINIO_UPDATE"] = "off",
                 ["MINIO_KMS_SECRET_KEY"] = $"{KmsKey}:{Convert.ToBase64String(new byte[32])}",
             },
-        });
+        };
+        _process = new DaemonProcess(_command);
+    }
 
     public Uri Endpoint => new($"http://127.0.0.1:{_port}");
 
@@ -62,6 +66,16 @@ internal sealed class MinioServer : IAsyncDisposable
         RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
         ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
     });
+
+    public void Kill() => _process.Send(ProcessSignal.Kill);
+
+    public async Task RestartAsync()
+    {
+        await _process.DisposeAsync();
+        _process = new DaemonProcess(_command);
+        using var client = Connect();
+        await _process.WaitUntilAsync(() => IsReadyAsync(client), CancellationToken.None);
+    }
 
     public async ValueTask DisposeAsync()
     {

@@ -10,6 +10,7 @@ using BleepStore.Tests.EndToEnd.OpenTofu;
 using BleepStore.Tests.Events;
 using BleepStore.Tests.Faults;
 using BleepStore.Tests.Faults.Crash;
+using BleepStore.Tests.Faults.Replication;
 using BleepStore.Tests.Support.Progress;
 using Xunit.v3;
 
@@ -27,6 +28,7 @@ public sealed class LongestFirst : ITestCollectionOrderer
             typeof(OpenTofuTests), typeof(ClientTests), typeof(FormatTests), typeof(FailedSyncTests), typeof(ClusterMembersTests), typeof(CliStoryTests),
             typeof(HelmChartTests), typeof(SmallHeapTests), typeof(ClusterRecoveryTests), typeof(RabbitMqSinkTests), typeof(EventKillTests),
             typeof(ClusterFaultTests), typeof(ClusterKillTests), typeof(CrashDiskTests), typeof(VersionKillTests), typeof(SharedKillTests),
+            typeof(ReplicationFaultTests),
         }.Select(static type => $" {type.FullName} "),
     ];
 
