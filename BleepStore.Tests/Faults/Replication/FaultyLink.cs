@@ -28,7 +28,7 @@ internal sealed class FaultyLink : IAsyncDisposable
 {
     public const int RecheckSeconds = 1;
 
-    private const int MaxDelayMilliseconds = 800;
+    private const int MaxDelayMilliseconds = 950;
 
     private static readonly LinkFault[] Cycle = [LinkFault.Late, LinkFault.LostReply, LinkFault.Late, LinkFault.Truncated, LinkFault.Late];
 
@@ -212,7 +212,7 @@ internal sealed class FaultyLink : IAsyncDisposable
                 return (_held[^1].Released.Task, null);
             }
 
-            if (_faultsLeft == 0 || _random.Next(IsWrite(request) ? 4 : 40) > 0)
+            if (_faultsLeft == 0 || _random.Next(IsWrite(request) ? 3 : 40) > 0)
                 return default;
             _faultsLeft--;
             var fault = Cycle[Faults++ % Cycle.Length];
@@ -224,7 +224,7 @@ internal sealed class FaultyLink : IAsyncDisposable
 
     private void SendLate(byte[] request)
     {
-        var delay = TimeSpan.FromMilliseconds(Next(MaxDelayMilliseconds));
+        var delay = TimeSpan.FromMilliseconds(Math.Min(Next(2 * MaxDelayMilliseconds), MaxDelayMilliseconds));
         _ = TrackAsync(ForwardAsync(request, Task.Delay(delay, CancellationToken.None), isTruncated: false), _clock.Elapsed + delay);
     }
 

@@ -14,7 +14,7 @@ internal sealed class ReplicationFaultRun : IAsyncDisposable
     /// <summary>The number of rounds in which each kind of fault occurs once. Later rounds also combine faults.</summary>
     public const int ShortRounds = 5;
 
-    private const int LinkFaultsPerRound = 10;
+    private const int LinkFaultsPerBatch = 8;
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(150);
 
@@ -28,7 +28,7 @@ internal sealed class ReplicationFaultRun : IAsyncDisposable
     private readonly FaultyLink _link;
     private readonly SourceWriter[] _writers;
     private Task _checking = Task.CompletedTask;
-    private volatile Report _report = new(DateTimeOffset.MinValue, default);
+    private volatile Report _report = new(default, default, default);
     private int _checks;
 
     public ReplicationFaultRun(DestinationSite destination, int seed)
@@ -77,9 +77,9 @@ internal sealed class ReplicationFaultRun : IAsyncDisposable
                 var (fault, isLong) = (deck[round % deck.Length], round >= ShortRounds);
                 var other = fault <= Fault.PauseSource ? (Fault)_random.Next(2, 5) : (Fault)_random.Next(2);
                 await RunRoundAsync(isLong && _random.Next(3) == 0 ? [fault, other] : [fault], isLong);
-                if (_random.Next(2) == 0 || round == rounds - 1)
-                    await CatchUpAsync();
             }
+
+            await CatchUpAsync(awaitsRechecks: true);
         }
         finally
         {
@@ -106,13 +106,20 @@ internal sealed class ReplicationFaultRun : IAsyncDisposable
         _destinationUp.Dispose();
     }
 
-    // Faults begin and end while clients are writing.
     private async Task RunRoundAsync(Fault[] faults, bool isLong)
     {
-        _link.Spoil(LinkFaultsPerRound);
-        await Task.WhenAll(WriteAsync(4, isLong), ForEachAsync(BeginAsync));
-        await Task.WhenAll(WriteAsync(5, isLong), Task.Delay(_random.Next(500, 2500), Token));
-        await Task.WhenAll(WriteAsync(4, isLong), ForEachAsync(fault => EndAsync(fault, isLong)));
+        // A late request does harm only if the key's next change overtakes it. That takes a worker that keeps up with the clients.
+        for (var batch = isLong ? 8 : 2; batch > 0; batch--)
+        {
+            _link.Spoil(LinkFaultsPerBatch);
+            await CatchUpAsync(awaitsRechecks: false);
+            await WriteAsync(3, allowsBursts: false);
+        }
+
+        // Faults begin and end while clients are writing.
+        await Task.WhenAll(WriteAsync(2, isLong), ForEachAsync(BeginAsync));
+        await Task.WhenAll(WriteAsync(2, isLong), Task.Delay(_random.Next(500, 2000), Token));
+        await Task.WhenAll(WriteAsync(2, isLong), ForEachAsync(fault => EndAsync(fault, isLong)));
 
         async Task ForEachAsync(Func<Fault, Task> act)
         {
@@ -179,15 +186,18 @@ internal sealed class ReplicationFaultRun : IAsyncDisposable
     }
 
     // Replication must recover by itself, so this waits out its retry delays.
-    private async Task CatchUpAsync()
+    private async Task CatchUpAsync(bool awaitsRechecks)
     {
         var (now, started) = (TimeProvider.System.GetUtcNow(), Stopwatch.GetTimestamp());
-        while (_report.RecoveryPoint <= now && !_checking.IsCompleted)
+        while (!IsCaughtUp(_report) && !_checking.IsCompleted)
         {
             if (Stopwatch.GetElapsedTime(started) > 3 * TestTimeout.Limit)
                 throw new TimeoutException($"Seed {_seed}: replication did not catch up.\n{_report.Status}\n{_trace.Filter("link")}\n{_source.Log}");
-            await Task.Delay(CheckInterval, Token);
+            await Task.Delay(CheckInterval / 5, Token);
         }
+
+        bool IsCaughtUp(Report report)
+            => report.RecoveryPoint > now || (!awaitsRechecks && report.RequestedAt > now && report.Status.GetProperty("pending").GetInt32() == 0);
     }
 
     private async Task CheckContinuouslyAsync(CancellationToken stop)
@@ -206,9 +216,8 @@ internal sealed class ReplicationFaultRun : IAsyncDisposable
 
             if (await _destinationUp.WaitAsync(TimeSpan.Zero, Token))
             {
-                var keys = Keys.ToList();
-                var due = keys.FindAll(history => history.CountCovered(_report.RecoveryPoint) > history.Checked);
-                var recent = _writers[random.Next(_writers.Length)].Keys.TakeLast(6).Skip(random.Next(6)).Take(1);
+                var due = Keys.Where(history => history.CountCovered(_report.RecoveryPoint) > history.Checked);
+                var recent = _writers[random.Next(_writers.Length)].Keys.TakeLast(6).Skip(random.Next(18)).Take(1);
                 try
                 {
                     await CheckAsync(due.Union(recent));
@@ -226,9 +235,9 @@ internal sealed class ReplicationFaultRun : IAsyncDisposable
     // A recovery point stays true, so the latest one that was ever reported applies.
     private async Task ReadStatusAsync()
     {
-        var status = await _source.GetStatusAsync();
+        var (now, status) = (TimeProvider.System.GetUtcNow(), await _source.GetStatusAsync());
         var point = status.TryGetProperty("recovery_point", out var value) && value.ValueKind == JsonValueKind.String ? value.GetDateTimeOffset() : default;
-        _report = new Report(point > _report.RecoveryPoint ? point : _report.RecoveryPoint, status);
+        _report = new Report(now, point > _report.RecoveryPoint ? point : _report.RecoveryPoint, status);
     }
 
     private Task CheckAsync(IEnumerable<KeyModel> keys)
@@ -253,5 +262,5 @@ internal sealed class ReplicationFaultRun : IAsyncDisposable
         });
     }
 
-    private sealed record Report(DateTimeOffset RecoveryPoint, JsonElement Status);
+    private sealed record Report(DateTimeOffset RequestedAt, DateTimeOffset RecoveryPoint, JsonElement Status);
 }

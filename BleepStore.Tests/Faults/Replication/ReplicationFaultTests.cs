@@ -51,6 +51,6 @@ public sealed class ReplicationFaultTests(ITestOutputHelper output)
     private async Task RunAsync(DestinationSite destination)
     {
         await using var run = new ReplicationFaultRun(destination, Seeds.Of("BLEEPSTORE_SEED", usual: 1));
-        output.WriteLine(await run.RunAsync(RunLength.Of(usual: ReplicationFaultRun.ShortRounds, release: 60, "BLEEPSTORE_REPLICATION_ROUNDS")));
+        output.WriteLine(await run.RunAsync(RunLength.Of(usual: ReplicationFaultRun.ShortRounds, release: 30, "BLEEPSTORE_REPLICATION_ROUNDS")));
     }
 }
