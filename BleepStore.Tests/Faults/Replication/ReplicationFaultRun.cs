@@ -252,7 +252,7 @@ internal sealed class ReplicationFaultRun : IAsyncDisposable
             {
                 Assert.Fail($"""
                     Seed {_seed}: {history.Key} contradicts the recovery point {RunTrace.Format(report.RecoveryPoint)}. {string.Join(' ', problems)}
-                    Status: {report.Status}
+                    Status: {JsonSerializer.Serialize(report.Status)}
                     Current object: {current?.ToString() ?? "none"}
                     {string.Join('\n', stored)}
                     {_trace.Filter(history.Key.Split('/')[1])}
