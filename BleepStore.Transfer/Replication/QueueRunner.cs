@@ -27,6 +27,9 @@ internal sealed class QueueRunner
     private long _inheritedNew;
     private long _inheritedParked;
 
+    // It may also have been running the rechecks that were due by this time.
+    private DateTimeOffset? _inheritedAt;
+
     public QueueRunner(ReplicationContext context, ReplicationQueue queue, ReplicationProgress progress)
     {
         (_context, _bucket, _queue) = (context, progress.Bucket, queue);
@@ -71,7 +74,7 @@ internal sealed class QueueRunner
     }
 
     private bool IsInherited(ReplicationTask task)
-        => task.Kind != ReplicationTaskKind.Recheck && task.Sequence <= (task.IsParked ? _inheritedParked : _inheritedNew);
+        => task.Kind == ReplicationTaskKind.Recheck ? task.DueAt <= _inheritedAt : task.Sequence <= (task.IsParked ? _inheritedParked : _inheritedNew);
 
     private async Task InheritAsync(CancellationToken cancellationToken)
     {
@@ -80,7 +83,7 @@ internal sealed class QueueRunner
             var window = await ListAsync(_queue.New, after: null, KeyScheduler.Window, cancellationToken);
             _inheritedNew = window.Count == 0 ? 0 : window[^1].Task.Sequence;
             var activity = await _context.RetryAsync(async () => await _context.Metadata.ReadActivityAsync(cancellationToken), cancellationToken);
-            _inheritedParked = activity.LatestSequence;
+            (_inheritedParked, _inheritedAt) = (activity.LatestSequence, _context.Time.GetUtcNow());
         }
     }
 

@@ -51,7 +51,7 @@ internal sealed partial class TaskSender(ReplicationContext context, string buck
         for (var quickAttempts = 1; ; mayExist = true)
         {
             var (result, copy) = await context.RetryAsync(() => AttemptAsync(task, mayExist, onSending, cancellationToken), cancellationToken);
-            recheckAt = context.Time.GetUtcNow() + (result.RecheckAfter ?? (isInherited ? FindInheritedDelay(task) : null)) ?? recheckAt;
+            recheckAt = context.Time.GetUtcNow() + (result.RecheckAfter ?? (isInherited ? FindInheritedDelay(task, copy) : null)) ?? recheckAt;
             isInherited = false;
             if (result.Outcome == DeliveryOutcome.Done && copy is { IsDelivered: false })
             {
@@ -98,10 +98,14 @@ internal sealed partial class TaskSender(ReplicationContext context, string buck
         Acl = new AccessControlList(route.Source.OwnerId, []),
     };
 
+    // Every attempt at such a task has sent the same attributes, so none needs to change those of a stored copy.
+    private static bool IsFirstState(ReplicationTask task, ReplicaCopy? copy)
+        => task is { Kind: ReplicationTaskKind.Version, IsRepeat: false, MayExist: false } && (copy?.Change ?? task.Sequence) == task.Sequence;
+
     // Where versions keep their identity, a late copy of a new version changes nothing unless that version is deleted there afterward.
-    private TimeSpan? FindInheritedDelay(ReplicationTask task)
+    private TimeSpan? FindInheritedDelay(ReplicationTask task, ReplicaCopy? copy)
         => gate.Capabilities is not { } destination ? DefaultRecheckDelay
-            : destination.RecheckAfter > TimeSpan.Zero && (!destination.KeepsIdentity || task.IsRepeat || _replicatesDeletes)
+            : destination.RecheckAfter > TimeSpan.Zero && (!destination.KeepsIdentity || !IsFirstState(task, copy) || _replicatesDeletes)
                 ? destination.RecheckAfter
                 : null;
 
@@ -154,7 +158,11 @@ internal sealed partial class TaskSender(ReplicationContext context, string buck
         // A request with an unknown outcome can bring the version back after its deletion, so the deletion needs a recheck of its own.
         var canBeUndone = task.Kind == ReplicationTaskKind.Delete
             && !(await context.Metadata.ListPropertiesAsync(queue.RechecksOf(task.Key), after: null, limit: 1, cancellationToken)).IsEmpty;
-        var job = CreateJob(route, version, copy ?? task.Copy, mayExist) with { WasDeleted = task.FollowsDeletion && stored is null };
+        var job = CreateJob(route, version, copy ?? task.Copy, mayExist) with
+        {
+            IsAddOnly = copy is { IsAddOnly: true } || IsFirstState(task, copy),
+            WasDeleted = task.FollowsDeletion && stored is null,
+        };
         onSending();
         var result = await CallAsync(route.Destination, task.Kind, job, cancellationToken);
         return (canBeUndone && result.Outcome == DeliveryOutcome.Done
@@ -174,7 +182,6 @@ internal sealed partial class TaskSender(ReplicationContext context, string buck
         return new ReplicaJob(route.Source, version, route.Author!)
         {
             MayExist = mayExist || copy is { IsDelivered: true },
-            IsAddOnly = copy is { IsAddOnly: true },
             Receipt = copy?.RemoteVersionId,
             IsDelivered = other => other.Replication?.Find(queue.DestinationId) is { IsDelivered: true },
             StorageClass = rule?.StorageClass,

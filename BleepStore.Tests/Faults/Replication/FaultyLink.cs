@@ -64,6 +64,15 @@ internal sealed class FaultyLink : IAsyncDisposable
     /// <summary>The number of <see cref="LinkFault"/>s so far.</summary>
     public int Faults { get; private set; }
 
+    public bool HasHeldWrites
+    {
+        get
+        {
+            lock (_lock)
+                return _held.Count > 0;
+        }
+    }
+
     /// <summary>Injects this many faults into random requests.</summary>
     public void Spoil(int faults)
     {

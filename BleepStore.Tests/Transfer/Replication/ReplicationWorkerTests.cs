@@ -234,6 +234,27 @@ public sealed class ReplicationWorkerTests
     }
 
     [Fact]
+    public async Task A_recheck_that_was_in_flight_at_a_stop_is_rechecked_too()
+    {
+        using var directory = new TemporaryDirectory();
+        await using (var source = await StartAsync(directory.Path))
+        {
+            await source.PutRulesAsync(Rule());
+            _destination.OnSend = _ => Task.FromResult(DeliveryResult.Done with { RecheckAfter = TimeSpan.Zero });
+            _destination.HangsInRechecks = true;
+            await source.PutAsync("key");
+            await TestTimeout.UntilAsync(() => !_destination.Rechecked.IsEmpty);
+        }
+
+        _destination.HangsInRechecks = false;
+        await using var restarted = await StartAsync(directory.Path);
+        (await restarted.UntilAsync(status => status.Duplicates == 1)).Rechecks.ShouldBe(1);
+
+        _time.Advance(ScriptedDestination.RecheckAfter);
+        await restarted.UntilAsync(status => status is { Duplicates: 2, Rechecks: 0 });
+    }
+
+    [Fact]
     public async Task Resuming_a_restored_bucket_finds_the_pending_versions_again()
     {
         await using var source = await StartAsync();

@@ -22,6 +22,8 @@ internal sealed class ScriptedDestination : IReplicaDestination, IDestinationVal
 
     public Func<ReplicaJob, Task<DeliveryResult>> OnSend { get; set; } = _ => Task.FromResult(DeliveryResult.Done);
 
+    public bool HangsInRechecks { get; set; }
+
     public ConcurrentQueue<ReplicaJob> Delivered { get; } = new();
 
     public ConcurrentQueue<ReplicaJob> Rechecked { get; } = new();
@@ -61,10 +63,11 @@ internal sealed class ScriptedDestination : IReplicaDestination, IDestinationVal
         return Task.FromResult(DeliveryResult.Done);
     }
 
-    public Task<DeliveryResult> RecheckAsync(ReplicaJob job, CancellationToken cancellationToken)
+    public async Task<DeliveryResult> RecheckAsync(ReplicaJob job, CancellationToken cancellationToken)
     {
         Rechecked.Enqueue(job);
-        return Task.FromResult(DeliveryResult.Done with { Duplicates = 1 });
+        await Task.Delay(HangsInRechecks ? Timeout.Infinite : 0, cancellationToken);
+        return DeliveryResult.Done with { Duplicates = 1 };
     }
 
     public Task<DestinationCheck> CheckAsync(BucketRecord source, string prefix, Caller.Account author, CancellationToken cancellationToken)

@@ -2,6 +2,7 @@ using System.Net;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Operations.Import;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.Transfer.Import;
 
 namespace BleepStore.Transfer.Replication.Destinations;
@@ -47,11 +48,10 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
         var earlier = !features.IsVersioned || (isCurrent && (job.Receipt ?? current!.VersionId) == current!.VersionId)
             ? null
             : await FindCopyAsync(job, delivery);
-        var result = earlier is null ? null : await _writer.UpdateAsync(version, earlier, delivery);
+        var result = earlier is null ? null : await UpdateCopiesAsync(version, earlier, delivery);
         if (isCurrent)
         {
-            var updated = await _writer.UpdateAsync(version, current!, delivery);
-            return result ?? updated;
+            return result ?? await _writer.UpdateAsync(version, current!, delivery);
         }
 
         if (isSuperseded || (result is not null && (await sources.ListKeyAsync(job.Source, version.Key, delivery.Token)
@@ -65,17 +65,17 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
 
     public async Task<DeliveryResult> DeleteAsync(ReplicaJob job, Delivery delivery)
     {
-        if (!await TryRemoveAsync(job, delivery))
+        if (await RemoveAsync(job, delivery) is not { } added)
         {
             return new DeliveryResult(DeliveryOutcome.NotReplicable, BleepStoreBucket.KeepsLocked);
         }
 
-        return DeliveryResult.Done with { Duplicates = await RestoreCurrentAsync(job, isRemoved: true, delivery) };
+        return DeliveryResult.Done with { Duplicates = added + await RestoreCurrentAsync(job, isRemoved: true, leaving: [], delivery) };
     }
 
     public async Task<DeliveryResult> RecheckAsync(ReplicaJob job, Delivery delivery)
     {
-        var isRemoved = job.WasDeleted && await TryRemoveAsync(job, delivery);
+        var added = job.WasDeleted ? await RemoveAsync(job, delivery) : null;
         var version = await sources.FindAsync(job, delivery.Token);
         var copies = 0;
         await foreach (var copy in ListCopiesAsync(job.Version.Key, job.Version.VersionId, version?.Size, delivery))
@@ -88,7 +88,8 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
             }
         }
 
-        return DeliveryResult.Done with { Duplicates = Math.Max(copies - 1, 0) + await RestoreCurrentAsync(job, isRemoved, delivery) };
+        var restored = await RestoreCurrentAsync(job, isRemoved: added is not null, leaving: [], delivery);
+        return DeliveryResult.Done with { Duplicates = Math.Max(copies - 1, 0) + (added ?? 0) + restored };
     }
 
     public async Task<DestinationCheck> CheckAsync(BucketRecord source, string prefix, Caller.Account author, Delivery delivery)
@@ -218,12 +219,29 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
         }
     }
 
-    // Deletes every copy of a version. Returns false if Object Lock protects one.
-    private async Task<bool> TryRemoveAsync(ReplicaJob job, Delivery delivery)
+    // A surplus copy above the known one is current, or becomes current if the versions after it are deleted.
+    private async Task<DeliveryResult> UpdateCopiesAsync(ObjectRecord version, PlainS3Copy known, Delivery delivery)
+    {
+        await foreach (var listed in ListKeyAsync(version.Key, delivery).TakeWhile(listed => listed.VersionId != known.VersionId))
+        {
+            // Encrypted copies of the same data can have different ETags.
+            if (!listed.IsDeleteMarker && listed.Size == version.Size
+                && (listed.ETag == known.ETag?.Trim('"') || known.Headers[EncryptionHeaders.Algorithm] is not null)
+                && await client.FindAsync(version.Key, listed.VersionId, delivery) is { } copy && copy.SourceId == version.VersionId)
+            {
+                await _writer.UpdateAsync(version, copy, delivery);
+            }
+        }
+
+        return await _writer.UpdateAsync(version, known, delivery);
+    }
+
+    // Deletes every copy of a version. Returns the number of versions that this adds, or null if Object Lock protects a copy.
+    private async Task<int?> RemoveAsync(ReplicaJob job, Delivery delivery)
     {
         if (!(await client.GetFeaturesAsync(delivery)).IsVersioned)
         {
-            return true;
+            return 0;
         }
 
         // Consecutive markers share one marker at the destination. Removing it would expose the deleted object.
@@ -231,16 +249,19 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
         if (version.IsDeleteMarker && job.Receipt is not null && await FindNewestDeliveredAsync(job, delivery) is { IsDeleteMarker: true }
             && (await ListKeyAsync(version.Key, delivery).FirstOrDefaultAsync(delivery.Token))?.VersionId == job.Receipt)
         {
-            return true;
+            return 0;
         }
 
         var copies = await ListCopiesAsync(version.Key, version.VersionId, size: null, delivery).ToListAsync(delivery.Token);
         if (copies.Exists(copy => copy.Headers.Describe(version, decodesMetadata: false).Lock.ForbidsRemoval(time.GetUtcNow(), bypassesGovernance: false)))
         {
-            return false;
+            return null;
         }
 
-        foreach (var id in copies.Select(copy => copy.VersionId).Append(job.Receipt).OfType<string>().Distinct(StringComparer.Ordinal))
+        // A surplus copy or marker can lie below these. Restoring only afterward would expose it, during an outage for any length of time.
+        string[] ids = [.. copies.Select(copy => copy.VersionId).Append(job.Receipt).OfType<string>().Distinct(StringComparer.Ordinal)];
+        var added = ids.Length == 0 ? 0 : await RestoreCurrentAsync(job, isRemoved: true, leaving: ids, delivery);
+        foreach (var id in ids)
         {
             try
             {
@@ -252,20 +273,28 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
             }
         }
 
-        return true;
+        return added;
     }
 
     private ValueTask<ObjectRecord?> FindNewestDeliveredAsync(ReplicaJob job, Delivery delivery)
         => sources.ListKeyAsync(job.Source, job.Version.Key, delivery.Token).FirstOrDefaultAsync(job.IsDelivered, delivery.Token);
 
-    // Makes the key's newest delivered version current again. Returns the number of versions and markers that this adds.
-    private async Task<int> RestoreCurrentAsync(ReplicaJob job, bool isRemoved, Delivery delivery)
+    // Makes the key's newest delivered version current again, once the copies in "leaving" are gone. Returns the number of versions and
+    // markers that this adds.
+    private async Task<int> RestoreCurrentAsync(ReplicaJob job, bool isRemoved, string[] leaving, Delivery delivery)
     {
         var key = job.Version.Key;
         var expected = await FindNewestDeliveredAsync(job, delivery);
         var current = await client.FindAsync(key, versionId: null, delivery);
-        var isStale = current?.SourceOrder < expected?.Order || (isRemoved && current?.SourceId == job.Version.VersionId);
-        if (expected is { IsDeleteMarker: false } && (current is null || isStale))
+        var remaining = current;
+        if (leaving.Length > 0)
+        {
+            var next = await ListKeyAsync(key, delivery).FirstOrDefaultAsync(listed => Array.IndexOf(leaving, listed.VersionId) < 0, delivery.Token);
+            remaining = next is { IsDeleteMarker: false } ? await client.FindAsync(key, next.VersionId, delivery) : null;
+        }
+
+        var isStale = remaining?.SourceOrder < expected?.Order || (isRemoved && remaining?.SourceId == job.Version.VersionId);
+        if (expected is { IsDeleteMarker: false } && (remaining is null || isStale))
         {
             await _writer.PutAsync(job with { Version = expected }, current, delivery);
         }

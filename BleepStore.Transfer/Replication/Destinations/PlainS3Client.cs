@@ -128,8 +128,9 @@ internal sealed class PlainS3Client(S3Endpoint endpoint, string bucket, RemoteTa
     /// <summary>Sends a request that changes what the key holds.</summary>
     public async Task<RemoteHeaders> ChangeAsync(S3Call call, Delivery delivery)
     {
+        // If the connection closes, HttpClient silently repeats a request that has no content. That would hide the unknown outcome.
         delivery.IsOrderAtRisk = true;
-        var (headers, text) = await SendAsync(call, delivery);
+        var (headers, text) = await SendAsync(call is { Content: null, Document: null } ? call with { Document = [] } : call, delivery);
 
         // CompleteMultipartUpload can report a failure after the status 200.
         if (call.Method == HttpMethod.Post && S3Documents.Parse(text) is { Name.LocalName: "Error" } error)

@@ -1,6 +1,7 @@
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.S3.Accounts;
+using BleepStore.Tests.Faults.Replication;
 using BleepStore.Tests.Storage.Gateways;
 using BleepStore.Transfer.Replication.Destinations;
 
@@ -79,6 +80,51 @@ public sealed class PlainS3DestinationTests(SitesFixture sites) : IClassFixture<
         await link.SendAsync("k", id);
         await link.SendAsync("k", id, change: job => job with { Receipt = null });
         (await link.ListAsync()).Count.ShouldBe(2);
+    }
+
+    [Fact]
+    public async Task A_delete_without_a_response_asks_for_a_recheck_however_its_connection_ends()
+    {
+        await using var proxy = new FaultyLink(sites.Away.Endpoint.Port, seed: 1, new RunTrace());
+        var link = await sites.LinkAsync(change: AsPlain, url: proxy.Endpoint);
+        foreach (var key in Enumerable.Range(0, 8).Select(_ => sites.NewName()))
+        {
+            proxy.Hold();
+            var sending = link.SendAsync(key, await link.MarkAsync(key), DeliveryOutcome.Outage);
+            await TestTimeout.UntilAsync(() => proxy.HasHeldWrites);
+            proxy.Release(atNextRequest: false);
+
+            (await sending).RecheckAfter.ShouldNotBeNull();
+        }
+    }
+
+    [Fact]
+    public async Task Deleting_a_version_exposes_neither_an_outdated_copy_nor_outdated_tags()
+    {
+        await using var proxy = new FaultyLink(sites.Away.Endpoint.Port, seed: 1, new RunTrace());
+        var link = await sites.LinkAsync(change: AsPlain, url: proxy.Endpoint);
+        var (first, second, third) = (await link.PutAsync("k", "1"), await link.PutAsync("k", "2"), await link.PutAsync("k", "3"));
+        await link.SendAsync("k", first);
+        await link.SendAsync("k", second);
+        var surplus = await DuplicateAsync(second, "2");
+        await DuplicateAsync(first, "1");
+        await link.SendAsync("k", third);
+
+        await link.TagAsync("k", second, "new");
+        await link.SendAsync("k", second);
+        (await link.Remote.GetObjectTaggingAsync(new() { BucketName = link.Copy, Key = "k", VersionId = surplus }, Token)).Tagging.ShouldHaveSingleItem();
+
+        // The next version must be in place before anything is deleted.
+        proxy.Rejected = "DELETE ";
+        (await link.DeleteAsync("k", third)).Outcome.ShouldBe(DeliveryOutcome.Rejected);
+        (await link.ReadAsync("k")).ShouldBe("2");
+
+        async Task<string> DuplicateAsync(string id, string body)
+        {
+            var request = new PutObjectRequest { BucketName = link.Copy, Key = "k", ContentBody = body };
+            request.Metadata[PlainS3Copy.SourceName] = PlainS3Copy.FormatSource((await link.JobAsync("k", id)).Version);
+            return (await link.Remote.PutObjectAsync(request, Token)).VersionId;
+        }
     }
 
     [Fact]
