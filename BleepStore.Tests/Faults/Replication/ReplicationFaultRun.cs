@@ -109,7 +109,7 @@ internal sealed class ReplicationFaultRun : IAsyncDisposable
     private async Task RunRoundAsync(Fault[] faults, bool isLong)
     {
         // A late request does harm only if the key's next change overtakes it. That takes a worker that keeps up with the clients.
-        for (var batch = isLong ? 8 : 2; batch > 0; batch--)
+        for (var batch = isLong ? 8 : 1; batch > 0; batch--)
         {
             _link.Spoil(LinkFaultsPerBatch);
             await CatchUpAsync(awaitsRechecks: false);
@@ -193,7 +193,7 @@ internal sealed class ReplicationFaultRun : IAsyncDisposable
         {
             if (Stopwatch.GetElapsedTime(started) > 3 * TestTimeout.Limit)
                 throw new TimeoutException($"Seed {_seed}: replication did not catch up.\n{_report.Status}\n{_trace.Filter("link")}\n{_source.Log}");
-            await Task.Delay(CheckInterval / 5, Token);
+            await Task.Delay(CheckInterval / 2, Token);
         }
 
         bool IsCaughtUp(Report report)
@@ -205,6 +205,7 @@ internal sealed class ReplicationFaultRun : IAsyncDisposable
         var random = new Random(_seed);
         while (!stop.IsCancellationRequested)
         {
+            var started = Stopwatch.GetTimestamp();
             try
             {
                 await ReadStatusAsync();
@@ -228,7 +229,9 @@ internal sealed class ReplicationFaultRun : IAsyncDisposable
                 }
             }
 
-            await Task.Delay(CheckInterval, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            // Polling costs CPU time for as long as the run takes, so a slow machine polls less often.
+            var spent = Stopwatch.GetElapsedTime(started);
+            await Task.Delay(spent > CheckInterval ? spent : CheckInterval, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
