@@ -1,22 +1,21 @@
 namespace BleepStore.Transfer.Replication.Destinations;
 
 /// <summary>Reads a listing of versions, and shows the key of the next one.</summary>
-internal sealed class KeyCursor<T>(IAsyncEnumerable<T> listing, Func<T, string> keyOf) : IAsyncDisposable
+internal sealed class KeyCursor<T>(IAsyncEnumerator<T> versions, Func<T, string> keyOf) : IAsyncDisposable
 {
-    private readonly IAsyncEnumerator<T> _versions = listing.GetAsyncEnumerator();
-
     /// <summary>The key of the next version, or null at the end.</summary>
     public string? Key { get; private set; }
 
-    public async ValueTask<KeyCursor<T>> StartAsync(Delivery delivery)
+    public static async ValueTask<KeyCursor<T>> OpenAsync(IAsyncEnumerable<T> listing, Func<T, string> keyOf, Delivery delivery)
     {
-        await AdvanceAsync(delivery);
-        return this;
+        var cursor = new KeyCursor<T>(listing.GetAsyncEnumerator(delivery.Token), keyOf);
+        await cursor.AdvanceAsync(delivery);
+        return cursor;
     }
 
     public async ValueTask<T> TakeAsync(Delivery delivery)
     {
-        var version = _versions.Current;
+        var version = versions.Current;
         await AdvanceAsync(delivery);
         return version;
     }
@@ -30,11 +29,11 @@ internal sealed class KeyCursor<T>(IAsyncEnumerable<T> listing, Func<T, string> 
         }
     }
 
-    public ValueTask DisposeAsync() => _versions.DisposeAsync();
+    public ValueTask DisposeAsync() => versions.DisposeAsync();
 
     private async ValueTask AdvanceAsync(Delivery delivery)
     {
         delivery.ExpectProgress();
-        Key = await _versions.MoveNextAsync() ? keyOf(_versions.Current) : null;
+        Key = await versions.MoveNextAsync() ? keyOf(versions.Current) : null;
     }
 }

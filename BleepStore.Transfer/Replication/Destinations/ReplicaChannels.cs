@@ -39,6 +39,7 @@ internal sealed class LocalReplicas(RuleAuthors authors, Authorizer authorizer, 
     public const string Replaced = "The destination bucket was deleted after the rules were stored. To use a new bucket with its name, store the rules "
         + "again and run 'bleepstore replication backfill'.";
 
+    /// <summary>Opens a channel to a bucket on this server.</summary>
     /// <param name="bucketId">The ID that the bucket must have, or null for any.</param>
     public IReplicaChannel ChannelTo(string bucket, long? bucketId = null) => new Channel(this, bucket, bucketId);
 

@@ -84,7 +84,8 @@ internal sealed class ReplicaComparison(
             && version.UserMetadata.All(pair => pair.Key == PlainS3Copy.SourceName
                 || Keeps(pair.Value, copy.UserMetadata.FirstOrDefault(other => other.Key.Equals(pair.Key, StringComparison.OrdinalIgnoreCase)).Value));
 
-        static bool Keeps(string? value, string? stored) => string.IsNullOrWhiteSpace(value) || Words(value).SequenceEqual(Words(stored ?? ""));
+        static bool Keeps(string? value, string? stored)
+            => string.IsNullOrWhiteSpace(value) || Words(value).SequenceEqual(Words(stored ?? ""), StringComparer.Ordinal);
 
         static string[] Words(string text) => text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
 
@@ -93,10 +94,10 @@ internal sealed class ReplicaComparison(
     }
 
     private ValueTask<KeyCursor<ObjectRecord>> OpenSourceAsync(string prefix, int pageSize, Delivery delivery)
-        => new KeyCursor<ObjectRecord>(sources.ListAsync(bucket, prefix, pageSize, delivery.Token), version => version.Key).StartAsync(delivery);
+        => KeyCursor<ObjectRecord>.OpenAsync(sources.ListAsync(bucket, prefix, pageSize, delivery.Token), version => version.Key, delivery);
 
     private ValueTask<KeyCursor<ListedCopy>> OpenDestinationAsync(string prefix, Delivery delivery)
-        => new KeyCursor<ListedCopy>(destination.ListAsync(prefix, author, delivery), copy => copy.Version.Key).StartAsync(delivery);
+        => KeyCursor<ListedCopy>.OpenAsync(destination.ListAsync(prefix, author, delivery), copy => copy.Version.Key, delivery);
 
     private async IAsyncEnumerable<ReplicaDifference> CompareAsync(string key, KeyCursor<ObjectRecord> ours, KeyCursor<ListedCopy> theirs, Delivery delivery)
     {
