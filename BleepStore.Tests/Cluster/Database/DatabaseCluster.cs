@@ -140,8 +140,8 @@ internal sealed class DatabaseCluster : IAsyncDisposable
 
     public Task StopAsync() => Task.WhenAll(_created.Select(node => Task.Run(node.StopAsync, CancellationToken.None)));
 
-    /// <summary>Starts the first nodes as processes, which are killed when the cluster is disposed.</summary>
-    public Task<ServerProcess[]> StartProcessesAsync() => Task.WhenAll(Nodes.Select(async node =>
+    /// <summary>Starts nodes, by default the first ones, as processes. They are killed when the cluster is disposed.</summary>
+    public Task<ServerProcess[]> StartProcessesAsync(TestDeployment[]? nodes = null) => Task.WhenAll((nodes ?? Nodes).Select(async node =>
     {
         var server = await ServerProcess.StartAsync(ProcessOptionsOf(node), Token);
         _processes.Add(server);

@@ -158,22 +158,19 @@ public sealed class DatabaseClusterTests
         await using var postgres = await PostgresServer.StartAsync(isDurable: false, Token);
         await using var cluster = await CreateAsync(count: 12, zones: 3, postgres);
         var (lost, left) = (cluster.Nodes.Where(IsInFirstZone).ToArray(), cluster.Nodes.Where(node => !IsInFirstZone(node)).ToArray());
-        await cluster.StartAsync();
+
+        // The first zone, which includes the node that creates the store, runs as processes so that it can be killed.
+        var starting = cluster.StartProcessesAsync(lost);
+        await Task.WhenAll(left.Select(node => Task.Run(node.StartAsync, Token)).Append(starting));
         await WaitUntilHealthyAsync(left[0]);
         (await left[0].RunSuccessfullyAsync("disk", "list")).ShouldContain("4+2");
         var written = 0;
-        await WriteAndReadAsync(cluster.Nodes, count: 24);
+        await WriteAndReadAsync(left, count: 24);
         var connections = await postgres.QueryAsync("SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'");
         TestContext.Current.TestOutputHelper!.WriteLine($"Database connections: {connections}");
 
-        // The first zone includes the node that created the store.
-        var outage = Task.WhenAll(lost.Select(node => Task.Run(node.StopAsync, Token)));
-        while (!outage.IsCompleted)
-        {
-            await WriteAndReadAsync(left, count: 8);
-        }
-
-        await outage;
+        var traffic = WriteAndReadAsync(left, count: 48);
+        await Task.WhenAll((await starting).Select(server => server.KillAsync(Token)).Append(traffic));
         await WriteAndReadAsync(left, count: 24);
         await ReadAllAsync(left);
         (await Task.WhenAll(left.Select(GetReadinessAsync))).ShouldAllBe(status => status == HttpStatusCode.OK);
