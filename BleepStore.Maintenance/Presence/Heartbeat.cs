@@ -36,6 +36,7 @@ internal sealed partial class Heartbeat(
     private long _reportedAt;
     private string? _loggedFailure;
     private (Impairments Value, long Round) _reported = (Impairments.None, -1);
+    private long? _yieldingSince;
     private volatile Impairments _unshared;
     private volatile uint _boot = boot.Boot;
     private volatile bool _isLeader;
@@ -47,6 +48,9 @@ internal sealed partial class Heartbeat(
 
     /// <summary>What this server cannot do although another running server can.</summary>
     public Impairments UnsharedImpairments => _unshared & (GetImpairments?.Invoke() ?? Impairments.None);
+
+    /// <summary>True to give up the leadership while this server is impaired and another is not. Its background work would fail.</summary>
+    public bool YieldsWhenImpaired { get; set; }
 
     /// <summary>Supplies the event delivery state that each heartbeat carries.</summary>
     public Func<ServerEventStatus?>? GetEventStatus { get; set; }
@@ -196,7 +200,11 @@ internal sealed partial class Heartbeat(
         var started = time.GetTimestamp();
         var own = Describe();
         _silence.Begin();
-        var (role, asOf, servers) = await metadata.ExecuteAsync(new ExchangeHeartbeat { Time = time.GetUtcNow(), Server = own }, cancellationToken);
+
+        // A server that yields stops its work first, and keeps the leadership for one more lease so that the work has ended.
+        var declines = _yieldingSince is { } since && time.GetElapsedTime(since) >= own.Lease;
+        var (role, asOf, servers) = await metadata.ExecuteAsync(
+            new ExchangeHeartbeat { Time = time.GetUtcNow(), Server = own, DeclinesLeadership = declines }, cancellationToken);
         if (role == ServerStanding.Removed)
         {
             SetLeader(leads: false);
@@ -206,7 +214,9 @@ internal sealed partial class Heartbeat(
         }
 
         var peers = PublishPeers(asOf, servers);
-        SetLeader(role == ServerStanding.Leader);
+        var yields = YieldsWhenImpaired && UnsharedImpairments != Impairments.None && peers.Any(peer => peer.Impairments == Impairments.None);
+        _yieldingSince = yields ? _yieldingSince ?? time.GetTimestamp() : null;
+        SetLeader(role == ServerStanding.Leader && !yields);
         _lease.Renew(started, own.Lease);
         Interlocked.Exchange(ref _reportedAt, started);
         Interlocked.Exchange(ref _renewed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();

@@ -12,10 +12,16 @@ internal sealed record ExchangeHeartbeat : MetadataCommand<HeartbeatReply>
 {
     public required ServerRecord Server { get; init; }
 
+    /// <inheritdoc cref="ReportServer.DeclinesLeadership"/>
+    public bool DeclinesLeadership { get; init; }
+
     public override bool FreesSpace => true;
 
     internal override bool RunsWhileEvicted => true;
 
     public override HeartbeatReply Apply(IMetadataTransaction transaction)
-        => new(new ReportServer { Time = Time, Server = Server }.Apply(transaction), transaction.PublishedSequence, [.. transaction.ListServers()]);
+    {
+        var standing = new ReportServer { Time = Time, Server = Server, DeclinesLeadership = DeclinesLeadership }.Apply(transaction);
+        return new(standing, transaction.PublishedSequence, [.. transaction.ListServers()]);
+    }
 }

@@ -23,6 +23,9 @@ public sealed record ReportServer : MetadataCommand<ServerStanding>
     /// <summary>The heartbeat. Beat numbers start at 1.</summary>
     public required ServerRecord Server { get; init; }
 
+    /// <summary>True if the server gives up the leadership, or does not take it.</summary>
+    internal bool DeclinesLeadership { get; init; }
+
     /// <inheritdoc/>
     public override bool FreesSpace => true;
 
@@ -36,7 +39,7 @@ public sealed record ReportServer : MetadataCommand<ServerStanding>
             return ServerStanding.Removed;
         }
 
-        var leads = before is { IsLeader: true } || !servers.Any(server => server.IsLeader);
+        var leads = !DeclinesLeadership && (before is { IsLeader: true } || !servers.Any(server => server.IsLeader));
         transaction.PutServer(Server with { IsLeader = leads });
         return leads ? ServerStanding.Leader : ServerStanding.Member;
     }

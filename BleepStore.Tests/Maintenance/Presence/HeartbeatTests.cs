@@ -188,6 +188,27 @@ public sealed class HeartbeatTests : StoreTest<ObservedEngine>
     }
 
     [Fact]
+    public async Task A_leader_that_alone_is_cut_off_from_the_disks_stops_its_work_and_then_hands_over()
+    {
+        await using var cut = await StartAsync();
+        await using var peer = await StartAsync();
+        cut.Heartbeat.YieldsWhenImpaired = peer.Heartbeat.YieldsWhenImpaired = true;
+        cut.Impairments = peer.Impairments = Impairments.Writes;
+        await RunAsync(seconds: 30, cut, peer);
+        cut.Heartbeat.IsLeader.ShouldBeTrue();
+
+        peer.Impairments = Impairments.None;
+        var leaders = "";
+        for (var round = 0; round < 10; round++)
+        {
+            await RunAsync(seconds: 3, cut, peer);
+            leaders += (cut.Heartbeat.IsLeader, peer.Heartbeat.IsLeader) switch { (true, true) => "!", (true, _) => "c", (_, true) => "p", _ => "-" };
+        }
+
+        leaders.ShouldMatch("^c*--+p+$");
+    }
+
+    [Fact]
     public async Task A_peer_of_an_earlier_release_does_not_count_as_unimpaired()
     {
         await using var older = Engine.Open();
