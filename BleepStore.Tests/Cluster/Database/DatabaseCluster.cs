@@ -9,6 +9,10 @@ namespace BleepStore.Tests.Cluster.Database;
 /// <summary>Cluster nodes that share a real PostgreSQL database. They are created stopped, and run in the test process or as processes.</summary>
 internal sealed class DatabaseCluster : IAsyncDisposable
 {
+    // If one of the first nodes fails to start, the others wait for it forever.
+    private static readonly TimeSpan StartTimeout = 3 * TestTimeout.Limit;
+
+    private readonly CancellationTokenSource _disposed = new();
     private readonly TemporaryDirectory _directory = new();
     private readonly List<TestDeployment> _created = [];
     private readonly ConcurrentBag<ServerProcess> _processes = [];
@@ -72,6 +76,7 @@ internal sealed class DatabaseCluster : IAsyncDisposable
     public static ServerProcessOptions ProcessOptionsOf(TestDeployment node) => new()
     {
         DataDirectory = node.Home,
+        ReadyTimeout = StartTimeout,
         Environment = node.Settings.Prepend(new("storage.min_free", "0")).Prepend(new("server.admin_port", "0"))
             .Select(setting => ("BLEEPSTORE__" + setting.Key.Replace(".", "__", StringComparison.Ordinal).ToUpperInvariant(), setting.Value))
             .Concat(node.Variables.Select(variable => (variable.Key, variable.Value)))
@@ -131,12 +136,17 @@ internal sealed class DatabaseCluster : IAsyncDisposable
             node.Settings["cluster.zone"] = zone;
         }
 
-        node.Configure = options => options.Leave = reason => _exits.TryAdd(node, reason);
+        node.Configure = options =>
+        {
+            options.Leave = reason => _exits.TryAdd(node, reason);
+            options.Cancellation = _disposed.Token;
+        };
         _created.Add(node);
         return node;
     }
 
-    public Task StartAsync() => Task.WhenAll(Nodes.Select(node => Task.Run(node.StartAsync, Token)));
+    public Task StartAsync(TestDeployment[]? nodes = null)
+        => Task.WhenAll((nodes ?? Nodes).Select(node => Task.Run(node.StartAsync, Token).WaitAsync(StartTimeout, Token)));
 
     public Task StopAsync() => Task.WhenAll(_created.Select(node => Task.Run(node.StopAsync, CancellationToken.None)));
 
@@ -173,12 +183,14 @@ internal sealed class DatabaseCluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        await _disposed.CancelAsync();
         await StopAsync();
         foreach (var server in _processes)
         {
             await server.DisposeAsync();
         }
 
+        _disposed.Dispose();
         _directory.Dispose();
     }
 }

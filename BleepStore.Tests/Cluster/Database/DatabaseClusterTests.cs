@@ -161,7 +161,7 @@ public sealed class DatabaseClusterTests
 
         // The first zone, which includes the node that creates the store, runs as processes so that it can be killed.
         var starting = cluster.StartProcessesAsync(lost);
-        await Task.WhenAll(left.Select(node => Task.Run(node.StartAsync, Token)).Append(starting));
+        await Task.WhenAll(starting, cluster.StartAsync(left));
         await WaitUntilHealthyAsync(left[0]);
         (await left[0].RunSuccessfullyAsync("disk", "list")).ShouldContain("4+2");
         var written = 0;
@@ -178,7 +178,7 @@ public sealed class DatabaseClusterTests
 
         // The zone returns with empty disks. Once it is refilled, another zone can fail.
         await Task.WhenAll(lost.Select(WipeAsync));
-        await Task.WhenAll(lost.Select(node => Task.Run(node.StartAsync, Token)));
+        await cluster.StartAsync(lost);
         await WaitUntilHealthyAsync(left[0]);
         await Task.WhenAll(left.Where(node => node.Settings["cluster.zone"] == "z1").Select(node => Task.Run(node.StopAsync, Token)));
         await ReadAllAsync(lost);
