@@ -29,6 +29,9 @@ public sealed class DatabaseClusterTests
         await WaitUntilHealthyAsync(first);
         (await first.RunSuccessfullyAsync("status")).ShouldContain("3 of 3 online, shared database: n0 (member)");
         (await InProcessCluster.GetStatusAsync(first))["nodes"]!.AsArray().ShouldAllBe(node => (bool)node!["safe_to_stop"]!);
+        var metrics = await first.Server.CreateHttpClient().GetStringAsync("/metrics", Token);
+        metrics.ShouldMatch(@"\nbleepstore_metadata_requests_total [1-9]");
+        metrics.ShouldMatch(@"\nbleepstore_cluster_peer_requests_total [1-9]");
         (await first.RunAsync("cluster", "add", "two words:9100")).Output.ShouldContain("addr must be an address");
         (await first.RunAsync("cluster", "recover")).ExitCode.ShouldBe(ExitCodes.Usage);
 
