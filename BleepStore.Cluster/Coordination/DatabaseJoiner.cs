@@ -71,7 +71,7 @@ internal sealed partial class DatabaseJoiner(
         async Task<string?> AttemptAsync()
         {
             var obstacle = await TryJoinAsync(metadata, own, cancellationToken);
-            probes.Joined = obstacle is null ? metadata : null;
+            probes.Joined = obstacle is null or Conflict ? probes.Joined : null;
             return obstacle;
         }
     }
@@ -118,19 +118,15 @@ internal sealed partial class DatabaseJoiner(
 
         var (former, problem) = FindEntry(table.Members, own);
         problem = await CheckSecretAsync(metadata, table, cancellationToken) ?? problem;
-        if (problem is not null || (problem = await CheckAddressAsync(former!, own, cancellationToken)) is not null)
+
+        // The probes are not repeated after a conflict, which is common while many nodes start together.
+        var others = table.Members.RemoveAll(member => member == former || member.IsAt(Self));
+        problem ??= probes.Joined is not null
+            ? null
+            : await CheckAddressAsync(former!, own, cancellationToken) ?? await CheckDatabaseAsync(metadata, others, cancellationToken);
+        if (problem is not null)
         {
             return problem;
-        }
-
-        // Answer probes before sending them, so that of two nodes that start together, at least one finds the other.
-        probes.Joined = metadata;
-        var others = table.Members.RemoveAll(member => member == former || member.IsAt(Self));
-        ImmutableArray<ClusterPeer> started = [.. others.Where(member => member.HasStarted).Select(member => member.ToPeer())];
-        if (await probes.FindStrangerAsync(metadata, started, cancellationToken) is { } stranger)
-        {
-            return $"Node {stranger.Id} at {stranger.Addr} uses another copy of the metadata database. "
-                + "Check metadata.postgres on both nodes, and that PostgreSQL has only one primary.";
         }
 
         if (table.Database is not null && table.Database != probes.Database)
@@ -234,6 +230,16 @@ internal sealed partial class DatabaseJoiner(
         return others.IsEmpty || time.GetElapsedTime(_heard.Since) >= Silence
             ? null
             : $"cluster.secret can change only while all nodes are stopped. Waiting for {others[0].Node ?? others[0].Name} to stop.";
+    }
+
+    private async Task<string?> CheckDatabaseAsync(IMetadataStore metadata, ImmutableArray<MemberTable.Entry> others, CancellationToken cancellationToken)
+    {
+        // Answer probes before sending them, so that of two nodes that start together, at least one finds the other.
+        probes.Joined = metadata;
+        return await probes.FindStrangerAsync(metadata, [.. others.Select(member => member.ToPeer())], cancellationToken) is { } stranger
+            ? $"The node at {stranger.Addr} uses another copy of the metadata database. "
+                + "Check metadata.postgres on both nodes, and that PostgreSQL has only one primary."
+            : null;
     }
 
     // A configuration or a data directory that was copied to another host must not displace the original node.

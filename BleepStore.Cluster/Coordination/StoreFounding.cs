@@ -34,16 +34,18 @@ internal sealed class StoreFounding(ClusterSettings settings, ClusterCertificate
         var others = settings.Discovery is { } dns
             ? await new DnsPeerFinder(dns).FindOthersAsync(settings, certificates, time, logger, cancellationToken)
             : settings.Others;
+
+        // Two databases can have the same identity. With a single founder, at most one of them gets a store. Only the founder asks all nodes.
+        if (others.Where(peer => string.CompareOrdinal(peer.Id, settings.Self.Id) < 0).MinBy(peer => peer.Id, StringComparer.Ordinal) is { } founder)
+        {
+            return FindDisagreement([founder], [await probes.FindAsync(founder, cancellationToken)])
+                ?? $"Waiting for node {founder.Id} to create the cluster. If this takes long, see the log of that node.";
+        }
+
         var reports = await Task.WhenAll(others.Select(peer => probes.FindAsync(peer, cancellationToken)));
         if (FindDisagreement(others, reports) is { } disagreement)
         {
             return disagreement;
-        }
-
-        // Two databases can have the same identity. With a single founder, at most one of them gets a store.
-        if (others.Where(peer => string.CompareOrdinal(peer.Id, settings.Self.Id) < 0).MinBy(peer => peer.Id, StringComparer.Ordinal) is { } founder)
-        {
-            return $"Waiting for node {founder.Id} to create the cluster. If this takes long, see the log of that node.";
         }
 
         if (GreetingWait - time.GetElapsedTime(_listeningSince) is { Ticks: > 0 } remaining)

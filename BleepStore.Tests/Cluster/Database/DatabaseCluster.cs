@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
+using BleepStore.Api.Startup;
 using BleepStore.Tests.Maintenance.Ownership;
 using BleepStore.Tests.Metadata.Servers;
 using BleepStore.Tests.Support.Processes;
 using BleepStore.Tests.Support.Servers;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Tests.Cluster.Database;
 
@@ -146,7 +148,7 @@ internal sealed class DatabaseCluster : IAsyncDisposable
     }
 
     public Task StartAsync(TestDeployment[]? nodes = null)
-        => Task.WhenAll((nodes ?? Nodes).Select(node => Task.Run(node.StartAsync, Token).WaitAsync(StartTimeout, Token)));
+        => Task.WhenAll((nodes ?? Nodes).Select(node => Task.Run(() => StartAndRetryAsync(node), Token).WaitAsync(StartTimeout, Token)));
 
     public Task StopAsync() => Task.WhenAll(_created.Select(node => Task.Run(node.StopAsync, CancellationToken.None)));
 
@@ -193,4 +195,13 @@ internal sealed class DatabaseCluster : IAsyncDisposable
         _disposed.Dispose();
         _directory.Dispose();
     }
+
+    // The serve command also retries while the database is slow.
+    private static Task<bool> StartAndRetryAsync(TestDeployment node) => new StartupRetry(TimeProvider.System, static () => NullLoggerFactory.Instance).RunAsync(
+        async _ =>
+        {
+            await node.StartAsync();
+            return true;
+        },
+        Token);
 }
