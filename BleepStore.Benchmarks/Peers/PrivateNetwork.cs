@@ -13,7 +13,7 @@ internal static class PrivateNetwork
     /// <summary>An address from the range that RFC 2544 reserves for benchmarks.</summary>
     public const string Address = "198.18.0.1";
 
-    private const string Marker = "BLEEPSTORE_BENCHMARK_NAMESPACE";
+    private const string Marker = "BENCHMARK_IN_PRIVATE_NETWORK";
 
     /// <summary>Whether <see cref="RestartInsideAsync"/> started this process.</summary>
     public static bool IsInside => Environment.GetEnvironmentVariable(Marker) is not null;
