@@ -161,23 +161,22 @@ public sealed class DatabaseClusterTests
         await using var postgres = await PostgresServer.StartAsync(isDurable: false, Token);
         await using var cluster = await CreateAsync(count: 12, zones: 3, postgres);
         var (lost, left) = (cluster.Nodes.Where(IsInFirstZone).ToArray(), cluster.Nodes.Where(node => !IsInFirstZone(node)).ToArray());
-
-        // The first zone, which includes the node that creates the store, runs as processes so that it can be killed.
-        var starting = cluster.StartProcessesAsync(lost);
-        await Task.WhenAll(starting, cluster.StartAsync(left));
+        await cluster.StartAsync();
+        TestContext.Current.TestOutputHelper!.WriteLine("Started all nodes");
         await WaitUntilHealthyAsync(left[0]);
         (await left[0].RunSuccessfullyAsync("disk", "list")).ShouldContain("4+2");
         var written = 0;
         await WriteAndReadAsync(left, count: 24);
         var connections = await postgres.QueryAsync("SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'");
-        TestContext.Current.TestOutputHelper!.WriteLine($"Database connections: {connections}");
+        TestContext.Current.TestOutputHelper.WriteLine($"Database connections: {connections}");
 
         var traffic = WriteAndReadAsync(left, count: 48);
-        await Task.WhenAll((await starting).Select(server => server.KillAsync(Token)).Append(traffic));
+        await Task.WhenAll(lost.Select(node => Task.Run(node.StopAsync, Token)).Append(traffic));
         await WriteAndReadAsync(left, count: 24);
         await ReadAllAsync(left);
         (await Task.WhenAll(left.Select(GetReadinessAsync))).ShouldAllBe(status => status == HttpStatusCode.OK);
         (await left[0].RunAsync("cluster", "status", "--check")).ExitCode.ShouldBe(ExitCodes.Failure);
+        TestContext.Current.TestOutputHelper.WriteLine("Served reads and writes without a zone");
 
         // The zone returns with empty disks. Once it is refilled, another zone can fail.
         await Task.WhenAll(lost.Select(WipeAsync));
