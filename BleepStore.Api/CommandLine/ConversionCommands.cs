@@ -32,7 +32,8 @@ internal sealed class ConversionCommands(CommandBuilder cli)
             "confirm",
             "Make the conversion final, and resume writes and background work.",
             [_forceConfirm],
-            (parsed, options, token) => RunAsync(options, (ledger, record) => ConfirmAsync(ledger, record, parsed.GetValue(_forceConfirm), token), token)),
+            (parsed, options, token) => RunAsync(
+                options, (ledger, record) => ConfirmAsync(ledger, record, options.Cluster!, parsed.GetValue(_forceConfirm), token), token)),
         cli.CreateConfigured(
             "undo",
             "Cancel an unconfirmed conversion and stop the nodes, so that they can run with Raft again.",
@@ -95,7 +96,8 @@ internal sealed class ConversionCommands(CommandBuilder cli)
     private Task<int> ShowAsync(ConversionRecord record)
         => cli.PrintAsync(JsonSerializer.Serialize(record, ConversionJson.Default.ConversionRecord));
 
-    private async Task<int> ConfirmAsync(ConversionLedger ledger, ConversionRecord record, bool isForced, CancellationToken cancellationToken)
+    private async Task<int> ConfirmAsync(
+        ConversionLedger ledger, ConversionRecord record, ClusterSettings cluster, bool isForced, CancellationToken cancellationToken)
     {
         record = await ledger.UpdateAsync(
             record.Id,
@@ -105,6 +107,10 @@ internal sealed class ConversionCommands(CommandBuilder cli)
                 ConversionState.Undone => throw new StartException(ExitCodes.Failure, DatabaseConversion.UndoneMessage),
                 ConversionState.Copying => throw new StartException(
                     ExitCodes.Failure, "The metadata has not been copied yet. Run 'bleepstore cluster conversion status', and check the logs of the nodes."),
+                _ when RaftFence.Find(cluster) is null => throw new StartException(
+                    ExitCodes.Failure,
+                    "This node is not being converted, so the copy may be outdated. If you ran 'undo --force', drop the schema and convert again. "
+                    + "Otherwise, run this command on a node that took part in the copy."),
                 _ when !isForced && current.ListBefore(NodeStage.Serving) is [_, ..] absent => throw new StartException(
                     ExitCodes.Failure,
                     DiskTable.Escape($"These nodes have not started with the database: {string.Join(", ", absent)}. Start them, or use --force.")),
@@ -130,9 +136,8 @@ internal sealed class ConversionCommands(CommandBuilder cli)
                 : current.State == ConversionState.Undone ? current
                 : current with { State = ConversionState.Undone },
             cancellationToken);
-        if (RaftFence.Find(cluster) is not null)
+        if (DatabaseConversion.ReleaseFiles(cluster, record))
         {
-            RaftFence.Remove(cluster);
             record = await ledger.UpdateAsync(record.Id, current => current.With(cluster.Self.Id, NodeStage.Undone), cancellationToken);
         }
 

@@ -108,6 +108,7 @@ internal sealed partial class ConversionHold(OpenedStore store, IHostApplication
                 return true;
             case ConversionState.Confirmed:
                 conversion.RetireRaft();
+                await StoreStartup.ApplyClaimRequestAsync(store.Cluster, store.Ownership, cancellationToken);
                 await StoreStartup.RenewOwnershipAsync(store, cancellationToken);
                 while (_waiting.TryPeek(out var service))
                 {

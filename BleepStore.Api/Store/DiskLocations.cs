@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using BleepStore.Api.Configuration;
+using BleepStore.Maintenance.Ownership;
+using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool;
@@ -54,6 +56,11 @@ internal sealed class DiskLocations(BleepStoreOptions options)
     /// store on another disk.
     /// </summary>
     public Task<bool> HasStoreAsync(CancellationToken cancellationToken) => AnyAsync(StorageRoot.IsThere, cancellationToken);
+
+    /// <summary>Returns true if the owner file of any directory names the database with the given identity.</summary>
+    public Task<bool> HasOwnerAsync(string database, CancellationToken cancellationToken) => AnyAsync(
+        path => Path.Join(path, IOwnerFile.Name) is var file && File.Exists(file) && OwnerMarker.TryParse(File.ReadAllBytes(file))?.Database.Id == database,
+        cancellationToken);
 
     /// <summary>Throws if directories belong to other stores, and none to the given one. Changes nothing.</summary>
     /// <exception cref="IOException">The directories belong to another store.</exception>

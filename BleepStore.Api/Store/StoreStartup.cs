@@ -120,6 +120,16 @@ internal sealed partial class StoreStartup
         }
     }
 
+    /// <summary>Pauses all deletions if this node has left a <see cref="ClaimRequest"/>.</summary>
+    public static async Task ApplyClaimRequestAsync(ClusterNode? cluster, StorageOwnership ownership, CancellationToken cancellationToken)
+    {
+        if (cluster?.Database?.ClaimRequest is { Exists: true } request)
+        {
+            await ownership.DisownAsync(cancellationToken);
+            request.Delete();
+        }
+    }
+
     // A log is useless without a snapshot that it continues, so take one before any change is acknowledged.
     private static async Task ProtectMetadataAsync(OpenedStore store, CancellationToken cancellationToken)
     {
@@ -237,12 +247,9 @@ internal sealed partial class StoreStartup
     {
         var ownership = await pairing.CreateOwnershipAsync(storage, cancellationToken);
         await ownership.InitializeAsync(isNewStorage: storage.StoreId is null, cancellationToken);
-        if (_cluster?.Database?.ClaimRequest is { Exists: true } request)
-        {
-            await ownership.DisownAsync(cancellationToken);
-            request.Delete();
-        }
 
+        // An undo needs the owner file as the Raft cluster left it.
+        await (_unconfirmed is null ? ApplyClaimRequestAsync(_cluster, ownership, cancellationToken) : Task.CompletedTask);
         return ownership;
     }
 

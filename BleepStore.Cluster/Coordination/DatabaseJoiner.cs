@@ -23,6 +23,7 @@ internal sealed partial class DatabaseJoiner(
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(10);
 
     private (string Beats, long Since) _heard = ("", 0);
+    private string? _database;
 
     private ClusterPeer Self => settings.Self;
 
@@ -35,7 +36,7 @@ internal sealed partial class DatabaseJoiner(
     public async Task PrepareAsync(IRowStore rows, CancellationToken cancellationToken)
     {
         var retries = new RowStoreRetryPolicy(TimeProvider.System, DatabaseTimeout);
-        probes.Database = await retries.ReadAsync(rows.ReadIdentityAsync, cancellationToken);
+        _database = await retries.ReadAsync(rows.ReadIdentityAsync, cancellationToken);
         await RepeatAsync(FindObstacleAsync, cancellationToken);
 
         async Task<string?> FindObstacleAsync()
@@ -46,11 +47,16 @@ internal sealed partial class DatabaseJoiner(
             }
 
             RequireNoRaftMetadata();
-            return hasBlobs || MemberFile.Find(settings) is not null
-                ? throw new IOException(
+            if (hasBlobs || MemberFile.Find(settings) is not null)
+            {
+                throw new IOException(
                     $"The metadata database is empty, but this node's {(hasBlobs ? "disks belong" : $"directory {settings.Directory} belongs")} to a store. "
-                    + "Check metadata.postgres, or restore the database. No store was created.")
-                : await founding.FindObstacleAsync(cancellationToken);
+                    + "Check metadata.postgres, or restore the database. No store was created.");
+            }
+
+            // The founder takes this as consent.
+            probes.Database = _database;
+            return await founding.FindObstacleAsync(cancellationToken);
         }
     }
 
@@ -129,7 +135,7 @@ internal sealed partial class DatabaseJoiner(
             return problem;
         }
 
-        if (table.Database is not null && table.Database != probes.Database)
+        if (table.Database is not null && table.Database != _database)
         {
             new ClaimRequest(settings).Save();
         }
@@ -144,7 +150,7 @@ internal sealed partial class DatabaseJoiner(
         var joined = table with
         {
             Secret = MemberTable.FingerprintOf(settings.Secret),
-            Database = probes.Database,
+            Database = _database,
             Members = others.Add(MemberTable.Entry.Of(number, Self, hasStarted: true)),
         };
         if (!await joined.TrySaveAsync(metadata, time, cancellationToken))
@@ -172,6 +178,7 @@ internal sealed partial class DatabaseJoiner(
     private async Task<string?> TryCreateAsync(IMetadataStore metadata, CancellationToken cancellationToken)
     {
         RequireNoRaftMetadata();
+        probes.Database = _database;
         if (!hasBlobs && !(await metadata.ListAccountsAsync(after: null, limit: 1, cancellationToken)).IsEmpty)
         {
             return "The metadata database contains a store without members, and this node has none of its data. Start the nodes that hold the data.";
@@ -182,7 +189,7 @@ internal sealed partial class DatabaseJoiner(
             return obstacle;
         }
 
-        if (await MemberTable.CreateAsync(metadata, founding.Founders, settings.Secret, time, cancellationToken))
+        if (await MemberTable.CreateAsync(metadata, founding.Founders, haveStarted: false, settings.Secret, time, cancellationToken))
         {
             var nodes = string.Join(", ", founding.Founders.Select(peer => peer.Id));
             LogCreated(logger, nodes);

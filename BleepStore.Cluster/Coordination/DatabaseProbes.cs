@@ -19,7 +19,7 @@ internal sealed class DatabaseProbes(ClusterPeer self, ClusterCertificates certi
     private readonly string _process = RandomNumberGenerator.GetHexString(16, lowercase: true);
     private volatile IMetadataStore? _joined;
 
-    /// <summary>The identity of this node's database, or null before the first connection.</summary>
+    /// <summary>The identity of this node's database, once the node agrees that a cluster is created in it; otherwise, null.</summary>
     public string? Database { get; set; }
 
     /// <summary>The store that this node has joined or is about to join.</summary>

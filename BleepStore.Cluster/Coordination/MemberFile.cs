@@ -23,6 +23,12 @@ internal sealed record MemberFile(string StoreId, string Node, ulong Number)
         }
     }
 
+    public static void Delete(ClusterSettings settings)
+    {
+        File.Delete(PathOf(settings));
+        DurableFile.SyncDirectory(settings.Directory);
+    }
+
     public void Save(ClusterSettings settings)
     {
         Directory.CreateDirectory(settings.Directory);

@@ -37,9 +37,10 @@ internal sealed record MemberTable(string Secret, string? Database, ImmutableArr
     }
 
     /// <summary>Writes the first member list. Returns false if the store already has one.</summary>
+    /// <param name="haveStarted">True if the members that have an ID may already hold data.</param>
     public static Task<bool> CreateAsync(
-        IMetadataStore metadata, IEnumerable<ClusterPeer> members, string secret, TimeProvider time, CancellationToken cancellationToken)
-        => new MemberTable(FingerprintOf(secret), Database: null, [.. members.Select(peer => Entry.Of(NewNumber(), peer, hasStarted: false))])
+        IMetadataStore metadata, IEnumerable<ClusterPeer> members, bool haveStarted, string secret, TimeProvider time, CancellationToken cancellationToken)
+        => new MemberTable(FingerprintOf(secret), Database: null, [.. members.Select(peer => Entry.Of(NewNumber(), peer, haveStarted && peer.Id.Length > 0))])
             .TrySaveAsync(metadata, time, cancellationToken);
 
     public static string FingerprintOf(string secret) => Convert.ToHexStringLower(

@@ -38,6 +38,7 @@ internal sealed record RaftFence(string Conversion, bool IsFinal)
         if (File.Exists(PathOf(settings)))
         {
             File.Delete(MemberFile.PathOf(settings));
+            new ClaimRequest(settings).Delete();
             File.Delete(StaleNodeDetector.ConflictPath(settings));
             DurableFile.SyncDirectory(settings.Directory);
             File.Delete(PathOf(settings));

@@ -44,6 +44,12 @@ internal sealed class DatabaseConversion(ConversionLedger ledger, ClusterSetting
             return null;
         }
 
+        if (fence is { IsFinal: false })
+        {
+            // A crash may have left only one of the fence's two files.
+            fence.Write(cluster);
+        }
+
         var ledger = await ConversionLedger.OpenAsync(options.Metadata, environment, mayCreate: true, cancellationToken);
         try
         {
@@ -77,6 +83,24 @@ internal sealed class DatabaseConversion(ConversionLedger ledger, ClusterSetting
         => $"This node began a conversion to PostgreSQL, but {options.Location} has no record of it. Check metadata.postgres. "
             + "If that database is lost and the conversion was never confirmed, run 'bleepstore cluster conversion undo --force' on every node.";
 
+    /// <summary>Deletes the files that keep a node out of its Raft cluster. Returns false if the node had none.</summary>
+    /// <param name="undone">The record of a conversion that was undone.</param>
+    public static bool ReleaseFiles(ClusterSettings cluster, ConversionRecord undone)
+    {
+        switch (RaftFence.Find(cluster))
+        {
+            case { IsFinal: false }:
+                RaftFence.Remove(cluster);
+                return true;
+            case null when MemberFile.Find(cluster)?.StoreId == undone.StoreId:
+                // The node was wiped and rejoined after the copy, so it has no fence.
+                MemberFile.Delete(cluster);
+                return true;
+            default:
+                return false;
+        }
+    }
+
     /// <summary>Reports that this node serves reads, and returns the current state.</summary>
     public async Task<ConversionState> PollAsync(CancellationToken cancellationToken) => (await ReportAsync(NodeStage.Serving, cancellationToken)).State;
 
@@ -86,11 +110,7 @@ internal sealed class DatabaseConversion(ConversionLedger ledger, ClusterSetting
     /// <summary>Lets this node run in its Raft cluster again, after the conversion was undone.</summary>
     public async Task ReleaseAsync(CancellationToken cancellationToken)
     {
-        if (RaftFence.Find(cluster) is { IsFinal: false })
-        {
-            RaftFence.Remove(cluster);
-        }
-
+        ReleaseFiles(cluster, await ledger.GetAsync(id, cancellationToken));
         await ReportAsync(NodeStage.Undone, cancellationToken);
     }
 
@@ -136,6 +156,18 @@ internal sealed class DatabaseConversion(ConversionLedger ledger, ClusterSetting
                 + "Run 'bleepstore cluster conversion undo', drop the schema, and convert again.");
         }
 
+        // The store ID is no proof that this node took part: a restored backup has the same one. Only a confirmed node renames its disks' owner.
+        if (record.State == ConversionState.Confirmed
+            && !await new DiskLocations(options).HasOwnerAsync(
+                await ledger.Retries.ReadAsync(ledger.Database.ReadIdentityAsync, cancellationToken), cancellationToken))
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"{options.Metadata.Location} holds a conversion that was confirmed without this node, so it may lack writes that Raft has accepted. "
+                + "To convert the cluster, choose an empty schema. Otherwise, remove metadata.engine. "
+                + "If the other nodes already serve from that database, replace this node. Nothing was changed.");
+        }
+
         if (record.State != ConversionState.Undone)
         {
             new RaftFence(record.Id, IsFinal: false).Write(cluster);
@@ -159,7 +191,12 @@ internal sealed class DatabaseConversion(ConversionLedger ledger, ClusterSetting
                 await ReleaseAsync(cancellationToken);
                 throw new StartException(ExitCodes.StoreUnavailable, UndoneMessage);
             case ConversionState.Confirmed:
-                RetireRaft();
+                // Nothing has shown yet that a node without a fence belongs to this cluster.
+                if (isFenced)
+                {
+                    RetireRaft();
+                }
+
                 await ReportAsync(NodeStage.Confirmed, cancellationToken);
                 return null;
             default:

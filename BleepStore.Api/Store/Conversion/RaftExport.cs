@@ -113,7 +113,7 @@ internal sealed partial class RaftExport(ConversionLedger ledger, string id, Ble
         await rows.PrepareAsync(cancellationToken);
         await using var source = await rows.OpenSnapshotAsync(cancellationToken);
         var count = await CopyRowsAsync(source, logger, cancellationToken);
-        await CreateStoreAsync(source, members.Select(member => member.Peer).Where(peer => peer.Id.Length > 0), cancellationToken);
+        await CreateStoreAsync(source, members.Select(member => member.Peer), cancellationToken);
         environment.CrashPoints.Hit("conversion.before-copied");
         await ledger.UpdateAsync(
             id,
@@ -175,7 +175,7 @@ internal sealed partial class RaftExport(ConversionLedger ledger, string id, Ble
         }
 
         await using var metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, environment, isReadOnly: false, cancellationToken);
-        await MemberTable.CreateAsync(metadata, members, _cluster.Secret, environment.Time, cancellationToken);
+        await MemberTable.CreateAsync(metadata, members, haveStarted: true, _cluster.Secret, environment.Time, cancellationToken);
     }
 
     private static ConversionRecord RequireCopying(ConversionRecord record)

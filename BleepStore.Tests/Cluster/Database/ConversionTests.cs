@@ -40,6 +40,7 @@ public sealed class ConversionTests
 
         node.Settings["storage.delete_grace_period"] = "0";
         await UseDatabaseAsync(node);
+        await File.WriteAllTextAsync(FileOf(node, "needs-claim"), "", Token);
         await node.StartAsync();
         await node.ShouldHaveAsync("kept", Body);
         (await Should.ThrowAsync<AmazonS3Exception>(() => node.PutAsync("new", Body))).StatusCode.ShouldBe(HttpStatusCode.ServiceUnavailable);
@@ -54,11 +55,15 @@ public sealed class ConversionTests
         (await ReadDiskAsync(node)).ShouldBe(before);
         await ShouldNotStartWithRaftAsync(node, "is being converted");
 
+        // As after a crash between the two files of the fence.
+        File.Delete(FileOf(node, "store-conflict"));
         await node.StartAsync();
+        File.Exists(FileOf(node, "store-conflict")).ShouldBeTrue();
         (await node.RunSuccessfullyAsync("cluster", "conversion", "undo")).ShouldNotContain("Also run");
         await TestTimeout.UntilAsync(() => node.Server.Own.Stopping.IsCancellationRequested);
         (await node.RunAsync("cluster", "conversion", "confirm")).ExitCode.ShouldBe(ExitCodes.Failure);
         (await Should.ThrowAsync<StartException>(node.StartAsync)).Message.ShouldContain("was undone");
+        File.Exists(FileOf(node, "needs-claim")).ShouldBeFalse();
 
         node.Settings["metadata.engine"] = "etcd";
         await node.StartAsync();
@@ -80,6 +85,8 @@ public sealed class ConversionTests
         await SetPropertyAsync(node, progress, new ReplicationProgress("other", HomeOf(node)) { IsPaused = true }.Format());
         await node.StopAsync();
         TestDeployment.CopyDirectory(node.Settings["cluster.data_dir"], cluster.Scratch);
+        var owner = Path.Join(node.Objects, "owner.json");
+        var raftOwner = await File.ReadAllTextAsync(owner, Token);
 
         node.Settings["storage.delete_grace_period"] = "0";
         await UseDatabaseAsync(node);
@@ -107,6 +114,35 @@ public sealed class ConversionTests
         Directory.Delete(node.Settings["cluster.data_dir"], recursive: true);
         Directory.Move(cluster.Scratch, node.Settings["cluster.data_dir"]);
         await ShouldNotStartWithRaftAsync(node, "disks belong to a store in PostgreSQL");
+
+        // With the old owner file too, this is a node that went on with Raft while a copy of its store was converted.
+        var databaseOwner = await File.ReadAllTextAsync(owner, Token);
+        await File.WriteAllTextAsync(owner, raftOwner, Token);
+        (await Should.ThrowAsync<StartException>(node.StartAsync)).Message.ShouldContain("confirmed without this node");
+        File.Exists(FileOf(node, "conversion")).ShouldBeFalse();
+        await File.WriteAllTextAsync(owner, databaseOwner, Token);
+        await node.StartAsync();
+        await node.ShouldHaveAsync("new", Body);
+    }
+
+    [Fact]
+    public async Task A_confirmation_applies_a_pending_claim_request_and_fences_no_unrelated_node()
+    {
+        await using var cluster = new InProcessCluster(1);
+        var node = cluster.Nodes[0];
+        await node.StartAsync();
+        await UseDatabaseAsync(node);
+        await File.WriteAllTextAsync(FileOf(node, "needs-claim"), "", Token);
+        await node.StartAsync();
+        await node.RunSuccessfullyAsync("cluster", "conversion", "confirm");
+        (await node.RunAsync("storage", "status")).Output.ShouldContain("\"owned\": false");
+
+        await using var other = await DatabaseCluster.CreateAsync(count: 1);
+        var stranger = other.Nodes[0];
+        stranger.Settings["metadata.postgres.schema"] = node.Settings["metadata.postgres.schema"];
+        stranger.Settings["cluster.secret"] = "another-secret-of-at-least-32-characters";
+        (await Should.ThrowAsync<StartException>(stranger.StartAsync)).Message.ShouldContain("cluster.secret is not the secret");
+        File.Exists(FileOf(stranger, "conversion")).ShouldBeFalse();
     }
 
     [Fact]
@@ -130,6 +166,17 @@ public sealed class ConversionTests
         await last.StopAsync();
         await last.RunSuccessfullyAsync("cluster", "conversion", "undo", "--force");
         (await Should.ThrowAsync<StartException>(last.StartAsync)).Message.ShouldContain("may be outdated");
+        (await last.RunAsync("cluster", "conversion", "confirm", "--force")).Output.ShouldContain("This node is not being converted");
+
+        // A node that rejoins with empty directories has no fence, but an undo must release it too.
+        await DatabaseCluster.WipeAsync(last);
+        await last.StartAsync();
+        await first.RunSuccessfullyAsync("cluster", "conversion", "undo");
+        await TestTimeout.UntilAsync(() => cluster.Nodes.All(node => node.Server.Own.Stopping.IsCancellationRequested));
+        await Task.WhenAll(cluster.Nodes.Select(node => node.StopAsync()));
+        Array.ForEach(cluster.Nodes, node => node.Settings["metadata.engine"] = "etcd");
+        await cluster.StartAsync();
+        await last.ShouldHaveAsync("late", Body);
     }
 
     [Fact]
@@ -160,6 +207,8 @@ public sealed class ConversionTests
         (await Should.ThrowAsync<StartException>(node.StartAsync)).Message.ShouldContain(message);
         node.Settings["metadata.engine"] = "postgres";
     }
+
+    private static string FileOf(TestDeployment node, string name) => Path.Join(node.Settings["cluster.data_dir"], name);
 
     private static string HomeOf(TestDeployment node) => node.Server.Services.GetRequiredService<ReplicationHome>().Value;
 

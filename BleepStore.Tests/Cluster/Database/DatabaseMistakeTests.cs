@@ -1,7 +1,12 @@
 using BleepStore.Api.Startup;
+using BleepStore.Cluster;
+using BleepStore.Cluster.Coordination;
+using BleepStore.Cluster.Members;
 using BleepStore.Metadata.Shared.Lanes;
 using BleepStore.Tests.Maintenance.Ownership;
+using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Storage;
+using Microsoft.Extensions.Logging.Abstractions;
 using static BleepStore.Tests.Cluster.Database.DatabaseCluster;
 
 namespace BleepStore.Tests.Cluster.Database;
@@ -98,6 +103,22 @@ public sealed class DatabaseMistakeTests
         await using var standalone = With(cluster.CreateNode(), "cluster.enabled", "false");
         await standalone.StartAsync();
         await ShouldFailAsync(first, "contains a store that is not a cluster");
+    }
+
+    [Fact]
+    public async Task A_node_with_data_never_agrees_to_a_new_store()
+    {
+        var self = new ClusterPeer("n1", "127.0.0.1", 1);
+        var settings = new ClusterSettings { Self = self, Others = [], BindHost = self.Host, Directory = "unused", Secret = NewSecret };
+        using var certificates = ClusterCertificates.Create(NewSecret, self.Host, TimeProvider.System.GetUtcNow());
+        var probes = new DatabaseProbes(self, certificates, TimeProvider.System);
+        var founding = new StoreFounding(settings, certificates, probes, TimeProvider.System, NullLogger.Instance);
+        var joiner = new DatabaseJoiner(settings, hasBlobs: true, probes, founding, TimeProvider.System, NullLogger.Instance);
+        await using var empty = new FaultyRowStore(seed: 1, isBad: false).Open();
+
+        var error = await Should.ThrowAsync<IOException>(() => joiner.PrepareAsync(empty, TestContext.Current.CancellationToken));
+        error.Message.ShouldContain("database is empty");
+        probes.Database.ShouldBeNull();
     }
 
     private static TestDeployment With(TestDeployment node, string key, string value)
