@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using BleepStore.Metadata.Postgres;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Rows;
@@ -46,7 +47,7 @@ public sealed class RowMirrorTests
     {
         if (changes.Count > 0)
         {
-            var guard = new RowKey([0xFE, .. Guid.NewGuid().ToByteArray()]);
+            var guard = new RowKey([0xFE, .. RandomNumberGenerator.GetBytes(16)]);
             (await store.TryCommitAsync(new RowCommit([new(guard, Expected: null)], [.. changes, new(guard, new(new byte[1]))]), Cancellation)).ShouldBeTrue();
         }
     }

@@ -67,6 +67,6 @@ public sealed class ReplicationPageTests(ConsoleFixture fixture) : ConsoleTest(f
             await S3.PutBucketVersioningAsync(new() { BucketName = bucket, VersioningConfig = new() { Status = VersionStatus.Enabled } }, Cancelled);
 
         var rule = new ReplicationRule { Status = "Enabled", Destination = new() { BucketArn = $"arn:aws:s3:::{copy}" } };
-        await S3.PutBucketReplicationAsync(new() { BucketName = Bucket, Configuration = new() { Role = "unused", Rules = [rule] } }, Cancelled);
+        await S3.PutBucketReplicationAsync(new() { BucketName = Bucket, Configuration = new() { Role = "arn:aws:iam::123456789012:role/unused", Rules = [rule] } }, Cancelled);
     }
 }

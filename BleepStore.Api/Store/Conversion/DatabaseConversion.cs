@@ -64,8 +64,10 @@ internal sealed class DatabaseConversion(ConversionLedger ledger, ClusterSetting
                 record = await JoinAsync(ledger, record, options, cancellationToken);
             }
 
+#pragma warning disable CA2000 // The conversion owns only the ledger, which is disposed below unless the conversion is returned.
             if (record is not null
                 && await new DatabaseConversion(ledger, cluster, record.Id).ResumeAsync(options, environment, cancellationToken) is { } pending)
+#pragma warning restore CA2000
             {
                 ledger = null;
                 return pending;
@@ -148,7 +150,8 @@ internal sealed class DatabaseConversion(ConversionLedger ledger, ClusterSetting
                 + "To convert the cluster, choose an empty schema. Otherwise, remove metadata.engine. Nothing was changed.");
         }
 
-        if (record.State == ConversionState.Copied || (record.State == ConversionState.Copying && record.Nodes.GetValueOrDefault(cluster.Self.Id) > 0))
+        if (record.State == ConversionState.Copied
+            || (record.State == ConversionState.Copying && record.Nodes.GetValueOrDefault(cluster.Self.Id) != NodeStage.Waiting))
         {
             throw new StartException(
                 ExitCodes.StoreUnavailable,

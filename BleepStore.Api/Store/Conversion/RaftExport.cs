@@ -60,8 +60,9 @@ internal sealed partial class RaftExport(ConversionLedger ledger, string id, Ble
     private async Task RunMemberAsync(ILogger logger, CancellationToken cancellationToken)
     {
         var raft = _cluster with { UsesDatabase = false };
+        using var loggers = environment.CreateLoggers(options);
         await using var node = await ClusterNode.StartAsync(
-            raft, hasBlobs: true, isConverting: false, environment.Time, environment.CreateLoggers(options), environment.Leave, cancellationToken);
+            raft, hasBlobs: true, isConverting: false, environment.Time, loggers, environment.Leave, cancellationToken);
         await using var rows = node.Raft!.OpenRows(environment.Time);
         for (var logged = ""; ; await Task.Delay(RetryInterval, cancellationToken))
         {

@@ -28,8 +28,9 @@ internal static class SignatureHashes
     {
         if (_hmac is null || !CryptographicOperations.FixedTimeEquals(key, _hmacKey))
         {
-            var previous = _hmac;
-            (_hmac, _hmacKey) = (IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, key), key.ToArray());
+            var (previous, copy) = (_hmac, key.ToArray());
+            _hmac = IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, key);
+            _hmacKey = copy;
             previous?.Dispose();
         }
 

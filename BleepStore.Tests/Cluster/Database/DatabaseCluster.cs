@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Security.Cryptography;
 using BleepStore.Api.Startup;
 using BleepStore.Tests.Maintenance.Ownership;
 using BleepStore.Tests.Metadata.Servers;
@@ -49,7 +50,7 @@ internal sealed class DatabaseCluster : IAsyncDisposable
     public static async Task<DatabaseCluster> CreateAsync(int count, int zones = 0, PostgresServer? postgres = null)
         => new(postgres ?? await SharedServers.GetPostgresAsync(), count, zones);
 
-    public static string NewSchema() => $"cluster_{Guid.NewGuid():N}";
+    public static string NewSchema() => "cluster_" + RandomNumberGenerator.GetHexString(32, lowercase: true);
 
     public static string AddressOf(TestDeployment node) => node.Settings["cluster.advertise_addr"];
 

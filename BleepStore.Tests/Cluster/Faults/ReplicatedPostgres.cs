@@ -114,7 +114,8 @@ internal sealed class ReplicatedPostgres(string folder) : IAsyncDisposable
         }
     }
 
-    private Task LaunchAsync(int server) => RunAsync("pg_ctl", "start", "-D", PathOf(server), "-l", PathOf(server) + ".log", "-o", "-p " + PortOf(server));
+    private Task<ToolResult> LaunchAsync(int server)
+        => RunAsync("pg_ctl", "start", "-D", PathOf(server), "-l", PathOf(server) + ".log", "-o", "-p " + PortOf(server));
 
     private Task CrashAsync(int server)
         => File.Exists(Path.Join(PathOf(server), "postmaster.pid")) ? RunAsync("pg_ctl", "stop", "-D", PathOf(server), "-m", "immediate") : Task.CompletedTask;
