@@ -5,7 +5,7 @@ namespace BleepStore.Tests.Faults.Replication;
 
 /// <summary>
 /// The recovery point stays true while the source, the destination and the link fail. Supports <c>BLEEPSTORE_SEED</c> and
-/// <c>BLEEPSTORE_REPLICATION_ROUNDS</c>.
+/// <c>BLEEPSTORE_TEST_REPLICATION_ROUNDS</c>.
 /// </summary>
 public sealed class ReplicationFaultTests(ITestOutputHelper output)
 {
@@ -51,6 +51,6 @@ public sealed class ReplicationFaultTests(ITestOutputHelper output)
     private async Task RunAsync(DestinationSite destination)
     {
         await using var run = new ReplicationFaultRun(destination, Seeds.Of("BLEEPSTORE_SEED", usual: 1));
-        output.WriteLine(await run.RunAsync(RunLength.Of(usual: ReplicationFaultRun.ShortRounds, release: 30, "BLEEPSTORE_REPLICATION_ROUNDS")));
+        output.WriteLine(await run.RunAsync(RunLength.Of(usual: ReplicationFaultRun.ShortRounds, release: 30, "BLEEPSTORE_TEST_REPLICATION_ROUNDS")));
     }
 }
