@@ -12,6 +12,7 @@ internal sealed class TraceSyncs
 {
     private readonly List<TraceRecord> _trace;
     private readonly string[] _paths;
+    private readonly HashSet<int> _failed = [];
 
     public TraceSyncs(List<TraceRecord> trace)
     {
@@ -38,6 +39,9 @@ internal sealed class TraceSyncs
                 case TraceOperation.SyncEnd when open.TryGetValue(record.Number, out var begun):
                     All[begun] = All[begun] with { End = index };
                     break;
+                case TraceOperation.SyncFail:
+                    _failed.Add(All[open[record.Number]].Begin);
+                    break;
             }
 
             _paths[index] = record.Path.Length > 0 ? record.Path : files.GetValueOrDefault(record.Inode).Path ?? "";
@@ -50,10 +54,10 @@ internal sealed class TraceSyncs
     /// <summary>Returns the path at which a record's file was created, or the path in the record itself.</summary>
     public string PathAt(int index) => _paths[index];
 
-    /// <summary>The trace without some of its syncs.</summary>
+    /// <summary>The trace without some of its syncs. A failed sync stays, because the record of its failure needs it.</summary>
     public List<TraceRecord> Without(IEnumerable<TraceSync> syncs)
     {
-        var gone = syncs.SelectMany(sync => new[] { sync.Begin, sync.End ?? sync.Begin }).ToHashSet();
+        var gone = syncs.Where(sync => !_failed.Contains(sync.Begin)).SelectMany(sync => new[] { sync.Begin, sync.End ?? sync.Begin }).ToHashSet();
         return [.. _trace.Where((_, index) => !gone.Contains(index))];
     }
 }
