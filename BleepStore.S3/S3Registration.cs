@@ -105,6 +105,7 @@ internal static class S3Registration
         services.AddSingleton<ReplicaRules>();
         services.AddSingleton<ReplicaReceiver>();
         services.AddSingleton<ReplicaUploads>();
+        services.AddSingleton<ReplicaOrigin>();
         services.AddSingleton<ReplicaHandler>();
         services.AddSingleton(new S3EventRecord(settings.Region, RequestIds.HostId));
         services.AddSingleton(provider =>

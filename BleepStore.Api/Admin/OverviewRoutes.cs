@@ -5,12 +5,14 @@ using BleepStore.Api.Store;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Monitoring;
 using BleepStore.Maintenance.Integrity;
+using BleepStore.Metadata;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.ServiceDefaults;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Replication;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace BleepStore.Api.Admin;
@@ -21,7 +23,7 @@ namespace BleepStore.Api.Admin;
 /// </summary>
 internal sealed class OverviewRoutes(
     OpenedStore store, BleepStoreOptions options, DiskReporter reporter, HealthMonitor health, DrainState drain, IntegrityChecks checks,
-    BackupStatus backups, TimeProvider time, ClusterMonitor? monitor = null) : IAdminRoutes
+    BackupStatus backups, ReplicationReporter replication, TimeProvider time, ClusterMonitor? monitor = null) : IAdminRoutes
 {
     public const string Path = "/admin/overview";
 
@@ -38,8 +40,10 @@ internal sealed class OverviewRoutes(
         var checking = health.CheckAsync(cancellationToken);
         var counting = TryReadAsync("the object counts", CountAsync, cancellationToken);
         var listing = TryReadAsync("the disks", token => ReadDisksAsync(verifies, token), cancellationToken);
+        var replicating = TryReadAsync("the replication status", ListDestinationsAsync, cancellationToken);
         var (cluster, clusterError) = monitor is null ? default : await TryReadAsync("the cluster status", monitor.RefreshAsync, cancellationToken);
         var ((counts, countsError), (space, disksError), report) = (await counting, await listing, await checking);
+        var (destinations, replicationError) = await replicating;
         var redundancy = space is null ? null : RedundancySummary.Of(space.Disks, cluster, options);
         List<string?> problems =
         [
@@ -50,7 +54,7 @@ internal sealed class OverviewRoutes(
             .. space?.Problems ?? [],
             clusterError,
             disksError,
-            report.Status == HealthStatus.Unhealthy ? null : countsError,
+            report.Status == HealthStatus.Unhealthy ? null : countsError ?? replicationError,
         ];
         if (problems.TrueForAll(problem => problem is null) && redundancy is { Level: RedundancySummary.Unverified or "reduced" or "unreadable" })
         {
@@ -61,15 +65,26 @@ internal sealed class OverviewRoutes(
         return new OverviewView(
             report.Status == HealthStatus.Unhealthy || drain.IsDraining ? "unavailable" : found.Length > 0 ? "degraded" : OverviewView.Healthy,
             found,
-            [.. cluster?.Warnings ?? [], .. space?.Disks.MetadataNotes ?? [], .. DescribeDeadLetters(counts?.Backlog.DeadLetters)],
+            [
+                .. cluster?.Warnings ?? [],
+                .. space?.Disks.MetadataNotes ?? [],
+                .. DescribeDeadLetters(counts?.Backlog.DeadLetters),
+                .. DescribeStalled(destinations),
+            ],
             DescribeServer(),
             counts?.Usage,
             space?.Capacity,
             redundancy,
             counts?.Backlog ?? new BacklogSummary(PendingEvents: null, DeadLetters: null),
             space?.Disks,
-            cluster);
+            cluster,
+            destinations is { Count: > 0 } ? ReplicationSummary.Of(destinations) : null);
     }
+
+    private static string[] DescribeStalled(List<DestinationStatus>? destinations)
+        => destinations?.Count(status => status.State is "paused" or "outage" or "failing") is > 0 and var count
+            ? [$"Replication to {RedundancyText.Count(count, "destination")} is paused or failing. Run 'bleepstore replication status' for details."]
+            : [];
 
     private static string[] DescribeDeadLetters(long? count)
         => count > 0 ? [$"{RedundancyText.Count(count.Value, "event")} could not be delivered. Run 'bleepstore events dead-letters' for details."] : [];
@@ -118,6 +133,19 @@ internal sealed class OverviewRoutes(
         var counters = await store.Metadata.CountAllAsync(cancellationToken);
         var events = await store.Metadata.CountEventsAsync(cancellationToken);
         return new Counts(new UsageSummary(counters.Buckets, counters.Objects, counters.Bytes), new BacklogSummary(events.Events, events.DeadLetters));
+    }
+
+    private async Task<List<DestinationStatus>> ListDestinationsAsync(CancellationToken cancellationToken)
+    {
+        // A stale replica would miss recent tasks.
+        ReadConsistency.IsLocal = false;
+        var statuses = new List<DestinationStatus>();
+        await foreach (var bucket in replication.EnumerateSourcesAsync(cancellationToken))
+        {
+            statuses.AddRange(await replication.ListAsync(bucket, TimeSpan.Zero, cancellationToken));
+        }
+
+        return statuses;
     }
 
     private async Task<Space> ReadDisksAsync(bool verifies, CancellationToken cancellationToken)

@@ -1,5 +1,6 @@
 using BleepStore.Api.Disks;
 using BleepStore.Cluster;
+using BleepStore.Transfer.Replication;
 
 namespace BleepStore.Api.Admin;
 
@@ -7,6 +8,7 @@ namespace BleepStore.Api.Admin;
 /// <param name="Health"><c>healthy</c> only if there are no <paramref name="Problems"/>; otherwise <c>degraded</c> or <c>unavailable</c>.</param>
 /// <param name="Warnings">Risks that do not affect the current health.</param>
 /// <param name="Cluster">Also null outside a cluster.</param>
+/// <param name="Replication">Also null if no bucket has replication rules.</param>
 internal sealed record OverviewView(
     string Health,
     string[] Problems,
@@ -17,7 +19,8 @@ internal sealed record OverviewView(
     RedundancySummary? Redundancy,
     BacklogSummary Backlog,
     DisksView? Disks,
-    ClusterStatus? Cluster)
+    ClusterStatus? Cluster,
+    ReplicationSummary? Replication)
 {
     public const string Healthy = "healthy";
 }
@@ -41,3 +44,19 @@ internal sealed record CapacitySummary(long? TotalBytes, long? AvailableBytes, l
 
 /// <summary>The events that await delivery. <see cref="DisksView.Repair"/> has the repair backlog.</summary>
 internal sealed record BacklogSummary(long? PendingEvents, long? DeadLetters);
+
+/// <summary>The totals of bucket replication.</summary>
+/// <param name="States">The number of destinations in each state. An otherwise active destination without enabled rules is <c>disabled</c>.</param>
+/// <param name="Pending">The number of changes that have not arrived, including the <paramref name="Failed"/> ones.</param>
+/// <param name="IsCounted">False if the numbers of changes may be too low.</param>
+/// <param name="RecoveryPoint">The earliest recovery point, or null if a destination has none.</param>
+internal sealed record ReplicationSummary(Dictionary<string, int> States, long Pending, long Failed, bool IsCounted, DateTimeOffset? RecoveryPoint)
+{
+    public static ReplicationSummary Of(List<DestinationStatus> statuses) => new(
+        statuses.CountBy(status => status is { State: "active", IsDisabled: true } ? "disabled" : status.State, StringComparer.Ordinal)
+            .ToDictionary(StringComparer.Ordinal),
+        statuses.Sum(status => status.Pending),
+        statuses.Sum(status => status.Failed),
+        statuses.TrueForAll(status => status.IsCounted),
+        statuses.Exists(status => status.RecoveryPoint is null) ? null : statuses.Min(status => status.RecoveryPoint));
+}

@@ -15,6 +15,9 @@ namespace BleepStore.Api.CommandLine;
 /// <summary>The <c>replication</c> commands that show and control the progress of a bucket's rules.</summary>
 internal sealed class ReplicationStatusCommands(CommandBuilder cli)
 {
+    private const string BackfillNote = "A backfill does not send versions again that were already delivered. "
+        + "If the destination has lost data or was re-created, run 'bleepstore replication resync'.";
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
 
@@ -63,9 +66,16 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
         json = waits ? await WaitAsync(client, PathOf(parsed, bucket, ""), json, timeout, token) : json;
         var last = Parse(json);
         await cli.PrintAsync(parsed.GetValue(_json) ? json : Format(last));
+        if (name == "backfill")
+        {
+            await (parsed.GetValue(_json) ? cli.Errors : cli.Output).WriteLineAsync(BackfillNote);
+        }
+
         return !waits ? ExitCodes.Success
             : first.Destinations.Length == 0 ? throw new StartException(ExitCodes.Failure, "Nothing will arrive, because no bucket has replication rules.")
             : FindWaiting(first, last) is { } waiting ? throw new StartException(ExitCodes.Failure, $"Timed out waiting for {waiting}")
+            : FindDisabled(last) is { } disabled
+                ? throw new StartException(ExitCodes.Failure, $"New changes to {disabled} will not arrive, because its rules are disabled.")
             : ExitCodes.Success;
     };
 
@@ -121,6 +131,9 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
 
         return null;
     }
+
+    private static string? FindDisabled(View view)
+        => view.Destinations.GroupBy(status => status.Bucket, StringComparer.Ordinal).FirstOrDefault(bucket => bucket.All(status => status.IsDisabled))?.Key;
 
     private static View Parse(string json) => JsonSerializer.Deserialize(json, ReplicationClientJson.Default.ReplicationView)!;
 

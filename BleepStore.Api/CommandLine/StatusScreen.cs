@@ -41,6 +41,7 @@ internal static class StatusScreen
             ("Events", [view.Backlog is { PendingEvents: { } pending, DeadLetters: { } dead }
                 ? $"{Count(pending, "event")} pending, {Count(dead, "dead letter")}"
                 : "Unknown"]),
+            ("Replication", view.Replication is { } replication ? Describe(replication) : []),
             ("Last backup", [about.LastBackup is { } backup ? DiskTable.Time(backup) : "None known to this server"]),
             ("Last scrub", [about.LastScrub is { } scrub ? DiskTable.Time(scrub) : null]),
         ];
@@ -109,6 +110,14 @@ internal static class StatusScreen
 
         yield return line;
     }
+
+    private static string[] Describe(ReplicationSummary replication) =>
+    [
+        string.Join(", ", replication.States.OrderBy(state => state.Key, StringComparer.Ordinal)
+            .Select(state => $"{Count(state.Value, "destination")} {(state.Key == "outage" ? "unavailable" : state.Key)}")),
+        $"{(replication.IsCounted ? "" : "At least ")}{Count(replication.Pending, "change")} pending, {Count(replication.Failed, "failure")}, "
+            + $"recovery point {(replication.RecoveryPoint is { } point ? DiskTable.Time(point) : "unknown")}",
+    ];
 
     private static string Uptime(long seconds) => seconds switch
     {

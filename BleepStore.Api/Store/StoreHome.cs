@@ -11,18 +11,18 @@ internal static class StoreHome
     private static readonly string[] StableFileSystems = ["ext2", "ext3", "ext4", "xfs", "btrfs", "zfs", "tmpfs"];
 
     /// <summary>
-    /// An embedded database is identified by its path and, where possible, by the inode of its directory. The inode reveals a copy that is
-    /// mounted at the same path, as in a container.
+    /// An embedded database is identified by its path and, where possible, by the inode and birth time of its directory. These reveal a copy
+    /// at the same path. The inode alone would not, because ext4 gives a new directory the inode of one that was just deleted.
     /// </summary>
     public static ReplicationHome Of(DatabaseIdentity database)
-        => new(database.Path is not { } path ? database.Id ?? "memory" : $"{database.Id} {path} {FindInode(Path.GetDirectoryName(path)!)}");
+        => new(database.Path is not { } path ? database.Id ?? "memory" : $"{database.Id} {path} {IdentifyDirectory(Path.GetDirectoryName(path)!)}");
 
-    private static ulong? FindInode(string directory)
+    private static string? IdentifyDirectory(string directory)
     {
         try
         {
             return OperatingSystem.IsLinux() && StableFileSystems.Contains(new DriveInfo(directory).DriveFormat, StringComparer.Ordinal)
-                ? LinuxCalls.Identify(directory)?.Inode
+                ? $"{LinuxCalls.Identify(directory)?.Inode} {LinuxCalls.FindBirthTime(directory)}"
                 : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -16,6 +16,7 @@ namespace BleepStore.Transfer.Replication;
 /// <param name="Failures">The first failures.</param>
 /// <param name="Rechecks">The number of unknown outcomes that wait for their recheck.</param>
 /// <param name="Scanned">The number of versions that the running scan has examined, or null if there is none.</param>
+/// <param name="IsDisabled">True if every rule for the destination is disabled, so the recovery point covers no new change.</param>
 internal sealed record DestinationStatus(
     string Bucket,
     string Destination,
@@ -33,7 +34,8 @@ internal sealed record DestinationStatus(
     LeftOutVersions[] LeftOutReasons,
     long Duplicates,
     long? Scanned,
-    string[] Limitations);
+    string[] Limitations,
+    bool IsDisabled);
 
 /// <summary>A task whose last attempt failed.</summary>
 /// <param name="Operation"><c>version</c>, <c>delete</c> or <c>recheck</c>.</param>

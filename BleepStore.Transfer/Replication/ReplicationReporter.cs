@@ -1,6 +1,7 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Replication;
 using BleepStore.Transfer.Replication.Destinations;
@@ -8,10 +9,13 @@ using BleepStore.Transfer.Replication.Destinations;
 namespace BleepStore.Transfer.Replication;
 
 /// <summary>Reports the status of replication from the metadata, so that every server of a store gives the same answer.</summary>
-internal sealed class ReplicationReporter(IMetadataStore metadata, BacklogCounter counter, ReplicationHome home, ReadOnlyMode readOnly)
+internal sealed class ReplicationReporter(IMetadataStore metadata, BacklogCounter counter, RemoteTargets targets, ReplicationHome home, ReadOnlyMode readOnly)
 {
     private const string Restored = "The metadata was restored, copied or moved. Make sure that no other store replicates this bucket to the "
         + "destination, and then run 'bleepstore replication resume'.";
+
+    private const string Disabled = "Every rule for this destination is disabled, so new changes are not replicated. After you enable a rule, "
+        + "run 'bleepstore replication backfill' to send the versions that were written in the meantime.";
 
     /// <summary>Enumerates the buckets that have replication rules.</summary>
     public IAsyncEnumerable<BucketRecord> EnumerateSourcesAsync(CancellationToken cancellationToken)
@@ -32,6 +36,12 @@ internal sealed class ReplicationReporter(IMetadataStore metadata, BacklogCounte
             var progress = ReplicationProgress.Parse(await metadata.FindPropertyAsync(queue.Progress, cancellationToken));
             var backlog = await counter.CountAsync(queue, progress, timeout, cancellationToken);
             var status = Describe(bucket, destination, progress ?? new ReplicationProgress(bucket.Name, Home: ""), backlog, blindSpot);
+            if (status.State is "paused" or "active" && await FindRemovedTargetAsync(destination, cancellationToken) is { } target)
+            {
+                var removed = $"The remote target {target} does not exist. Run 'bleepstore replication target add' to define it again.";
+                status = status with { Reason = $"{removed} {status.Reason}".TrimEnd() };
+            }
+
             statuses.Add(await IsDeletedAsync(destination, cancellationToken)
                 ? status with { State = status.State == "paused" ? status.State : "failing", Reason = LocalReplicas.Replaced, RecoveryPoint = null }
                 : status);
@@ -39,6 +49,9 @@ internal sealed class ReplicationReporter(IMetadataStore metadata, BacklogCounte
 
         return statuses;
     }
+
+    private async ValueTask<string?> FindRemovedTargetAsync(ReplicationDestination destination, CancellationToken cancellationToken)
+        => ReplicaArn.Parse(destination.Arn)?.Target is { } name && await targets.FindDocumentAsync(name, cancellationToken) is null ? name : null;
 
     // An empty queue says nothing about a bucket that is gone.
     private async ValueTask<bool> IsDeletedAsync(ReplicationDestination destination, CancellationToken cancellationToken)
@@ -54,7 +67,7 @@ internal sealed class ReplicationReporter(IMetadataStore metadata, BacklogCounte
             : progress.Outage is { } outage ? ("outage", outage)
             : backlog.Failures is [var first, ..] ? ("failing", first.Failure)
             : progress.Scan is not null ? ("scanning", "Existing versions are being queued.")
-            : ("active", destination.Rules.IsEmpty ? "Every rule for this destination is disabled, so new changes are not replicated." : null);
+            : ("active", destination.Rules.IsEmpty ? Disabled : null);
         return new DestinationStatus(
             bucket.Name,
             destination.Arn,
@@ -72,6 +85,7 @@ internal sealed class ReplicationReporter(IMetadataStore metadata, BacklogCounte
             [.. progress.LeftOut],
             progress.Duplicates,
             progress.Scan?.Scanned,
-            [.. progress.Limitations ?? [], .. progress.Notes.Select(note => $"{note.Text} First key: {note.Key}")]);
+            [.. progress.Limitations ?? [], .. progress.Notes.Select(note => $"{note.Text} First key: {note.Key}")],
+            IsDisabled: destination.Rules.IsEmpty);
     }
 }

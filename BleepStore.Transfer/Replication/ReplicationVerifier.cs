@@ -89,6 +89,9 @@ internal sealed class ReplicationVerifier(
             },
             cancellationToken);
 
+    private ValueTask<bool> HasVersionsAsync(BucketRecord bucket, string prefix, CancellationToken cancellationToken)
+        => sources.ListAsync(bucket, prefix, pageSize: 1, cancellationToken).AnyAsync(cancellationToken);
+
     private TimeProvider Time => time;
 
     private sealed class Run(
@@ -113,7 +116,7 @@ internal sealed class ReplicationVerifier(
 
         public async Task<DeliveryResult> CompareAsync(string author, Delivery delivery)
         {
-            var reportedAt = owner.Time.GetTimestamp();
+            var (reportedAt, hasKeys) = (owner.Time.GetTimestamp(), false);
             foreach (var prefix in ListPrefixes())
             {
                 var (comparison, features) = await owner.OpenAsync(bucket, author, destination, options with { Prefix = prefix }, delivery);
@@ -123,6 +126,7 @@ internal sealed class ReplicationVerifier(
                     difference => AddAsync(difference, features, delivery.Token),
                     async () =>
                     {
+                        hasKeys = true;
                         await QueueRepairsAsync(delivery.Token);
                         Totals = Totals with
                         {
@@ -139,7 +143,10 @@ internal sealed class ReplicationVerifier(
                     delivery);
             }
 
-            return DeliveryResult.Done;
+            // A mistyped prefix must not pass for a successful comparison.
+            return hasKeys || options.Prefix.Length == 0 || await owner.HasVersionsAsync(bucket, options.Prefix, delivery.Token)
+                ? DeliveryResult.Done
+                : new DeliveryResult(DeliveryOutcome.Rejected, "No key on either side starts with the prefix. Check its spelling.");
         }
 
         // The credentials may be limited to the prefixes of the rules.

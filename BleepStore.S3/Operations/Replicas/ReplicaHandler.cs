@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
-using BleepStore.Metadata.Records;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Operations.Buckets;
@@ -14,7 +13,7 @@ namespace BleepStore.S3.Operations.Replicas;
 /// <summary>Handles the requests of <see cref="ReplicaProtocol"/>.</summary>
 internal sealed class ReplicaHandler(
     IMetadataStore metadata, ReplicaReceiver receiver, ReplicaUploads uploads, ReplicaRules rules, ObjectReader reader, ReaderRegistry readers,
-    ListingLimiter listings) : IS3Handler
+    ListingLimiter listings, ReplicaOrigin origin) : IS3Handler
 {
     /// <summary>The longest range that one request may hash.</summary>
     public const long MaxHashBytes = 64L << 20;
@@ -22,17 +21,12 @@ internal sealed class ReplicaHandler(
     // A version can have tens of kilobytes of tags, metadata and grants.
     private const int PageSize = 200;
 
-    // The store ID would not do, because a second site may have been restored from a backup of the first.
-    private readonly string _instance = RandomNumberGenerator.GetHexString(16);
-
-    /// <summary>Identifies a bucket on this running server, so that the server can notice a target that leads back to the source.</summary>
-    public string Identify(BucketRecord bucket) => $"{_instance}/{bucket.Name}";
-
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
         if (request.Definition.Method == "GET")
         {
-            return ImportProtocol.Respond(new ReplicaReply { Versions = [ReplicaProtocol.Version] }, ReplicaJson.Default.ReplicaReply);
+            var isSource = await origin.IsOwnAsync(request.Query[ReplicaProtocol.OriginParameter], request.Incoming.Bucket!, cancellationToken);
+            return ImportProtocol.Respond(new ReplicaReply { Versions = [ReplicaProtocol.Version], IsSource = isSource }, ReplicaJson.Default.ReplicaReply);
         }
 
         var (message, data) = await ReplicaProtocol.ReadAsync(request, cancellationToken);
@@ -43,12 +37,18 @@ internal sealed class ReplicaHandler(
     /// <exception cref="S3Exception">The request was rejected.</exception>
     public async Task<ReplicaReply> ReceiveAsync(S3Request request, ReplicaMessage message, CancellationToken cancellationToken)
     {
+        // The source bucket already has every version, so each delivery would seem to succeed.
+        if (await origin.IsOwnAsync(message.Origin, request.Bucket.Name, cancellationToken))
+        {
+            throw ImportProtocol.Invalid(ReplicaOrigin.LeadsBack);
+        }
+
         var (action, key) = (request.Query[ReplicaProtocol.Parameter], request.Query[ReplicaProtocol.KeyParameter] ?? "");
         switch (action)
         {
             case ReplicaProtocol.Check:
                 await receiver.RequireReadyAsync(request.Bucket, cancellationToken);
-                return new ReplicaReply { HasObjectLock = request.Bucket.ObjectLockEnabled, BucketIdentity = Identify(request.Bucket) };
+                return new ReplicaReply { HasObjectLock = request.Bucket.ObjectLockEnabled };
             case ReplicaProtocol.Remove:
                 return new ReplicaReply { IsLocked = !await receiver.TryRemoveAsync(request, key, message.VersionId ?? "", cancellationToken) };
             case ReplicaProtocol.AddPart:

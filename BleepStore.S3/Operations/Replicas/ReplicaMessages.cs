@@ -12,6 +12,9 @@ namespace BleepStore.S3.Operations.Replicas;
 /// <summary>The parameters of a request. Each action reads only those that it needs.</summary>
 internal sealed record ReplicaMessage
 {
+    /// <summary>The source bucket, as <see cref="ReplicaOrigin"/> identifies it.</summary>
+    public string? Origin { get; init; }
+
     public ReplicaVersion? Version { get; init; }
 
     /// <summary>The version to remove or to hash, or the one after which a listing continues.</summary>
@@ -47,8 +50,8 @@ internal sealed record ReplicaReply
 
     public bool HasObjectLock { get; init; }
 
-    /// <summary>The result of <see cref="ReplicaHandler.Identify"/>.</summary>
-    public string? BucketIdentity { get; init; }
+    /// <summary>True if <see cref="ReplicaProtocol.OriginParameter"/> identifies the bucket that responds.</summary>
+    public bool IsSource { get; init; }
 
     /// <summary>True if there was no version to update.</summary>
     public bool IsMissing { get; init; }

@@ -20,6 +20,9 @@ internal static class ReplicaProtocol
     public const string Parameter = "bleepstore-replica";
     public const string KeyParameter = "key";
 
+    /// <summary>Carries <see cref="ReplicaMessage.Origin"/> in a <see cref="Describe"/> request, which has no body.</summary>
+    public const string OriginParameter = "bleepstore-origin";
+
     /// <summary>The header that holds the protocol version, and the length and SHA-256 of the message, separated by spaces.</summary>
     public const string Header = "x-amz-bleepstore-replica";
 

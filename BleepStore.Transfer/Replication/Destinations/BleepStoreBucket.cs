@@ -9,7 +9,6 @@ namespace BleepStore.Transfer.Replication.Destinations;
 /// <param name="allowsUnlocked">Whether to drop the locks if the bucket does not have Object Lock.</param>
 internal sealed class BleepStoreBucket(IReplicaChannel channel, SourceVersions sources, bool allowsUnlocked) : IReplicaBucket
 {
-    public const string SameBucket = "Destination bucket cannot be the same as the source bucket.";
     public const string NeedsObjectLock = "The source bucket has Object Lock, but the destination bucket does not. Enable Object Lock at the destination.";
     public const string DropsLocks = "Retention and legal holds are not kept, because the destination bucket does not have Object Lock.";
     public const string KeepsLocked = "The version was not deleted at the destination, because Object Lock protects it there.";
@@ -57,12 +56,8 @@ internal sealed class BleepStoreBucket(IReplicaChannel channel, SourceVersions s
 
     public async Task<DestinationCheck> CheckAsync(BucketRecord source, string prefix, Caller.Account author, Delivery delivery)
     {
-        var reply = await channel.SendAsync(author, ReplicaProtocol.Check, prefix, new ReplicaMessage(), ReplicaBody.Empty, delivery.Token);
-        if (sources.IsFromSource(reply, source))
-        {
-            throw new DeliveryException(DeliveryOutcome.Rejected, SameBucket);
-        }
-
+        var message = new ReplicaMessage { Origin = await sources.IdentifyAsync(source, delivery.Token) };
+        var reply = await channel.SendAsync(author, ReplicaProtocol.Check, prefix, message, ReplicaBody.Empty, delivery.Token);
         var losesLocks = source.ObjectLockEnabled && !reply.HasObjectLock;
         return new DestinationCheck(losesLocks && !allowsUnlocked ? new DeliveryResult(DeliveryOutcome.Rejected, NeedsObjectLock) : DeliveryResult.Done)
         {
@@ -158,9 +153,10 @@ internal sealed class BleepStoreBucket(IReplicaChannel channel, SourceVersions s
         }
     }
 
-    private Task<ReplicaReply> CallAsync(ReplicaJob job, string action, ReplicaMessage message, Delivery delivery, ReplicaBody? body = null)
+    private async Task<ReplicaReply> CallAsync(ReplicaJob job, string action, ReplicaMessage message, Delivery delivery, ReplicaBody? body = null)
     {
         delivery.ExpectProgress();
-        return channel.SendAsync(job.Author, action, job.Version.Key, message, body ?? ReplicaBody.Empty, delivery.Token);
+        var identified = message with { Origin = await sources.IdentifyAsync(job.Source, delivery.Token) };
+        return await channel.SendAsync(job.Author, action, job.Version.Key, identified, body ?? ReplicaBody.Empty, delivery.Token);
     }
 }

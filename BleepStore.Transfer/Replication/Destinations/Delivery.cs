@@ -77,6 +77,9 @@ internal sealed class Delivery
         S3CallException error => FromStatus((int)error.Status, error.Code, error.Message),
         S3Exception { Error: var error } => FromStatus(error.Status, error.Code, $"{error.Code}: {error.Message}"),
         InvalidDataException or RootKeyException => new DeliveryResult(DeliveryOutcome.Rejected, e.Message),
+        HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError, InnerException: { } cause } => new DeliveryResult(
+            DeliveryOutcome.Outage,
+            $"The TLS handshake failed. Check that the target's port serves HTTPS, and that its certificate is trusted. {cause.Message}"),
         HttpRequestException { InnerException: { } cause } => new DeliveryResult(DeliveryOutcome.Outage, $"The request failed: {cause.Message}"),
         HttpRequestException or IOException or OperationCanceledException or TimeoutException or XmlException or JsonException or FormatException
             or MetadataUnavailableException or MetadataBusyException or MetadataFullException or StorageUnavailableException or StorageFullException

@@ -2,6 +2,7 @@ using System.Net;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Operations.Import;
+using BleepStore.S3.Operations.Replicas;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.Transfer.Import;
 
@@ -22,6 +23,9 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
 
     private readonly PlainS3Writer _writer = new(client, sources, time);
 
+    // The features during whose lifetime the server was found not to be BleepStore.
+    private volatile PlainS3Features? _foreign;
+
     public async Task<DeliveryResult> SendAsync(ReplicaJob job, Delivery delivery)
     {
         var version = job.Version;
@@ -32,7 +36,7 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
             return new DeliveryResult(DeliveryOutcome.NotReplicable, "The key starts with a slash, which some S3 servers remove.");
         }
 
-        var features = await client.GetFeaturesAsync(delivery);
+        var features = await RequireOtherBucketAsync(job.Source, delivery);
         await RequireOneWayAsync(version, delivery);
         var current = await client.FindAsync(version.Key, versionId: null, delivery);
         var isSuperseded = current?.SourceOrder > version.Order
@@ -65,6 +69,7 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
 
     public async Task<DeliveryResult> DeleteAsync(ReplicaJob job, Delivery delivery)
     {
+        await RequireOtherBucketAsync(job.Source, delivery);
         if (await RemoveAsync(job, delivery) is not { } added)
         {
             return new DeliveryResult(DeliveryOutcome.NotReplicable, BleepStoreBucket.KeepsLocked);
@@ -75,6 +80,7 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
 
     public async Task<DeliveryResult> RecheckAsync(ReplicaJob job, Delivery delivery)
     {
+        await RequireOtherBucketAsync(job.Source, delivery);
         var added = job.WasDeleted ? await RemoveAsync(job, delivery) : null;
         var version = await sources.FindAsync(job, delivery.Token);
         var copies = 0;
@@ -95,7 +101,7 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
     public async Task<DestinationCheck> CheckAsync(BucketRecord source, string prefix, Caller.Account author, Delivery delivery)
     {
         client.ForgetFeatures();
-        var features = await client.GetFeaturesAsync(delivery);
+        var features = await RequireOtherBucketAsync(source, delivery);
         var losesLocks = source.ObjectLockEnabled && !features.HasObjectLock;
         string?[] limitations =
         [
@@ -159,6 +165,20 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
 
     private async ValueTask<string?> IdOfAsync(ObjectRecord listed, Delivery delivery)
         => (await client.GetFeaturesAsync(delivery)).IsVersioned ? listed.VersionId : null;
+
+    // BleepStore cannot tell plain requests from a client's, so the sender must ask whether the target leads back to the source bucket.
+    private async ValueTask<PlainS3Features> RequireOtherBucketAsync(BucketRecord source, Delivery delivery)
+    {
+        var features = await client.GetFeaturesAsync(delivery);
+        if (source.Name != client.Bucket || ReferenceEquals(features, _foreign))
+        {
+            return features;
+        }
+
+        var isSource = await client.IsSourceAsync(await sources.IdentifyAsync(source, delivery.Token), delivery);
+        _foreign = isSource is null ? features : null;
+        return isSource == true ? throw new DeliveryException(DeliveryOutcome.Rejected, ReplicaOrigin.LeadsBack) : features;
+    }
 
     // A plain copy has no replica mark, so it could travel back and forth forever. Failing it also holds back the later changes of its key.
     private async Task RequireOneWayAsync(ObjectRecord version, Delivery delivery)

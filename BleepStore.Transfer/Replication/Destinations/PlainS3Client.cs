@@ -3,9 +3,11 @@ using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json;
 using System.Xml.Linq;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
+using BleepStore.S3.Operations.Replicas;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Import;
 
@@ -49,6 +51,8 @@ internal sealed class PlainS3Client(S3Endpoint endpoint, string bucket, RemoteTa
 
     public RemoteTarget Target => target;
 
+    public string Bucket => bucket;
+
     /// <summary>Returns the bucket's features as they were at most a minute ago.</summary>
     /// <exception cref="DeliveryException">The bucket lacks versioning, and the target does not allow that.</exception>
     public async ValueTask<PlainS3Features> GetFeaturesAsync(Delivery delivery)
@@ -75,6 +79,23 @@ internal sealed class PlainS3Client(S3Endpoint endpoint, string bucket, RemoteTa
 
     /// <summary>Makes the next call read the bucket's features again.</summary>
     public void ForgetFeatures() => _features = null;
+
+    /// <summary>Asks whether the bucket is the one that <paramref name="origin"/> identifies. Returns null if the server is not BleepStore.</summary>
+    public async Task<bool?> IsSourceAsync(string origin, Delivery delivery)
+    {
+        try
+        {
+            var call = Call(
+                HttpMethod.Get, key: null, (ReplicaProtocol.Parameter, ReplicaProtocol.Describe), (ReplicaProtocol.OriginParameter, origin), ("max-keys", "1"));
+            var (_, text) = await SendAsync(call, delivery);
+            return text.StartsWith('{') ? JsonSerializer.Deserialize(text, ReplicaJson.Default.ReplicaReply)?.IsSource : null;
+        }
+        catch (S3CallException e) when (e.IsUnsupported || e.Status is HttpStatusCode.BadRequest or HttpStatusCode.Forbidden)
+        {
+            // Other servers take the request for a listing, which the credentials may not allow.
+            return null;
+        }
+    }
 
     /// <summary>Finds a version, or the current object. Returns null for a delete marker.</summary>
     public async Task<PlainS3Copy?> FindAsync(string key, string? versionId, Delivery delivery)

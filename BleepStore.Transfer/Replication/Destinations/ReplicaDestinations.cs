@@ -3,6 +3,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
+using BleepStore.S3.Operations.Replicas;
 using BleepStore.S3.Rules.Replication;
 
 namespace BleepStore.Transfer.Replication.Destinations;
@@ -35,7 +36,7 @@ internal sealed class ReplicaDestinations(RemoteTargets targets, LocalReplicas l
         if (parsed.Target is not { } name)
         {
             return parsed.Bucket == source.Name
-                ? Rejecting(BleepStoreBucket.SameBucket)
+                ? Rejecting(ReplicaOrigin.SameBucket)
                 : new ReplicaDestination(_ => new(new BleepStoreBucket(local.ChannelTo(parsed.Bucket, localId), sources, allowsUnlocked: false)), LocalRecheck);
         }
 

@@ -19,10 +19,10 @@ internal sealed record SourceRange(int Number, long Offset, long Length, string?
 
 /// <summary>Reads the versions that are to be replicated.</summary>
 internal sealed class SourceVersions(
-    IMetadataStore metadata, ReaderRegistry readers, ObjectReader reader, PartReader parts, ObjectKeys keys, ReplicaHandler handler)
+    IMetadataStore metadata, ReaderRegistry readers, ObjectReader reader, PartReader parts, ObjectKeys keys, ReplicaOrigin origin)
 {
-    /// <summary>Returns whether a reply came from the source bucket itself, where every version would seem to have arrived.</summary>
-    public bool IsFromSource(ReplicaReply reply, BucketRecord source) => reply.BucketIdentity == handler.Identify(source);
+    /// <inheritdoc cref="ReplicaOrigin.IdentifyAsync"/>
+    public ValueTask<string> IdentifyAsync(BucketRecord source, CancellationToken cancellationToken) => origin.IdentifyAsync(source.Name, cancellationToken);
 
     /// <summary>Pins a version's data, so that it stays readable even if the version is deleted.</summary>
     /// <exception cref="DeliveryException">The version no longer exists, or it uses SSE-C.</exception>

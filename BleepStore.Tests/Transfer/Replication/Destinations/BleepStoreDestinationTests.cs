@@ -216,7 +216,7 @@ public sealed class BleepStoreDestinationTests(SitesFixture sites) : IClassFixtu
         var destinations = sites.Home.Services.GetRequiredService<ReplicaDestinations>();
 
         (await destinations.FindProblemAsync(link.Arn, job.Source, "", job.Author, Token)).ShouldBeNull();
-        (await destinations.FindProblemAsync(arn, job.Source, "", job.Author, Token)).ShouldBe(BleepStoreBucket.SameBucket);
+        (await destinations.FindProblemAsync(arn, job.Source, "", job.Author, Token)).ShouldNotBeNull().ShouldContain(ReplicaOrigin.SameBucket);
     }
 
     [Fact]
