@@ -278,7 +278,7 @@ internal sealed class PlainS3Bucket(PlainS3Client client, SourceVersions sources
             return null;
         }
 
-        // A surplus copy or marker can lie below these. Restoring only afterward would expose it, during an outage for any length of time.
+        // An older duplicate or marker may become current when these are removed. Restore first, so that an outage cannot leave it exposed.
         string[] ids = [.. copies.Select(copy => copy.VersionId).Append(job.Receipt).OfType<string>().Distinct(StringComparer.Ordinal)];
         var added = ids.Length == 0 ? 0 : await RestoreCurrentAsync(job, isRemoved: true, leaving: ids, delivery);
         foreach (var id in ids)
