@@ -11,10 +11,10 @@ internal static class JitWarmup
     private const int QuietSteps = 2;
 
     private static readonly TimeSpan Step = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan QuietCpu = Step / 20;
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// Repeats a load until the JIT compiler threads of this process and its children are nearly idle. Returns false if the time limit
+    /// Repeats a load until it leaves the JIT compiler threads of this process and its children nearly idle. Returns false if the time limit
     /// is reached first.
     /// </summary>
     /// <param name="sendLoad">Sends the load for the given time.</param>
@@ -22,14 +22,28 @@ internal static class JitWarmup
     {
         int[] processIds = [.. ProcessUsage.WithChildren(Environment.ProcessId)];
         var (started, quiet) = (Stopwatch.GetTimestamp(), 0);
-        while (quiet < QuietSteps && Stopwatch.GetElapsedTime(started) < limit)
+        while (quiet < QuietSteps && HasTime())
         {
-            var before = ProcessUsage.CompilerCpu(processIds);
-            await sendLoad(Step < limit ? Step : limit);
-            var ticks = ProcessUsage.CompilerCpu(processIds).Sum(thread => (thread.Value - before.GetValueOrDefault(thread.Key)).Ticks);
-            quiet = ticks < QuietCpu.Ticks ? quiet + 1 : 0;
+            var isQuiet = await IsQuietAsync(processIds, () => sendLoad(Step < limit ? Step : limit), Step / 20);
+
+            // The load leaves the compilers only a small share of the CPUs, so let them finish their queues without it.
+            while (HasTime() && !await IsQuietAsync(processIds, static () => Task.Delay(Pause), Pause / 4))
+            {
+                isQuiet = false;
+            }
+
+            quiet = isQuiet ? quiet + 1 : 0;
         }
 
         return quiet == QuietSteps;
+
+        bool HasTime() => Stopwatch.GetElapsedTime(started) < limit;
+    }
+
+    private static async Task<bool> IsQuietAsync(int[] processIds, Func<Task> runAsync, TimeSpan maxCpu)
+    {
+        var before = ProcessUsage.CompilerCpu(processIds);
+        await runAsync();
+        return ProcessUsage.CompilerCpu(processIds).Sum(thread => (thread.Value - before.GetValueOrDefault(thread.Key)).Ticks) < maxCpu.Ticks;
     }
 }

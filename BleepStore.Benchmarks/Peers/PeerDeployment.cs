@@ -14,6 +14,9 @@ internal sealed record ComparedStore(string Name, string Version, IReadOnlyList<
 {
     /// <summary>True if the store is only shown, and does not count toward the ratio.</summary>
     public bool IsReference { get; init; }
+
+    /// <summary>Returns the processes of all nodes, including their etcd members.</summary>
+    public int[] FindProcessIds() => [.. Nodes.SelectMany(node => ProcessUsage.WithChildren(node.Process.ProcessId))];
 }
 
 /// <summary>
