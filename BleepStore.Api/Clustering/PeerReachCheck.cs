@@ -1,4 +1,3 @@
-using BleepStore.Cluster;
 using BleepStore.Maintenance.Presence;
 using BleepStore.Metadata.Records;
 using BleepStore.Storage.Pool;
@@ -10,14 +9,11 @@ namespace BleepStore.Api.Clustering;
 /// Makes this node unready while unreachable disks keep it from serving requests that another node can serve. The nodes compare themselves
 /// through their heartbeats, which do not use the peer port. A problem that all nodes share leaves them ready.
 /// </summary>
-internal sealed class PeerReachCheck(Heartbeat heartbeat, PoolObjectStorage pool, ClusterNode node) : IHealthCheck, IHostedService
+internal sealed class PeerReachCheck(Heartbeat heartbeat, PoolObjectStorage pool) : IHealthCheck, IHostedService
 {
     public Task StartAsync(CancellationToken cancellationToken)
     {
         heartbeat.GetImpairments = FindImpairments;
-
-        // A node that is cut off from its peers can still reach a shared database, and would keep renewing its lease.
-        heartbeat.YieldsWhenImpaired = node.Database is not null;
         return Task.CompletedTask;
     }
 

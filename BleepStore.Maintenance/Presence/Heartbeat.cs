@@ -49,9 +49,6 @@ internal sealed partial class Heartbeat(
     /// <summary>What this server cannot do although another running server can.</summary>
     public Impairments UnsharedImpairments => _unshared & (GetImpairments?.Invoke() ?? Impairments.None);
 
-    /// <summary>True to give up the leadership while this server is impaired and another is not. Its background work would fail.</summary>
-    public bool YieldsWhenImpaired { get; set; }
-
     /// <summary>Supplies the event delivery state that each heartbeat carries.</summary>
     public Func<ServerEventStatus?>? GetEventStatus { get; set; }
 
@@ -214,7 +211,9 @@ internal sealed partial class Heartbeat(
         }
 
         var peers = PublishPeers(asOf, servers);
-        var yields = YieldsWhenImpaired && UnsharedImpairments != Impairments.None && peers.Any(peer => peer.Impairments == Impairments.None);
+
+        // A node that is cut off from the peer ports still reaches the metadata. It would keep renewing its lease while its work fails.
+        var yields = UnsharedImpairments != Impairments.None && peers.Any(peer => peer.Impairments == Impairments.None);
         _yieldingSince = yields ? _yieldingSince ?? time.GetTimestamp() : null;
         SetLeader(role == ServerStanding.Leader && !yields);
         _lease.Renew(started, own.Lease);

@@ -192,7 +192,6 @@ public sealed class HeartbeatTests : StoreTest<ObservedEngine>
     {
         await using var cut = await StartAsync();
         await using var peer = await StartAsync();
-        cut.Heartbeat.YieldsWhenImpaired = peer.Heartbeat.YieldsWhenImpaired = true;
         cut.Impairments = peer.Impairments = Impairments.Writes;
         await RunAsync(seconds: 30, cut, peer);
         cut.Heartbeat.IsLeader.ShouldBeTrue();
