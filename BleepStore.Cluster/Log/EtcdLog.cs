@@ -91,6 +91,9 @@ internal sealed class EtcdLog : ICommitLog
     }
 
     /// <inheritdoc/>
+    public bool CheckIsCutOff() => _members.CheckIsCutOff();
+
+    /// <inheritdoc/>
     public async IAsyncEnumerable<IReadOnlyList<LogEntry>> FollowAsync(long position, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         if (position == 0)

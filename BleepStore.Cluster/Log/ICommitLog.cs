@@ -54,6 +54,9 @@ internal interface ICommitLog : IDisposable
     /// <exception cref="LogCompactedException">The position has been compacted.</exception>
     ValueTask<LogEntry?> FindAsync(long position, CancellationToken cancellationToken);
 
+    /// <summary>Reports that a commit is overdue. Returns true if this process has been unable to reach a quorum for about two seconds.</summary>
+    bool CheckIsCutOff() => false;
+
     /// <summary>Streams all existing and future commits after a position, in order and without gaps.</summary>
     /// <exception cref="LogCompactedException">The position has been compacted.</exception>
     IAsyncEnumerable<IReadOnlyList<LogEntry>> FollowAsync(long position, CancellationToken cancellationToken);

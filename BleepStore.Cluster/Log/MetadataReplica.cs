@@ -46,7 +46,7 @@ internal sealed class MetadataReplica : IAsyncDisposable
         (_log, _directory, _lock, _time, _logger, _lastLoggedAt) = (log, new ReplicaDirectory(directory), directoryLock, time, logger, time.GetTimestamp());
         _snapshots = new SnapshotDownloader(log, others, _directory, logger);
         (_verifier, _positions) = (new LogVerifier(log, _directory, logger), others.Positions);
-        View = new ReplicaView(time, Reconnect);
+        View = new ReplicaView(time, Reconnect, log.CheckIsCutOff);
         _running = Task.Run(directoryLock is null ? PollServerFileAsync : RunAsync, CancellationToken.None);
     }
 

@@ -8,9 +8,11 @@ namespace BleepStore.Cluster.Log;
 /// needs a commit that has not arrived yet, the read waits briefly.
 /// </summary>
 /// <param name="onStalled">Called when a read times out and no commit arrived during the wait.</param>
-internal sealed class ReplicaView(TimeProvider time, Action onStalled)
+/// <param name="checkIsCutOff">See <see cref="ICommitLog.CheckIsCutOff"/>.</param>
+internal sealed class ReplicaView(TimeProvider time, Action onStalled, Func<bool> checkIsCutOff)
 {
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _gate = new();
     private readonly PositionWaiters _received = new();
@@ -171,10 +173,25 @@ internal sealed class ReplicaView(TimeProvider time, Action onStalled)
 
         try
         {
-            await reached.WaitAsync(CatchUpTimeout, time, cancellationToken);
-        }
-        catch (TimeoutException)
-        {
+            for (var started = time.GetTimestamp(); time.GetElapsedTime(started) < CatchUpTimeout;)
+            {
+                await reached.WaitAsync(CheckInterval, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                cancellationToken.ThrowIfCancellationRequested();
+                if (reached.IsCompleted)
+                {
+                    return;
+                }
+
+                // A commit that has already arrived reaches the file without a quorum.
+                if (TryView(position) is null && checkIsCutOff())
+                {
+                    throw new RowStoreException(RowStoreFault.Unavailable, "This node lacks the latest metadata and cannot reach a quorum of the etcd members.")
+                    {
+                        IsCutOff = true,
+                    };
+                }
+            }
+
             // A partitioned etcd member keeps its connection open but sends nothing. Reconnect to try another member.
             if (time.GetElapsedTime(Volatile.Read(ref _lastReceivedAt)) > CatchUpTimeout)
             {

@@ -268,9 +268,9 @@ internal sealed class ReplicatedRowStore : IRowStore, IReferenceClock
             }
             catch (RowStoreException e) when (e.Fault != RowStoreFault.Unknown)
             {
-                if (attempt == OutcomeAttempts)
+                if (attempt == OutcomeAttempts || e.IsCutOff)
                 {
-                    throw new RowStoreException(RowStoreFault.Unknown, e.Message, e);
+                    throw new RowStoreException(RowStoreFault.Unknown, e.Message, e) { IsCutOff = e.IsCutOff };
                 }
             }
         }

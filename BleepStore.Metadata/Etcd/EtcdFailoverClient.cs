@@ -100,6 +100,9 @@ internal sealed class EtcdFailoverClient : IDisposable
         }
     }
 
+    /// <inheritdoc cref="EtcdMonitor.CheckIsCutOff"/>
+    public bool CheckIsCutOff() => GetMembers().Monitor?.CheckIsCutOff() == true;
+
     /// <summary>Watches for changes on one member until that member fails or loses its leader.</summary>
     /// <exception cref="RowStoreException">The watch failed or was closed.</exception>
     public async IAsyncEnumerable<WatchResponse> WatchAsync(WatchCreateRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)

@@ -44,6 +44,16 @@ internal sealed class EtcdMonitor(int count, Func<int, Task<EtcdProbe>> probe, T
     /// <summary>Records the Raft term in a response.</summary>
     public void OnResponse(ulong term) => Volatile.Write(ref _term, term);
 
+    /// <summary>Starts or continues the probes for a caller that waits for a watch, and returns whether this server is cut off.</summary>
+    public bool CheckIsCutOff()
+    {
+        lock (_gate)
+        {
+            Wake();
+            return IsCutOff;
+        }
+    }
+
     /// <summary>Waits for a response. Returns null when it has arrived, or the reason why it probably never will.</summary>
     public async ValueTask<string?> WaitAsync(int member, Task response)
     {

@@ -82,6 +82,21 @@ public sealed class EtcdMonitorTests
     }
 
     [Fact]
+    public async Task Waiting_for_a_watch_finds_a_partition_without_any_request()
+    {
+        _members = [Leaderless, null, null];
+        for (var i = 0; i < EtcdMonitor.SilentTicks; i++)
+        {
+            _monitor.CheckIsCutOff().ShouldBeFalse();
+            await TestTimeout.UntilAsync(() => _time.WaitingTimers == 1);
+            _time.Advance(EtcdMonitor.Tick);
+            await TestTimeout.UntilAsync(() => i == EtcdMonitor.SilentTicks - 1 || _time.WaitingTimers == 1);
+        }
+
+        await TestTimeout.UntilAsync(_monitor.CheckIsCutOff);
+    }
+
+    [Fact]
     public async Task Probes_stop_soon_after_a_slow_request_has_succeeded()
     {
         var probes = 0;

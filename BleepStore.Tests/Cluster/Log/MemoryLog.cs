@@ -23,6 +23,9 @@ internal sealed class MemoryLog : ICommitLog
     /// <summary>True to accept entries without delivering them to followers.</summary>
     public bool IsSilent { get; set; }
 
+    /// <summary>True to report that no quorum is reachable.</summary>
+    public bool IsCutOff { get; set; }
+
     /// <summary>The number of retained commits.</summary>
     public int Count
     {
@@ -99,6 +102,8 @@ internal sealed class MemoryLog : ICommitLog
                 : ValueTask.FromResult(_entries.Find(entry => entry.Position == position) is { Position: > 0 } found ? (LogEntry?)found : null);
         }
     }
+
+    public bool CheckIsCutOff() => IsCutOff;
 
     public async IAsyncEnumerable<IReadOnlyList<LogEntry>> FollowAsync(long position, [EnumeratorCancellation] CancellationToken cancellationToken)
     {

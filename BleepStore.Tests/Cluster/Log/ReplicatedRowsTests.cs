@@ -129,6 +129,24 @@ public sealed class ReplicatedRowsTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_node_that_is_cut_off_before_its_commit_arrives_reports_errors_that_are_not_retried()
+    {
+        var store = _machines.Start(0);
+        await CommitAsync(store, "a", "1");
+        (_machines.Log.IsSilent, _machines.Log.IsCutOff) = (true, true);
+
+        var appended = await Should.ThrowAsync<RowStoreException>(store.TryCommitAsync(ReplicaCommits.Swap(null, "x"), Cancellation).AsTask());
+        var next = await Should.ThrowAsync<RowStoreException>(store.TryCommitAsync(ReplicaCommits.Swap("x", "y"), Cancellation).AsTask());
+
+        (appended.Fault, appended.IsCutOff).ShouldBe((RowStoreFault.Unknown, true));
+        (next.Fault, next.IsCutOff).ShouldBe((RowStoreFault.Unavailable, true));
+        (await store.LocalReplica.ListSwapsAsync()).ShouldBe("1");
+        (_machines.Log.IsSilent, _machines.Log.IsCutOff) = (false, false);
+        _machines.Log.Interrupt();
+        (await store.ListSwapsAsync()).ShouldBe("1 x");
+    }
+
+    [Fact]
     public async Task A_tool_reads_the_writes_of_a_running_server()
     {
         var server = _machines.Start(0, mostCommits: 1000);
