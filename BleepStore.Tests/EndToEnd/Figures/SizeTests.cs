@@ -11,7 +11,7 @@ namespace BleepStore.Tests.EndToEnd.Figures;
 
 /// <summary>
 /// Memory must not grow with object size, startup time with garbage, or the cost of a page with its position. The short tests always run. The explicit ones
-/// (<c>-explicit only</c>, see <c>docs/measure.sh</c>) print the published measurements.
+/// (<c>-explicit only</c>) repeat them at larger sizes and print the measurements.
 /// </summary>
 public sealed class SizeTests(ITestOutputHelper output)
 {
