@@ -170,7 +170,8 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
         var nodes = await Task.WhenAll(peers.Select(peer => StartAsync(
             tested,
             new { metadata, storage, cluster = new { enabled = true, node_id = peer.id, bind_addr = "127.0.0.1", secret = new string('c', 64), peers } },
-            cancellationToken)));
+            cancellationToken,
+            isTiered: false)));
         await WaitUntilHealthyAsync(nodes[0], cancellationToken);
         nodes[0].CreateBucket();
         return nodes;
@@ -231,7 +232,8 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
         Directory.Delete(_directory, recursive: true);
     }
 
-    private async Task<ScaleServer> StartAsync(string program, object configuration, CancellationToken cancellationToken)
+    /// <param name="isTiered">False to keep the precompiled code. Optimizing it in a dozen servers would occupy the processors for minutes.</param>
+    private async Task<ScaleServer> StartAsync(string program, object configuration, CancellationToken cancellationToken, bool isTiered = true)
     {
         var home = Directory.CreateDirectory(Path.Combine(_directory, Interlocked.Increment(ref _started).ToString(CultureInfo.InvariantCulture))).FullName;
         var document = JsonSerializer.SerializeToNode(configuration)!;
@@ -249,6 +251,11 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
             ["AWS_EC2_METADATA_DISABLED"] = "true",
             ["BLEEPSTORE_ROOT_KEY"] = new string('5', 64),
         };
+        if (!isTiered)
+        {
+            variables["DOTNET_TieredCompilation"] = "0";
+        }
+
         var process = await ChildServer.StartAsync(
             program, ["serve", "--config", file, "--data", Path.Combine(home, "data")], variables, Path.Combine(home, "ready.json"), cancellationToken);
         lock (_processes)

@@ -28,9 +28,10 @@ internal static class PoolScenarios
         await run.WarmUpAsync([.. three, .. six]);
         while (true)
         {
+            // Leave a margin, because the busiest of the measured rounds counts.
             var cpu = new MachineCpu();
             await run.PutAsync(six, run.Settings.Load with { Warmup = TimeSpan.Zero });
-            if (cpu.Percent < MaxCpuPercent - 5 || deployment.Delay * 2 > MaxDelay)
+            if (cpu.Percent < MaxCpuPercent - 15 || deployment.Delay * 2 > MaxDelay)
             {
                 break;
             }
