@@ -180,36 +180,16 @@ internal sealed class DatabaseCoordinator : ICoordinator
     /// </summary>
     private async Task GreetAbsentNodesAsync(string storeId, CancellationToken cancellationToken)
     {
-        var pending = new Dictionary<ClusterPeer, Task>();
-        try
+        await using var greeter = new Greeter(_certificates, _time);
+        while (true)
         {
-            while (true)
-            {
-                await Task.Delay(GreetingInterval, _time, cancellationToken);
-                var (others, offline) = (_others, ListOfflinePeers());
-                var lower = others.Where(peer => peer.Id.Length > 0 && string.CompareOrdinal(peer.Id, _settings.Self.Id) < 0);
-                if (lower.Count(peer => !offline.Contains(peer.Id)) >= MaxGreeters)
-                {
-                    continue;
-                }
-
-                var greeting = string.Create(CultureInfo.InvariantCulture, $"{storeId} {others.Length + 1} none {PeerProtocol.Write(_settings.Self)}");
-                pending = pending.Where(static call => !call.Value.IsCompleted).ToDictionary();
-                foreach (var peer in others.Where(peer => (peer.Id.Length == 0 || offline.Contains(peer.Id)) && !pending.ContainsKey(peer)))
-                {
-                    pending[peer] = GreetAsync(peer, greeting, cancellationToken);
-                }
-            }
+            await Task.Delay(GreetingInterval, _time, cancellationToken);
+            var (others, offline) = (_others, ListOfflinePeers());
+            var lower = others.Where(peer => peer.Id.Length > 0 && string.CompareOrdinal(peer.Id, _settings.Self.Id) < 0);
+            var isGreeter = lower.Count(peer => !offline.Contains(peer.Id)) < MaxGreeters;
+            greeter.Greet(
+                [.. others.Where(peer => isGreeter && (peer.Id.Length == 0 || offline.Contains(peer.Id)))],
+                string.Create(CultureInfo.InvariantCulture, $"{storeId} {others.Length + 1} none {PeerProtocol.Write(_settings.Self)}"));
         }
-        finally
-        {
-            await Task.WhenAll(pending.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
-    private async Task GreetAsync(ClusterPeer peer, string greeting, CancellationToken cancellationToken)
-    {
-        using var client = new PeerClient(peer, _certificates, _time, GreetingInterval);
-        await ((Task)client.GreetAsync(greeting, cancellationToken)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

@@ -50,7 +50,13 @@ internal sealed partial class PeerLink : IAsyncDisposable
 
         // Polls have a dedicated connection. In a shared pool, a poll might need a new connection, and a TLS handshake is slow on a busy
         // node.
-        var handler = new SocketsHttpHandler { SslOptions = certificates.ClientOptions, ActivityHeadersPropagator = null, ConnectTimeout = PollTimeout };
+        var handler = new SocketsHttpHandler
+        {
+            UseProxy = false,
+            SslOptions = certificates.ClientOptions,
+            ActivityHeadersPropagator = null,
+            ConnectTimeout = PollTimeout,
+        };
         _http = new HttpClient(handler) { BaseAddress = peer.Blobs, Timeout = PollTimeout };
         Schedule = new PollSchedule(unchecked((uint)HashCode.Combine(owner.Self, peer)));
         _loop = RunAsync();

@@ -41,7 +41,7 @@ internal sealed class PositionLink : IPositionLink
     public PositionLink(ClusterPeer peer, ClusterCertificates certificates, TimeProvider time)
     {
         (_peer, _time) = (peer, time);
-        _http = new HttpClient(new SocketsHttpHandler { ConnectTimeout = ConnectTimeout, SslOptions = certificates.ClientOptions })
+        _http = new HttpClient(new SocketsHttpHandler { UseProxy = false, ConnectTimeout = ConnectTimeout, SslOptions = certificates.ClientOptions })
         {
             BaseAddress = peer.Blobs,
             Timeout = ConnectTimeout,
