@@ -23,7 +23,7 @@ declare -A commands=(
     [cluster]="peers cluster --code 2+1"
     [process]="bars --only start,memory --data ."
     [stateless]="scale --only servers"
-    [database-cluster]="scale --only pool-writes,pool-rebuild,pool-idle,pool-backlog"
+    [database-cluster]="scale --only pool-writes,pool-rebuild,pool-idle,pool-backlog --seconds 10"
     [rebuild]="rebuild"
     [replication]="replication"
 )

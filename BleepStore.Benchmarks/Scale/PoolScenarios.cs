@@ -26,22 +26,26 @@ internal static class PoolScenarios
         var three = await deployment.StartDatabaseClusterAsync("three", 3, new { }, run.Cancellation);
         var six = await deployment.StartDatabaseClusterAsync("six", 6, new { }, run.Cancellation);
         await run.WarmUpAsync([.. three, .. six]);
-        while (true)
+        for (; ; deployment.Delay *= 2)
         {
-            // Leave a margin, because the busiest of the measured rounds counts.
-            var cpu = new MachineCpu();
+            // A short trial skips the delays that are clearly too low.
+            var (cpu, isLast) = (new MachineCpu(), deployment.Delay * 2 > MaxDelay);
             await run.PutAsync(six, run.Settings.Load with { Warmup = TimeSpan.Zero });
-            if (cpu.Percent < MaxCpuPercent - 15 || deployment.Delay * 2 > MaxDelay)
+            if (cpu.Percent >= MaxCpuPercent && !isLast)
             {
-                break;
+                continue;
             }
 
-            deployment.Delay *= 2;
-        }
+            var results = await run.MeasureAsync(("3 nodes", three), ("6 nodes", six));
+            if (run.PeakCpuPercent < MaxCpuPercent || isLast)
+            {
+                run.CheckRate("Throughput of 6 nodes", results[1], "3 nodes", results[0], atLeast: 1.7);
+                Describe(run, deployment.Delay, run.PeakCpuPercent);
+                return;
+            }
 
-        var results = await run.MeasureAsync(("3 nodes", three), ("6 nodes", six));
-        run.CheckRate("Throughput of 6 nodes", results[1], "3 nodes", results[0], atLeast: 1.7);
-        Describe(run, deployment.Delay, run.PeakCpuPercent);
+            run.Note($"CPU use reached {run.PeakCpuPercent:0}%; repeating with twice the delay");
+        }
     }
 
     public static async Task RebuildAsync(ScaleRun run)

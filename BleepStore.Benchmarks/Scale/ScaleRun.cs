@@ -22,7 +22,7 @@ internal sealed class ScaleRun(ScaleSettings settings, long sizeBytes, TextWrite
     /// <summary>Whether a request failed or an update was lost.</summary>
     public bool HasFailed { get; private set; }
 
-    /// <summary>The highest use of the host's processors in a measured round.</summary>
+    /// <summary>The highest use of the host's processors in a round of the latest measurement.</summary>
     public double PeakCpuPercent { get; private set; }
 
     /// <summary>Sends PUT requests to all of the servers at once and combines the results.</summary>
@@ -59,6 +59,7 @@ internal sealed class ScaleRun(ScaleSettings settings, long sizeBytes, TextWrite
     /// <summary>Like <see cref="CompareAsync"/>, for servers that are warmed up.</summary>
     public async Task<LoadResult[]> MeasureAsync(params (string Name, ScaleServer[] Servers)[] groups)
     {
+        PeakCpuPercent = 0;
         var probes = groups.Select(group => new Probe(group.Name, load => RunRoundAsync(group.Servers, load), settings.Load));
         var rounds = await InterleavedRounds.RunAsync([.. probes], settings.Rounds, _progress.Show, cancellationToken);
         return [.. groups.Select(group => Show(group.Name, LoadResult.MedianOf(rounds[group.Name])))];
