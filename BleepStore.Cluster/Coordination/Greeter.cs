@@ -25,7 +25,11 @@ internal sealed class Greeter(ClusterCertificates certificates, TimeProvider tim
 
         foreach (var peer in peers)
         {
-            _peers[peer] = _peers.TryGetValue(peer, out var known) ? known : (new PeerClient(peer, certificates, time, ResponseTimeout), Task.CompletedTask);
+            if (!_peers.ContainsKey(peer))
+            {
+                _peers[peer] = (new PeerClient(peer, certificates, time, ResponseTimeout, PeerSockets.ConnectWithKeepAliveAsync), Task.CompletedTask);
+            }
+
             var (client, call) = _peers[peer];
             _peers[peer] = (client, call.IsCompleted ? SendAsync(client, greeting) : call);
         }

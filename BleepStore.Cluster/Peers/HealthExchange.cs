@@ -55,7 +55,9 @@ internal sealed class HealthExchange(ClusterPeer self, PeerServer server, Cluste
     {
         lock (_lock)
         {
-            return _clients.TryGetValue(node.Addr, out var client) ? client : _clients[node.Addr] = new PeerClient(node, certificates, time, ResponseTimeout);
+            return _clients.TryGetValue(node.Addr, out var client)
+                ? client
+                : _clients[node.Addr] = new PeerClient(node, certificates, time, ResponseTimeout, PeerSockets.ConnectAsync);
         }
     }
 }

@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
 using System.Text.Json;
 using BleepStore.Cluster.Members;
 
@@ -12,7 +11,6 @@ internal sealed class PeerClient : IDisposable
 {
     private static readonly TimeSpan FailureCooldown = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan TcpTimeout = TimeSpan.FromSeconds(1.5);
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(20);
 
     private readonly HttpClient _http;
@@ -21,20 +19,21 @@ internal sealed class PeerClient : IDisposable
     private long _failedAt;
 
     /// <summary>Creates the client. The connection opens on first use.</summary>
-    /// <param name="timeout">
-    /// The response timeout, or null for the default. An explicit timeout also replaces the limit on the TLS handshake, because abandoning
-    /// and repeating a slow handshake only adds to a busy node's load.
+    /// <param name="timeout">The response timeout, or null for the default.</param>
+    /// <param name="connect">
+    /// One of <see cref="PeerSockets"/>, for a client that polls. The TLS handshake may then take as long as a response, because
+    /// abandoning and repeating it would only add to a busy node's load.
     /// </param>
     [SuppressMessage("Reliability", "CA2000", Justification = "The client disposes it.")]
-    public PeerClient(ClusterPeer peer, ClusterCertificates certificates, TimeProvider time, TimeSpan? timeout = null)
+    public PeerClient(ClusterPeer peer, ClusterCertificates certificates, TimeProvider time, TimeSpan? timeout = null, PeerConnector? connect = null)
     {
         Peer = peer;
         (_time, _timeout) = (time, timeout ?? ResponseTimeout);
         var handler = new SocketsHttpHandler
         {
             UseProxy = false,
-            ConnectCallback = ConnectAsync,
-            ConnectTimeout = timeout is null ? ConnectTimeout : ResponseTimeout,
+            ConnectCallback = connect is null ? null : (context, token) => connect(context.DnsEndPoint, token),
+            ConnectTimeout = connect is null ? ConnectTimeout : ResponseTimeout,
             SslOptions = certificates.ClientOptions,
         };
         _http = new HttpClient(handler) { BaseAddress = peer.Blobs, Timeout = Timeout.InfiniteTimeSpan };
@@ -155,29 +154,6 @@ internal sealed class PeerClient : IDisposable
 
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
-
-    // A new attempt reaches a returning host sooner than the retransmissions of an old one, whose intervals double.
-    private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(TcpTimeout);
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
-        {
-            await socket.ConnectAsync(context.DnsEndPoint, limit.Token);
-            return new NetworkStream(socket, ownsSocket: true);
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            socket.Dispose();
-            throw new SocketException((int)SocketError.TimedOut);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
-    }
 
     private static long ReadInt64Header(HttpResponseMessage response, string header)
         => response.Headers.TryGetValues(header, out var values) ? long.Parse(values.First(), CultureInfo.InvariantCulture) : 0;

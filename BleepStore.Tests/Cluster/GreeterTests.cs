@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Coordination;
 using BleepStore.Cluster.Members;
+using BleepStore.Cluster.Peers;
 
 namespace BleepStore.Tests.Cluster;
 
@@ -19,6 +20,18 @@ public sealed class GreeterTests : IDisposable
     {
         _listener.Dispose();
         _certificates.Dispose();
+    }
+
+    [Fact]
+    public async Task A_connection_for_greetings_probes_a_silent_host_every_second()
+    {
+        _listener.Start();
+
+        await using var stream = await PeerSockets.ConnectWithKeepAliveAsync(new DnsEndPoint("localhost", ((IPEndPoint)_listener.LocalEndpoint).Port), Token);
+
+        var socket = stream.ShouldBeOfType<NetworkStream>().Socket;
+        socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive).ShouldNotBe(0);
+        socket.GetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime).ShouldBe(1);
     }
 
     [Fact]
