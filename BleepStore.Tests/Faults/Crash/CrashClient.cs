@@ -139,6 +139,9 @@ internal sealed partial class CrashClient(int connections = int.MaxValue) : IDis
     [GeneratedRegex("<Key>(?<key>[^<]+)</Key>", RegexOptions.ExplicitCapture, 1000)]
     private static partial Regex Keys();
 
+    [GeneratedRegex(@"^<\?xml[^>]*>\s*<Error>", RegexOptions.None, 1000)]
+    private static partial Regex LateError();
+
     /// <summary>Sends a presigned request and reads the complete response.</summary>
     public async Task<CrashResponse> SendAsync(
         string method, string target, byte[] body, CancellationToken cancellationToken, params (string Name, string Value)[] headers)
@@ -169,7 +172,10 @@ internal sealed partial class CrashClient(int connections = int.MaxValue) : IDis
             using var response = await _http.SendAsync(request, cancellationToken);
             var bytes = await response.Content.ReadAsByteArrayAsync(cancellationToken);
             var versionId = response.Headers.TryGetValues("x-amz-version-id", out var ids) ? ids.First() : null;
-            return new CrashResponse(response.StatusCode, response.Headers.ETag?.Tag ?? "", bytes)
+
+            // A slow copy or completion sends 200 before it knows its outcome, and then reports a failure in the body.
+            var isLateError = method is "PUT" or "POST" && response.IsSuccessStatusCode && LateError().IsMatch(Encoding.UTF8.GetString(bytes));
+            return new CrashResponse(isLateError ? HttpStatusCode.InternalServerError : response.StatusCode, response.Headers.ETag?.Tag ?? "", bytes)
             {
                 VersionId = versionId,
                 Headers = response.Headers.Concat(response.Content.Headers)
