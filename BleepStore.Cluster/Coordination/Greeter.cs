@@ -25,12 +25,7 @@ internal sealed class Greeter(ClusterCertificates certificates, TimeProvider tim
 
         foreach (var peer in peers)
         {
-            if (!_peers.ContainsKey(peer))
-            {
-                _peers[peer] = (new PeerClient(peer, certificates, time, ResponseTimeout, PeerSockets.ConnectWithKeepAliveAsync), Task.CompletedTask);
-            }
-
-            var (client, call) = _peers[peer];
+            var (client, call) = _peers.TryGetValue(peer, out var known) ? known : CreateEntry(peer);
             _peers[peer] = (client, call.IsCompleted ? SendAsync(client, greeting) : call);
         }
     }
@@ -46,6 +41,9 @@ internal sealed class Greeter(ClusterCertificates certificates, TimeProvider tim
 
         _shutdown.Dispose();
     }
+
+    private (PeerClient Client, Task Call) CreateEntry(ClusterPeer peer)
+        => (new PeerClient(peer, certificates, time, ResponseTimeout, PeerSockets.ConnectWithKeepAliveAsync), Task.CompletedTask);
 
     private async Task SendAsync(PeerClient client, string greeting)
         => await ((Task)client.GreetAsync(greeting, _shutdown.Token)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
