@@ -232,6 +232,7 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
         Directory.Delete(_directory, recursive: true);
     }
 
+    /// <summary>Starts one server in its own directory.</summary>
     /// <param name="isTiered">False to keep the precompiled code. Optimizing it in a dozen servers would occupy the processors for minutes.</param>
     private async Task<ScaleServer> StartAsync(string program, object configuration, CancellationToken cancellationToken, bool isTiered = true)
     {
