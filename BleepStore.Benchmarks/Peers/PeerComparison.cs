@@ -60,7 +60,8 @@ internal sealed class PeerComparison(IReadOnlyList<ComparedStore> stores, TimeSp
             await ExternalCommand.RunAsync("sync", ["--file-system", Path.GetTempPath()], cancellationToken);
             var connections = row.Spread(store.Nodes.Count).Connections;
             var settings = new LoadSettings { Connections = connections, Warmup = warmup, Duration = time, MinRequests = minRequests };
-            return await LoadRun.RunAsync(targets, store.FindProcessIds(), settings, rate => progress(FormattableString.Invariant($"{rate:n0}/s")), cancellationToken);
+            var processIds = store.FindProcessIds();
+            return await LoadRun.RunAsync(targets, processIds, settings, rate => progress(FormattableString.Invariant($"{rate:n0}/s")), cancellationToken);
         }
     }
 }
