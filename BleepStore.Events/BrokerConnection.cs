@@ -19,6 +19,9 @@ internal sealed class BrokerConnection<T>(
     : IAsyncDisposable
     where T : class, IAsyncDisposable
 {
+    // Some clients cannot be canceled, and try several hosts with a timeout for each.
+    private const int AbandonFactor = 6;
+
     private readonly Lock _lock = new();
     private readonly TimeSpan _timeout = timeout ?? SinkConventions.RequestTimeout;
     private readonly CancellationTokenSource _stop = new();
@@ -79,7 +82,7 @@ internal sealed class BrokerConnection<T>(
 
         if (_current is { } current)
         {
-            await current.DisposeAsync();
+            await CloseAsync(current, CancellationToken.None);
         }
 
         _stop.Dispose();
@@ -98,21 +101,47 @@ internal sealed class BrokerConnection<T>(
         }
     }
 
+    // A client library can hang or throw while it closes a connection that has just died. That must not prevent the next connection.
+    private async Task CloseAsync(T connection, CancellationToken cancellationToken)
+        => await connection.DisposeAsync().AsTask().WaitAsync(_timeout, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    // All callers share the attempt, so one that ignores its token would stop the deliveries until a restart.
+    private async Task<T> AwaitOrAbandonAsync(Task<T> connecting)
+    {
+        try
+        {
+            return await connecting.WaitAsync(AbandonFactor * _timeout, CancellationToken.None);
+        }
+        catch (TimeoutException)
+        {
+            _ = CloseWhenOpenAsync();
+            throw;
+        }
+
+        async Task CloseWhenOpenAsync()
+        {
+            await ((Task)connecting).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (connecting.IsCompletedSuccessfully)
+            {
+                await CloseAsync(await connecting, CancellationToken.None);
+            }
+        }
+    }
+
     private async Task<T> ReplaceAsync()
     {
         try
         {
             if (Interlocked.Exchange(ref _current, null) is { } previous)
             {
-                // A client library can hang while it closes a connection that has just died. That must not prevent the next connection.
-                await previous.DisposeAsync().AsTask().WaitAsync(_timeout, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await CloseAsync(previous, _stop.Token);
             }
 
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
             limit.CancelAfter(_timeout);
             using var attempt = new CancellationTokenSource();
             await using var forwarding = limit.Token.Register(() => Cancel(attempt));
-            var opened = await connect(attempt.Token);
+            var opened = await AwaitOrAbandonAsync(connect(attempt.Token));
             lock (_lock)
             {
                 (_current, _isDiscarded) = (opened, false);

@@ -30,6 +30,8 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
     /// <summary>The channel, with publisher confirms and confirm tracking enabled.</summary>
     public IChannel Channel { get; }
 
+    public bool IsOpen => _connection.IsOpen && Channel.IsOpen;
+
     /// <summary>The reason the broker is blocking publishers, such as a memory or disk alarm; otherwise null.</summary>
     public string? BlockedReason { get; private set; }
 
@@ -84,8 +86,8 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        await using var connection = _connection;
         await Channel.DisposeAsync();
-        await _connection.DisposeAsync();
     }
 
     private static async Task BindExistingQueueAsync(IChannel channel, string exchange, string queue, string route, CancellationToken cancellationToken)

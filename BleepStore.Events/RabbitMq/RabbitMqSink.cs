@@ -21,7 +21,7 @@ internal sealed partial class RabbitMqSink : IConnectedSink
         var hosts = new RabbitMqHosts(urls, new SinkTls(settings));
         _connection = new BrokerConnection<RabbitMqChannel>(
             token => RabbitMqChannel.OpenAsync(hosts, topology, token),
-            connection => connection.Channel.IsOpen,
+            connection => connection.IsOpen,
             e => Unavailable(e, connection: null));
     }
 
@@ -51,11 +51,10 @@ internal sealed partial class RabbitMqSink : IConnectedSink
         }
         catch (Exception e) when (IsBrokerFailure(e) && !cancellationToken.IsCancellationRequested)
         {
-            if (connection is not null
-                && e is OperationCanceledException or OperationInterruptedException { ShutdownReason.ReplyCode: Constants.NotFound })
+            if (connection is not null && e is not PublishException)
             {
-                // A channel can hang indefinitely after publishing to a replicated queue that has no leader, so reconnect after a timeout.
-                // Reconnecting also declares a deleted queue again.
+                // A channel can look open and still be unusable. For example, it hangs indefinitely after publishing to a replicated queue
+                // that has no leader. Reconnecting also declares a deleted queue again.
                 _connection.Discard(connection);
             }
 
@@ -63,7 +62,7 @@ internal sealed partial class RabbitMqSink : IConnectedSink
         }
     }
 
-    public async Task<bool> IsConnectedAsync(CancellationToken cancellationToken) => (await _connection.GetAsync(cancellationToken)).Channel.IsOpen;
+    public async Task<bool> IsConnectedAsync(CancellationToken cancellationToken) => (await _connection.GetAsync(cancellationToken)).IsOpen;
 
     public ValueTask DisposeAsync() => _connection.DisposeAsync();
 

@@ -44,10 +44,53 @@ public sealed class BrokerConnectionTests
         second.ShouldNotBeSameAs(first);
     }
 
+    [Fact]
+    public async Task An_attempt_that_ignores_its_timeout_is_abandoned_and_its_late_connection_is_closed()
+    {
+        var token = TestContext.Current.CancellationToken;
+        var (hung, attempts) = (new TaskCompletionSource<Connection>(), 0);
+        await using var broker = new BrokerConnection<Connection>(
+            _ => ++attempts == 1 ? hung.Task : Task.FromResult(new Connection()),
+            _ => true,
+            e => SinkConventions.Unavailable("the broker", "stopped", e),
+            TimeSpan.FromMilliseconds(50));
+        await Should.ThrowAsync<EventSinkUnavailableException>(broker.GetAsync(token).AsTask().WaitAsync(TestTimeout.Limit, token));
+
+        var current = await broker.GetAsync(token);
+        hung.SetResult(new Connection());
+        var late = await hung.Task;
+
+        await TestTimeout.UntilAsync(() => late.IsClosed);
+        (await broker.GetAsync(token)).ShouldBeSameAs(current);
+        current.IsClosed.ShouldBeFalse();
+    }
+
+    [Fact]
+    public async Task A_connection_that_never_finishes_closing_does_not_block_shutdown()
+    {
+        var token = TestContext.Current.CancellationToken;
+        var broker = new BrokerConnection<Connection>(
+            _ => Task.FromResult(new Connection { IsStuck = true }),
+            _ => true,
+            e => SinkConventions.Unavailable("the broker", "stopped", e),
+            TimeSpan.FromMilliseconds(50));
+        var connection = await broker.GetAsync(token);
+
+        await broker.DisposeAsync().AsTask().WaitAsync(TestTimeout.Limit, token);
+
+        connection.IsClosed.ShouldBeTrue();
+    }
+
     private sealed class Connection : IAsyncDisposable
     {
         public bool IsStuck { get; set; }
 
-        public ValueTask DisposeAsync() => IsStuck ? new ValueTask(new TaskCompletionSource().Task) : ValueTask.CompletedTask;
+        public bool IsClosed { get; private set; }
+
+        public ValueTask DisposeAsync()
+        {
+            IsClosed = true;
+            return IsStuck ? new ValueTask(new TaskCompletionSource().Task) : ValueTask.CompletedTask;
+        }
     }
 }

@@ -85,11 +85,11 @@ public abstract class EventSinkContract(SharedBrokers brokers)
             }
         }).ToArray();
 
-        await WaitForMoreThanAsync(confirmed, 100);
+        await WaitForMoreThanAsync(100);
         await broker.KillAsync();
         (await failed.WaitAsync(TestTimeout.Limit, Cancelled)).ShouldBeTrue();
         await broker.RestartAsync(Cancelled);
-        await WaitForMoreThanAsync(confirmed, confirmed.Count + 100);
+        await WaitForMoreThanAsync(confirmed.Count + 100);
         await enough.CancelAsync();
         await Task.WhenAll(publishing);
 
@@ -97,6 +97,13 @@ public abstract class EventSinkContract(SharedBrokers brokers)
         confirmed.Except(received).ShouldBeEmpty("confirmed, but not there");
         foreach (var ids in received.Distinct().GroupBy(id => id.Split('_')[1], StringComparer.Ordinal))
             ids.ShouldBe(Enumerable.Range(0, ids.Count()).Select(i => $"evt_{ids.Key}_{i}"));
+
+        // A publisher that makes no progress gives up by itself, and its exception names the cause.
+        async Task WaitForMoreThanAsync(int count)
+        {
+            while (confirmed.Count <= count)
+                await await Task.WhenAny([.. publishing, Task.Delay(10, Cancelled)]);
+        }
     }
 
     [Fact]
@@ -148,12 +155,4 @@ public abstract class EventSinkContract(SharedBrokers brokers)
     /// <summary>Retries while the broker is unavailable, as the dispatcher does.</summary>
     protected static Task PublishUntilConfirmedAsync(IEventSink sink, EventMessage message, Action? onFailure = null)
         => Sinks.PublishWithRetriesAsync(sink, message, Cancelled, onFailure);
-
-    private static async Task WaitForMoreThanAsync(ConcurrentQueue<string> confirmed, int count)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(Cancelled);
-        limit.CancelAfter(TestTimeout.Limit);
-        while (confirmed.Count <= count)
-            await Task.Delay(10, limit.Token);
-    }
 }
