@@ -61,6 +61,9 @@ public sealed class PoolPlanTests : RandomPoolTest
         await SettleAsync();
         (await MoveObstacles.FindAsync(Pool.Context, Cancellation)).ShouldNotBeNull().ShouldContain("too little on disk 00000004");
         Disks[3].Capacity = 100 * Small;
+
+        // Concurrent moves that lost the race for the last space wait before they retry.
+        Clock.Advance(TimeSpan.FromMinutes(1));
         await BalanceAsync();
         (await MoveObstacles.FindAsync(Pool.Context, Cancellation)).ShouldBeNull();
         Disks[0].Shards.ShouldBeEmpty();
