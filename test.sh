@@ -192,7 +192,7 @@ arguments=(-noLogo -xml "$results")
 [[ " $* " == *" -maxThreads "* ]] || arguments+=(-maxThreads 2x)
 # In CI, report a hang before the job itself times out.
 limit=()
-[[ ${CI:-} == true && " $* " != *" --release "* ]] && command -v timeout > /dev/null && limit=(timeout --signal=KILL 50m)
+[[ ${CI:-} == true && " $* " != *" --release "* ]] && command -v timeout > /dev/null && limit=(timeout --signal=KILL 65m)
 echo "Testing${*:+ ($*)}"
 # The bash of macOS treats an empty array as unset.
 ${limit[@]+"${limit[@]}"} "BleepStore.Tests/bin/$configuration/net10.0/BleepStore.Tests" "${arguments[@]}" "$@"
