@@ -75,7 +75,7 @@ internal sealed class BatchApplier(
     private AppliedBatch RunPass(List<PendingCommand> commands)
     {
         var batch = new AppliedBatch();
-        foreach (var command in commands)
+        foreach (var command in commands.TakeWhile(_ => batch.Commands.Count < arbiter.MaxCommands))
         {
             var result = Run(command);
             if (MustDefer(batch))

@@ -35,6 +35,12 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
     /// </summary>
     public bool MustAnnounce => _conflicts > ConflictsBeforeReserving && view.Own.Value.Reservation is null;
 
+    /// <summary>
+    /// The most commands that the next commit may contain. A batch of many keys can lose another guard in every attempt, which no
+    /// reservation prevents. Batches therefore shrink while they conflict, and grow again as they commit.
+    /// </summary>
+    public int MaxCommands { get; private set; } = int.MaxValue;
+
     /// <summary>Makes the batch read the other processes' reservations if there has been contention recently.</summary>
     public void BeginBatch()
     {
@@ -91,15 +97,29 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
             : current with { Guards = guards };
     }
 
-    public void OnConflict(IEnumerable<RowCondition> conditions, TimeSpan attemptTime)
+    public void OnConflict(IEnumerable<RowCondition> conditions, int commands, TimeSpan attemptTime)
     {
         _conflicts++;
+        if (commands > 0 && (_conflicts > ConflictsBeforeReserving || MaxCommands != int.MaxValue))
+        {
+            MaxCommands = (commands + 1) / 2;
+        }
+
         _expected = conditions.ToDictionary(condition => condition.Key, condition => condition.Expected);
         _lease = TimeSpan.FromTicks(Math.Clamp(AttemptsPerLease * attemptTime.Ticks, MinLease.Ticks, MaxLease.Ticks));
         _contendedAt = timers.GetTimestamp();
     }
 
-    public void OnProgress() => _conflicts = 0;
+    public void OnCommitted(int commands)
+    {
+        _conflicts = 0;
+        if (commands > 0)
+        {
+            MaxCommands = commands == MaxCommands ? 2 * commands : int.MaxValue;
+        }
+    }
+
+    public void OnWaiting() => _conflicts = 0;
 
     private bool IsLost(RowKey guard)
         => _conflicts >= ConflictsBeforeReserving

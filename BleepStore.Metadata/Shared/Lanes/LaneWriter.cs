@@ -155,12 +155,12 @@ internal sealed class LaneWriter
         var conflict = mustWrite ? await WriteAsync(batch, control, reservation, attempt, cancellationToken) : await ValidateAsync(batch, cancellationToken);
         if (conflict is not null)
         {
-            _arbiter.OnConflict(conflict, _options.Timers.GetElapsedTime(started));
+            _arbiter.OnConflict(conflict, batch.Commands.Count, _options.Timers.GetElapsedTime(started));
             _view.RequestSurvey();
             return batch.HasDeferred;
         }
 
-        _arbiter.OnProgress();
+        _arbiter.OnCommitted(batch.Commands.Count);
         var hasHeartbeat = batch.Commands.Exists(static applied => applied is { Error: null, Command.ConfirmsRegistration: true });
         Fence.OnCommitted(_view.Self!, hasHeartbeat ? started : null);
         _caches.InvalidateChanged();
@@ -191,7 +191,7 @@ internal sealed class LaneWriter
     // The poll interval grows with the time already spent waiting.
     private Task WaitAsync(CancellationToken cancellationToken)
     {
-        _arbiter.OnProgress();
+        _arbiter.OnWaiting();
         _view.RequestSurvey();
         var waited = _options.Timers.GetElapsedTime(_waitingSince ??= _options.Timers.GetTimestamp());
         return Task.Delay(TimeSpan.FromTicks(Math.Clamp(waited.Ticks / 16, MinPollInterval.Ticks, MaxPollInterval.Ticks)), _options.Timers, cancellationToken);

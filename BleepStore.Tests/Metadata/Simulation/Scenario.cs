@@ -111,4 +111,5 @@ internal sealed record Scenario(int Seed)
 /// <param name="Latency">Its distance from the database, or null for the usual one.</param>
 /// <param name="ScanTime">The additional time that each of its scans takes.</param>
 /// <param name="Pause">The length of one pause, which starts at a random time while its clients run.</param>
-internal sealed record Outlier(Work Work, TimeSpan? Latency = null, TimeSpan ScanTime = default, TimeSpan Pause = default);
+/// <param name="Clients">The number of its clients, or null for the usual one.</param>
+internal sealed record Outlier(Work Work, TimeSpan? Latency = null, TimeSpan ScanTime = default, TimeSpan Pause = default, int? Clients = null);

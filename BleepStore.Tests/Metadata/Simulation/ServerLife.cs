@@ -28,7 +28,7 @@ internal sealed class ServerLife(SimulationRun run, SimulatedProcess process, Ou
             }
 
             await Task.WhenAll([
-                .. Enumerable.Range(0, _scenario.ClientsPerServer).Select(_ => RepeatAsync(_scenario.Pace, RunCommandAsync)),
+                .. Enumerable.Range(0, outlier?.Clients ?? _scenario.ClientsPerServer).Select(_ => RepeatAsync(_scenario.Pace, RunCommandAsync)),
                 _scenario.Work.HasFlag(Work.Evictions) && !isTool ? SendHeartbeatsAsync() : Task.CompletedTask,
                 _scenario.Work.HasFlag(Work.Garbage) ? RepeatAsync(_scenario.Duration / 4, AdvanceWatermarkAsync) : Task.CompletedTask,
                 _scenario.Work.HasFlag(Work.Pauses) ? RepeatAsync(_scenario.Duration / 2, PauseAsync) : Task.CompletedTask]);
