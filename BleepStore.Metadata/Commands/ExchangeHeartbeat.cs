@@ -19,6 +19,8 @@ internal sealed record ExchangeHeartbeat : MetadataCommand<HeartbeatReply>
 
     internal override bool RunsWhileEvicted => true;
 
+    internal override void AddPrefetchHints(IPrefetchHints rows) => rows.Server(Server.Boot);
+
     public override HeartbeatReply Apply(IMetadataTransaction transaction)
     {
         var standing = new ReportServer { Time = Time, Server = Server, DeclinesLeadership = DeclinesLeadership }.Apply(transaction);

@@ -47,5 +47,8 @@ internal interface IPrefetchHints
 
     void PoolEpoch();
 
+    /// <summary>The record of a running server, which the command is about to replace.</summary>
+    void Server(uint boot);
+
     void Event(long sequence, int ordinal);
 }

@@ -18,6 +18,8 @@ public sealed record UpdateProperty : MetadataCommand<bool>
     /// <summary>Always true, because startup and garbage collection update properties and must work on a full disk.</summary>
     public override bool FreesSpace => true;
 
+    internal override void AddPrefetchHints(IPrefetchHints rows) => rows.Property(Name);
+
     /// <inheritdoc/>
     public override bool Apply(IMetadataTransaction transaction)
     {

@@ -20,6 +20,14 @@ public sealed class BatchRoundTripTests : StoreTest<ObservedEngine>
     }
 
     [Fact]
+    public async Task Property_updates_take_one_read_and_one_commit()
+    {
+        await RunBatchAsync(Keys.Select(key => new UpdateProperty { Time = Now(), Name = key, Expected = null, Value = "a" }), maxRequests: 2);
+
+        (await Store.FindPropertyAsync(Keys[7], Cancellation)).ShouldBe("a");
+    }
+
+    [Fact]
     public async Task Commands_without_prefetch_hints_share_their_reads()
     {
         await RunBatchAsync(Keys.Select(key => Put(key)), maxRequests: 2);

@@ -50,6 +50,9 @@ internal sealed class PrefetchHints(RowLoader loader, CommandScope scope, LaneVi
     public void PoolEpoch() => loader.Find(RowKeys.PoolEpoch);
 
     /// <inheritdoc/>
+    public void Server(uint boot) => scope.Cover(RowKeys.Server(boot));
+
+    /// <inheritdoc/>
     public void Event(long sequence, int ordinal)
     {
         scope.Use(Guards.Outbox);
