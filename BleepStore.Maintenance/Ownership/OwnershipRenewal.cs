@@ -25,12 +25,25 @@ internal sealed partial class OwnershipRenewal(
     // copy goes undetected.
     private static readonly TimeSpan IdleRemoteInterval = TimeSpan.FromMinutes(5);
 
+    // Limits the pause after a renewal that was slow because of an outage.
+    private static readonly TimeSpan MaxContentionPause = TimeSpan.FromSeconds(30);
+
     private volatile bool _hasWrites;
     private ulong _lastBlob = ids.LastSequence;
     private string? _logged;
     private bool _isFailing;
 
     private bool HasChanges => _hasWrites || ids.LastSequence != _lastBlob;
+
+    /// <summary>
+    /// Returns the time between a cluster node's renewals during writes. The tokens of all nodes are in one row, and any node's token
+    /// reveals outdated metadata. The nodes therefore take turns, and leave that row free about half the time. Otherwise, they would queue
+    /// for it on a distant database, and garbage collection would wait for them.
+    /// </summary>
+    /// <param name="nodes">The number of nodes.</param>
+    /// <param name="duration">The time that this node's last renewal took.</param>
+    public static TimeSpan GetSharedInterval(int nodes, TimeSpan duration) => TimeSpan.FromTicks(Math.Max(
+        PollingScale.StretchOf(nodes) * SharedInterval.Ticks, Math.Min(2 * (nodes - 1) * duration.Ticks, MaxContentionPause.Ticks)));
 
     public void Completed(in RequestSummary summary)
     {
@@ -58,21 +71,20 @@ internal sealed partial class OwnershipRenewal(
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        var interval = ownership.Settings is { IsRemote: false, ReplicaOf: null } ? TimeSpan.Zero : SharedInterval;
-        var (renewedAt, checkedAt) = (time.GetTimestamp(), time.GetTimestamp());
+        var isShared = ownership.Settings is not { IsRemote: false, ReplicaOf: null };
+        var (renewedAt, checkedAt, duration) = (time.GetTimestamp(), time.GetTimestamp(), TimeSpan.Zero);
         while (ownership.IsTracked && !stoppingToken.IsCancellationRequested)
         {
             await Task.Delay(Tick, time, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var age = time.GetElapsedTime(renewedAt);
-
-            // The tokens of all nodes are in one row, and any node's token reveals outdated metadata. A large cluster therefore takes turns.
-            var stretch = PollingScale.StretchOf(pool?.Context.DiskSet.Nodes.Length ?? 1);
-            var renew = HasChanges ? age >= stretch * interval : ownership.Settings.IsRemote && age >= IdleRemoteInterval;
+            var interval = isShared ? GetSharedInterval(pool?.Context.DiskSet.Nodes.Length ?? 1, duration) : TimeSpan.Zero;
+            var renew = HasChanges ? age >= interval : ownership.Settings.IsRemote && age >= IdleRemoteInterval;
             if (renew || time.GetElapsedTime(checkedAt) >= CheckInterval)
             {
+                var started = time.GetTimestamp();
                 await RunAsync(renew, stoppingToken);
                 checkedAt = time.GetTimestamp();
-                renewedAt = renew ? checkedAt : renewedAt;
+                (renewedAt, duration) = renew ? (checkedAt, time.GetElapsedTime(started, checkedAt)) : (renewedAt, duration);
             }
 
             LogChange();
