@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds the server like a release, and prints the measurements in docs/reference/performance.md. Takes about two hours.
 #   docs/measure.sh                 Run all parts.
-#   docs/measure.sh single pool     Run some of them: single, pool, cluster, process, stateless, database-cluster, rebuild, replication.
+#   docs/measure.sh single pool     Run some of them: single, pool, cluster, process, stateless, database-cluster, garbage, rebuild, replication.
 # Requires Linux, an idle host, and 40 GB on a real disk in TMPDIR. Run ./test.sh once to install MinIO, Garage, etcd and PostgreSQL.
 # Environment variables:
 #   SERVER=FILE         Measure this bleepstore executable instead of building one.
@@ -23,11 +23,12 @@ declare -A commands=(
     [cluster]="peers cluster --code 2+1"
     [process]="bars --only start,memory --data ."
     [stateless]="scale --only servers"
-    [database-cluster]="scale --only pool-writes,pool-rebuild,pool-idle,pool-backlog --seconds 10"
+    [database-cluster]="scale --only pool-writes,pool-rebuild,pool-idle --seconds 10"
+    [garbage]="scale --only pool-backlog --size 64KiB --delay 160 --long-seconds 180"
     [rebuild]="rebuild"
     [replication]="replication"
 )
-[[ $# -gt 0 ]] || set -- single pool cluster process stateless database-cluster rebuild replication
+[[ $# -gt 0 ]] || set -- single pool cluster process stateless database-cluster garbage rebuild replication
 for part in "$@"; do
     [[ -n $part && -n ${commands[$part]:-} ]] || { echo "Unknown part '$part'. See --help." >&2; exit 2; }
 done

@@ -43,7 +43,7 @@ internal sealed class ScaleCommand : Command
     private readonly PositiveOption<int> _connections = new("--connections", "Connections per server", 16);
     private readonly PositiveOption<double> _seconds = new("--seconds", "Seconds per round", 4.0);
     private readonly PositiveOption<double> _longSeconds = new(
-        "--long-seconds", "Seconds that a server is paused, and that the backlog, rebuild and idle scenarios run", 45.0);
+        "--long-seconds", "Seconds that a server is paused, and that the backlog and idle scenarios run. A rebuild takes twice as long", 45.0);
     private readonly PositiveOption<double> _warmup = new("--warmup", "Seconds of warmup before the first round", 5.0);
     private readonly PositiveOption<double> _jitSeconds = new(
         "--jit-seconds", "Maximum seconds of warmup load while waiting for JIT compilation to finish", 120);

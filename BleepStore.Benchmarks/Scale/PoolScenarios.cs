@@ -13,7 +13,9 @@ internal static class PoolScenarios
 
     // With 2+1, each shard of such an object is a file of its own, so the files show what was lost and rebuilt.
     private const int RebuildObjectBytes = 600 << 10;
-    private const int RepairBytesPerSecond = 1536 << 10;
+
+    // At a higher rate, eleven nodes would saturate a host with two processors.
+    private const int RepairBytesPerSecond = 512 << 10;
 
     private static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(320);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
@@ -50,8 +52,8 @@ internal static class PoolScenarios
 
     public static async Task RebuildAsync(ScaleRun run)
     {
-        // The three survivors of four nodes need about the long duration.
-        var lost = Math.Max(1, (int)(run.Settings.LongDuration.TotalSeconds * 3 * RepairBytesPerSecond / RebuildObjectBytes));
+        // The three survivors of four nodes need about twice the long duration.
+        var lost = Math.Max(1, (int)(2 * run.Settings.LongDuration.TotalSeconds * 3 * RepairBytesPerSecond / RebuildObjectBytes));
         run.Note($"lost: one shard each of {lost} objects of {RebuildObjectBytes >> 10} KiB; repair rate: {RepairBytesPerSecond >> 10} KiB/s per node");
         var (small, large) = (await MeasureRebuildAsync(run, 4, lost), await MeasureRebuildAsync(run, 12, lost));
         run.CheckRatio("Rebuild time with 12 nodes", "s", large.Seconds, "4 nodes", small.Seconds, atMost: 0.5);
