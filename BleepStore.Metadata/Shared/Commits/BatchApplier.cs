@@ -52,7 +52,11 @@ internal sealed class BatchApplier(
     public async ValueTask<AppliedBatch> ApplyAsync(List<PendingCommand> commands, CancellationToken cancellationToken)
     {
         scope.Begin();
-        commands.ForEach(pending => pending.AddPrefetchHints(_hints));
+        foreach (var pending in commands.Take(arbiter.MaxCommands))
+        {
+            pending.AddPrefetchHints(_hints);
+        }
+
         if (rows.Stored.HasMisses)
         {
             await rows.Stored.LoadAsync(cancellationToken);

@@ -100,7 +100,9 @@ internal sealed class GuardArbiter(LaneView view, RowLoader loader, TimeProvider
     public void OnConflict(IEnumerable<RowCondition> conditions, int commands, TimeSpan attemptTime)
     {
         _conflicts++;
-        if (commands > 0 && (_conflicts > ConflictsBeforeReserving || MaxCommands != int.MaxValue))
+
+        // A reservation resolves the contention for a single guard, where smaller batches would only need more turns.
+        if (commands > 0 && _conflicts > ConflictsBeforeReserving)
         {
             MaxCommands = (commands + 1) / 2;
         }

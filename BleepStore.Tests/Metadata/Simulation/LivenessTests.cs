@@ -19,6 +19,7 @@ public sealed class LivenessTests
         ["five servers on a hot key"] = Busy(Work.HotKeys, first: null, seconds: 4, limit: 1.5) with { Servers = 5 },
         ["far server on a hot key"] = Busy(Work.HotKeys, new(Work.HotKeys, Far), seconds: 5, limit: 2),
         ["slow command on a hot key"] = Busy(Work.HotKeys, new(Work.Multipart, ScanTime: TimeSpan.FromMilliseconds(200)), seconds: 5, limit: 2.5),
+        ["large batch on a hot key"] = Busy(Work.HotKeys, new(Work.HotKeys, Far, Clients: 60), seconds: 8, limit: 4) with { RowsPerCommit = 1000 },
         ["large batch of keys that others write"] = Busy(Work.ColdKeys, new(Work.ColdKeys, Far, Clients: 60), seconds: 20, limit: 14) with
         {
             ClientsPerServer = 2,
