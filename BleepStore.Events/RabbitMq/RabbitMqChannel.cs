@@ -86,8 +86,9 @@ internal sealed class RabbitMqChannel : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await using var connection = _connection;
-        await Channel.DisposeAsync();
+        // Close the connection first, because closing a broken channel can hang.
+        await using var channel = Channel;
+        await _connection.DisposeAsync();
     }
 
     private static async Task BindExistingQueueAsync(IChannel channel, string exchange, string queue, string route, CancellationToken cancellationToken)
