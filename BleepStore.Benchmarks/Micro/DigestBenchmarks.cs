@@ -19,15 +19,12 @@ public class DigestBenchmarks
 
     /// <summary>Measures the time per body when 16 bodies are hashed concurrently.</summary>
     [Benchmark(OperationsPerInvoke = Bodies)]
-    public async Task Md5ConcurrentAsync()
+    public Task Md5ConcurrentAsync() => Task.WhenAll(Enumerable.Range(0, Bodies).Select(async _ =>
     {
-        var digests = Enumerable.Range(0, Bodies).Select(_ => new Md5Digest()).ToArray();
-        await Task.WhenAll(digests.Select(async digest => await digest.AppendAsync(_data)));
-        foreach (var digest in digests)
-        {
-            digest.Finish();
-        }
-    }
+        using var digest = new PipelinedMd5(Md5Batcher.Shared);
+        await digest.AppendAsync(_data);
+        await digest.FinishAsync();
+    }));
 
     [Benchmark]
     public byte[] Crc32() => RunningChecksum.Compute(ChecksumAlgorithm.Crc32, _data);

@@ -95,7 +95,7 @@ internal sealed partial class AccessLogDelivery(
         await using var content = new DigestingStream(lines, ChecksumAlgorithm.Crc64Nvme);
         var written = await blobs.WriteAsync(target.Name, key, content, lines.Length, isPart: false, encryption?.Key, cancellationToken);
         var checksum = new ChecksumRecord((int)ChecksumAlgorithm.Crc64Nvme, (int)ChecksumType.FullObject, content.FinishChecksum());
-        var md5 = content.FinishMd5();
+        var md5 = await content.FinishMd5Async();
         var outcome = await blobs.CommitAsync(
             metadata,
             new Commands.PutObject

@@ -34,9 +34,9 @@ internal sealed record ContentDigests(string ETag, ChecksumRecord? Checksum)
     private static string Md5Of(string eTag, EncryptionRecord? encryption) => encryption is null or { Mode: EncryptionMode.SseS3 } ? eTag : "";
 
     /// <summary>Describes any mismatch, or returns null. Call after reading the whole stream.</summary>
-    public string? FindMismatch(DigestingStream read)
+    public async ValueTask<string?> FindMismatchAsync(DigestingStream read)
     {
-        var md5 = Convert.ToHexStringLower(read.FinishMd5());
+        var md5 = Convert.ToHexStringLower(await read.FinishMd5Async());
         var checksum = read.FinishChecksum();
         return ETag.Length == Md5HexLength && !ETag.Equals(md5, StringComparison.OrdinalIgnoreCase)
             ? $"MD5 {md5} does not match the ETag {ETag}"

@@ -64,7 +64,7 @@ internal sealed class SegmentProbe(ObjectReader reader, Throttle throttle)
 
             await using var digesting = new DigestingStream(plain, digests.Algorithm);
             return await ReadToEndAsync(digesting, length, run, cancellationToken)
-                ?? (digests.FindMismatch(digesting) is { } fault ? new SegmentError(FindingKind.ContentWrong, fault) : null);
+                ?? (await digests.FindMismatchAsync(digesting) is { } fault ? new SegmentError(FindingKind.ContentWrong, fault) : null);
         }
         catch (BlobCorruptException e)
         {

@@ -6,11 +6,11 @@ namespace BleepStore.S3.Content.Writing;
 /// <summary>Computes the MD5 and checksum of data as it is read. Used for server-side copies.</summary>
 internal sealed class DigestingStream(Stream source, ChecksumAlgorithm algorithm) : ReadOnlyStream
 {
-    private readonly Md5Digest _md5 = new();
+    private readonly PipelinedMd5 _md5 = new(Md5Batcher.Shared);
     private readonly RunningChecksum _checksum = RunningChecksum.Create(algorithm);
 
     /// <summary>Returns the MD5 of all bytes read. Call it only once, after the last read.</summary>
-    public byte[] FinishMd5() => _md5.Finish();
+    public ValueTask<byte[]> FinishMd5Async() => _md5.FinishAsync();
 
     /// <summary>Returns the checksum of all bytes read. Call it only once, after the last read.</summary>
     public byte[] FinishChecksum() => _checksum.Finish();

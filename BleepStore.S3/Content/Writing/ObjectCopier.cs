@@ -44,7 +44,7 @@ internal sealed class ObjectCopier(ObjectReader reader, ContentWriter blobs)
         await using var content = new DigestingStream(await reader.OpenAsync(source, offset, length, keys.Source, cancellationToken), algorithm);
         var written = await blobs.WriteAsync(bucket, key, content, length, isPart, keys.Target, cancellationToken);
         var checksum = new ChecksumRecord((int)algorithm, (int)ChecksumType.FullObject, content.FinishChecksum());
-        var md5 = content.FinishMd5();
+        var md5 = await content.FinishMd5Async();
         return new CopiedContent(written, keys.Target?.ComputeETag(md5) ?? Convert.ToHexStringLower(md5), checksum);
     }
 

@@ -4,201 +4,218 @@ using System.Runtime.Intrinsics.X86;
 namespace BleepStore.S3.Wire.Checksums;
 
 /// <summary>
-/// Computes the MD5 of several request bodies at once with SIMD. A single MD5 is inherently sequential, but computing several in parallel,
-/// one per vector lane, takes only slightly longer than computing one. When more bodies are being hashed than there are CPUs, each buffer
-/// of data waits briefly to form a batch with buffers from other bodies. Otherwise, buffers are hashed immediately.
+/// Hashes the chunks of large bodies on the thread pool. A single MD5 is sequential, but SIMD computes several at once, one per vector lane.
+/// When there are more bodies than CPUs, chunks accumulate until all lanes can be filled or a body needs its result. No body ever waits for
+/// the data of another body.
 /// </summary>
-internal sealed class Md5Batcher
+internal sealed class Md5Batcher : IThreadPoolWorkItem
 {
-    /// <summary>The maximum time to wait for a batch to fill.</summary>
-    public static readonly TimeSpan MaxBatchDelay = TimeSpan.FromMilliseconds(1);
+    public const int ChunkBytes = 64 << 10;
 
-    /// <summary>
-    /// The number of buffers to hash without batching after a batch times out nearly empty. Such a timeout means that uploads are too slow
-    /// to fill batches.
-    /// </summary>
-    public const int BypassCountAfterTimeout = 64;
+    /// <summary>The number of unhashed chunks at which a body must wait.</summary>
+    public const int MaxBacklog = 16;
 
-    // PipelinedMd5 needs about 1 MiB of memory for each body that it hashes on a second thread, so the number of such bodies is limited.
-    private const int MaxPipelinedBodies = 8;
+    private const int ResumeBacklog = 12;
+    private const long MaxBytes = 16 << 20;
+    private const int HeapShare = 32;
 
     private readonly Lock _lock = new();
-    private readonly Queue<Md5Digest> _waiting = new();
-    private readonly ITimer _deadline;
+    private readonly Stack<byte[]> _free = new();
+
+    // The backlogs that have chunks and are not being hashed, oldest first.
+    private readonly List<Md5Backlog> _ready = [];
     private readonly int _lanes;
     private readonly int _minBatchSize;
     private readonly int _processors;
     private readonly BatchHasher _hash;
+    private int _unallocated;
     private int _bodies;
-    private int _bypassRemaining;
-    private int _running;
-    private bool _isDeadlineSet;
+    private int _workers;
+    private bool _isWorkerQueued;
 
-    private Md5Batcher(int lanes, int minBatchSize, BatchHasher hash, TimeProvider time, int processors)
-    {
-        _lanes = lanes;
-        _minBatchSize = minBatchSize;
-        _hash = hash;
-        _processors = processors;
-        _deadline = time.CreateTimer(_ => OnDeadline(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-    }
+    private Md5Batcher(int lanes, int minBatchSize, BatchHasher hash, int processors, int maxChunks)
+        => (_lanes, _minBatchSize, _hash, _processors, _unallocated) = (lanes, minBatchSize, hash, processors, maxChunks);
 
-    private delegate void BatchHasher(Span<Md5Digest> digests);
+    private delegate void BatchHasher(ReadOnlySpan<Md5Digest> digests, ReadOnlySpan<byte[]> chunks);
 
     /// <summary>The process-wide instance, which uses the widest vectors that the CPU supports.</summary>
-    public static Md5Batcher Shared { get; } =
-        Vector512.IsHardwareAccelerated ? Create<SixteenLanes>(TimeProvider.System, Environment.ProcessorCount)
-        : Avx2.IsSupported ? Create<EightLanes>(TimeProvider.System, Environment.ProcessorCount)
-        : Create<OneLane>(TimeProvider.System, Environment.ProcessorCount);
+    public static Md5Batcher Shared { get; } = CreateShared();
 
-    /// <summary>True if there are enough CPUs to hash every active body on a second thread. See <see cref="PipelinedMd5"/>.</summary>
-    public bool HasSpareProcessor => Volatile.Read(ref _bodies) <= Math.Min(_processors / 2, MaxPipelinedBodies);
+    /// <summary>The number of chunks that can be rented.</summary>
+    public int FreeChunks
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _free.Count + _unallocated;
+            }
+        }
+    }
+
+    // A vector lane is slower than scalar code, so each body is hashed alone while it can have its own CPU.
+    private int FullBatchSize => _bodies > _processors ? _lanes : 1;
 
     /// <summary>Creates an instance with the given vector width.</summary>
-    /// <param name="time">Provides the batch timer.</param>
-    /// <param name="processors">
-    /// The maximum number of concurrent batches. Batching starts when more than this many bodies are being hashed.
-    /// </param>
-    public static Md5Batcher Create<TLanes>(TimeProvider time, int processors)
+    /// <param name="processors">The maximum number of concurrent batches.</param>
+    /// <param name="maxChunks">The number of chunks that all bodies share. They are allocated on demand.</param>
+    public static Md5Batcher Create<TLanes>(int processors, int maxChunks)
         where TLanes : unmanaged, IMd5Lanes<TLanes>
-        => new(TLanes.Count, TLanes.MinBatchSize, Hash<TLanes>, time, processors);
+        => new(TLanes.Count, TLanes.MinBatchSize, Md5Digest.AppendEach<TLanes>, processors, maxChunks);
 
-    /// <summary>Records that hashing of a large body has started.</summary>
-    public void Enter() => Interlocked.Increment(ref _bodies);
-
-    /// <summary>Records that hashing of a large body has ended.</summary>
-    public void Leave() => Interlocked.Decrement(ref _bodies);
-
-    /// <summary>Returns true if the next buffer should be batched instead of hashed immediately.</summary>
-    public bool ShouldBatch()
-        => _lanes > 1
-            && Volatile.Read(ref _bodies) > _processors
-            && (Volatile.Read(ref _bypassRemaining) <= 0 || Interlocked.Decrement(ref _bypassRemaining) < 0);
-
-    /// <summary>Queues the pending blocks of <paramref name="digest"/>.</summary>
-    public void Add(Md5Digest digest)
+    /// <summary>Starts a body. The caller may use the digest only while the backlog is drained.</summary>
+    public Md5Backlog Open(Md5Digest digest)
     {
         lock (_lock)
         {
-            _waiting.Enqueue(digest);
-            StartOrWait();
+            _bodies++;
+            return new Md5Backlog(digest);
         }
     }
 
-    private void StartOrWait()
-    {
-        while (_waiting.Count >= _lanes && _running < _processors)
-        {
-            Start();
-        }
-
-        if (_waiting.Count > 0 && !_isDeadlineSet)
-        {
-            _isDeadlineSet = true;
-            _deadline.Change(MaxBatchDelay, Timeout.InfiniteTimeSpan);
-        }
-    }
-
-    private void OnDeadline()
+    /// <summary>Returns a chunk for the body to fill, or null if all chunks are in use.</summary>
+    public byte[]? TryRent(Md5Backlog backlog)
     {
         lock (_lock)
         {
-            _isDeadlineSet = false;
-            if (_waiting.Count > 0 && _running == 0)
+            ObjectDisposedException.ThrowIf(backlog.IsClosed, backlog);
+            if (!_free.TryPop(out var chunk) && _unallocated > 0)
             {
-                if (_waiting.Count < _minBatchSize)
-                {
-                    Volatile.Write(ref _bypassRemaining, BypassCountAfterTimeout);
-                }
-
-                Start();
+                chunk = GC.AllocateUninitializedArray<byte>(ChunkBytes, pinned: true);
+                _unallocated--;
             }
 
-            StartOrWait();
+            return backlog.Unfilled = chunk;
         }
     }
 
-    private void Start()
+    /// <summary>Queues the rented chunk, which must be full. Waits if the backlog is at its limit.</summary>
+    public ValueTask SubmitAsync(Md5Backlog backlog)
     {
-        var digests = new Md5Digest[Math.Min(_lanes, _waiting.Count)];
-        for (var i = 0; i < digests.Length; i++)
-        {
-            digests[i] = _waiting.Dequeue();
-        }
-
-        _running++;
-        ThreadPool.UnsafeQueueUserWorkItem(new Batch(this, digests), preferLocal: false);
-    }
-
-    private void Hash(Span<Md5Digest> digests)
-    {
-        while (digests.Length >= _minBatchSize)
-        {
-            _hash(digests);
-            var left = 0;
-            foreach (var digest in digests)
-            {
-                if (digest.Blocks > 0)
-                {
-                    digests[left++] = digest;
-                }
-                else
-                {
-                    digest.Complete();
-                }
-            }
-
-            digests = digests[..left];
-        }
-
-        foreach (var digest in digests)
-        {
-            digest.HashScalar();
-            digest.Complete();
-        }
-
         lock (_lock)
         {
-            _running--;
-            StartOrWait();
+            ObjectDisposedException.ThrowIf(backlog.IsClosed, backlog);
+            backlog.Chunks.Enqueue(backlog.Unfilled!);
+            backlog.Unfilled = null;
+            if (backlog.Chunks.Count == 1)
+            {
+                _ready.Add(backlog);
+            }
+
+            var room = backlog.Chunks.Count < MaxBacklog ? ValueTask.CompletedTask : backlog.WaitAsync(ResumeBacklog);
+            RequestWorker();
+            return room;
         }
     }
 
-    /// <summary>Hashes the digests in parallel, one per lane, until one of them has no pending blocks left.</summary>
-    private static unsafe void Hash<TLanes>(Span<Md5Digest> digests)
-        where TLanes : unmanaged, IMd5Lanes<TLanes>
+    /// <summary>Waits until all queued chunks of the body have been hashed.</summary>
+    public ValueTask DrainAsync(Md5Backlog backlog)
     {
-        var blocks = stackalloc byte*[TLanes.Count];
-        Span<uint> state = stackalloc uint[Md5Rounds.StateWords * TLanes.Count];
-        var count = int.MaxValue;
-        for (var lane = 0; lane < TLanes.Count; lane++)
+        lock (_lock)
         {
-            // Unused lanes duplicate the last digest, and their results are discarded.
-            var digest = digests[Math.Min(lane, digests.Length - 1)];
-            blocks[lane] = digest.Next;
-            count = Math.Min(count, digest.Blocks);
-            for (var word = 0; word < Md5Rounds.StateWords; word++)
-            {
-                state[(word * TLanes.Count) + lane] = digest.State[word];
-            }
-        }
-
-        Md5Rounds.Run<TLanes>(state, blocks, count);
-        for (var lane = 0; lane < digests.Length; lane++)
-        {
-            for (var word = 0; word < Md5Rounds.StateWords; word++)
-            {
-                digests[lane].State[word] = state[(word * TLanes.Count) + lane];
-            }
-
-            digests[lane].Advance(count);
+            var drained = backlog.WaitAsync(0);
+            RequestWorker();
+            return drained;
         }
     }
 
-    /// <summary>A thread pool work item that hashes one batch.</summary>
-    private sealed class Batch(Md5Batcher batches, Md5Digest[] digests) : IThreadPoolWorkItem
+    /// <summary>Ends a body. Its queued chunks are hashed and freed in the background. Later calls do nothing.</summary>
+    /// <param name="isAbandoned">True if a read may still be writing to the rented chunk, which then must not go to another body.</param>
+    public void Close(Md5Backlog backlog, bool isAbandoned)
     {
-        /// <inheritdoc/>
-        public void Execute() => batches.Hash(digests);
+        lock (_lock)
+        {
+            if (backlog.IsClosed)
+            {
+                return;
+            }
+
+            if (backlog.Unfilled is not null && isAbandoned)
+            {
+                _unallocated++;
+            }
+            else if (backlog.Unfilled is { } chunk)
+            {
+                _free.Push(chunk);
+            }
+
+            backlog.IsClosed = true;
+            _bodies--;
+            RequestWorker();
+        }
+    }
+
+    /// <inheritdoc/>
+    void IThreadPoolWorkItem.Execute()
+    {
+        var (batch, digests, chunks) = (new List<Md5Backlog>(_lanes), new Md5Digest[_lanes], new byte[_lanes][]);
+        while (TakeNext(batch, digests, chunks))
+        {
+            if (batch.Count == 1)
+            {
+                digests[0].Append(chunks[0]);
+            }
+            else
+            {
+                _hash(digests.AsSpan(0, batch.Count), chunks);
+            }
+        }
+    }
+
+    private static Md5Batcher CreateShared()
+    {
+        var chunks = (int)(Math.Min(MaxBytes, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / HeapShare) / ChunkBytes);
+        return Vector512.IsHardwareAccelerated ? Create<SixteenLanes>(Environment.ProcessorCount, chunks)
+            : Avx2.IsSupported ? Create<EightLanes>(Environment.ProcessorCount, chunks)
+            : Create<OneLane>(Environment.ProcessorCount, chunks);
+    }
+
+    // Returns the index of the ready backlog that starts the next batch, or -1 if hashing can wait.
+    private int FindDue() => _ready.Count >= FullBatchSize ? 0 : _ready.FindIndex(static backlog => backlog.HasWaiter || backlog.IsClosed);
+
+    private void RequestWorker()
+    {
+        if (!_isWorkerQueued && _workers < _processors && FindDue() >= 0)
+        {
+            _isWorkerQueued = true;
+            _workers++;
+            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        }
+    }
+
+    // Replaces a worker's finished batch, which is empty at first, with its next one. Returns false if the worker must end.
+    private bool TakeNext(List<Md5Backlog> batch, Md5Digest[] digests, byte[][] chunks)
+    {
+        lock (_lock)
+        {
+            _isWorkerQueued &= batch.Count > 0;
+            foreach (var backlog in batch)
+            {
+                _free.Push(backlog.Dequeue());
+                if (backlog.Chunks.Count > 0)
+                {
+                    _ready.Add(backlog);
+                }
+            }
+
+            batch.Clear();
+            var due = FindDue();
+            if (due < 0)
+            {
+                _workers--;
+                return false;
+            }
+
+            var (first, count) = _ready.Count < _minBatchSize ? (due, 1) : (0, Math.Min(_ready.Count, FullBatchSize));
+            for (var lane = 0; lane < count; lane++)
+            {
+                batch.Add(_ready[first + lane]);
+                (digests[lane], chunks[lane]) = (batch[lane].Digest, batch[lane].Chunks.Peek());
+            }
+
+            _ready.RemoveRange(first, count);
+            RequestWorker();
+            return true;
+        }
     }
 }

@@ -72,6 +72,7 @@ internal readonly struct EightLanes(Vector256<uint> value) : IMd5Lanes<EightLane
     public static EightLanes Create(uint value) => new(Vector256.Create(value));
 
     /// <inheritdoc/>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static unsafe void Load(byte** blocks, Span<EightLanes> words)
     {
         for (var i = 0; i < 16; i += 4)
@@ -134,6 +135,7 @@ internal readonly struct SixteenLanes(Vector512<uint> value) : IMd5Lanes<Sixteen
     public static SixteenLanes Create(uint value) => new(Vector512.Create(value));
 
     /// <inheritdoc/>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static unsafe void Load(byte** blocks, Span<SixteenLanes> words)
     {
         for (var i = 0; i < 16; i += 4)

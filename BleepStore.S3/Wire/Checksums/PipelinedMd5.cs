@@ -1,90 +1,87 @@
-using System.IO.Pipelines;
+using System.Runtime.CompilerServices;
 
 namespace BleepStore.S3.Wire.Checksums;
 
 /// <summary>
-/// Computes the MD5 of a request body. MD5 is the slowest step of a large upload, so this class hashes a copy of the data on another thread
-/// whenever a CPU is available. Meanwhile, the caller can store one buffer and receive the next. Not thread-safe.
+/// Computes the MD5 of a body. MD5 is the slowest step of a large upload, so this class gives a copy of the data to the
+/// <see cref="Md5Batcher"/>. Meanwhile, the caller can store one buffer and receive the next. Not thread-safe.
 /// </summary>
-internal sealed class PipelinedMd5(Md5Batcher batches) : IDisposable
+internal sealed class PipelinedMd5(Md5Batcher batcher) : IDisposable
 {
-    /// <summary>
-    /// The number of bytes at the start of a body that are hashed without the second thread. A small body gains nothing from that thread.
-    /// </summary>
-    public const int DirectBytes = 256 << 10;
+    /// <summary>The number of bytes at the start of a body that the caller's thread hashes. A small body gains nothing from a second thread.</summary>
+    public const int DirectBytes = 4 * Md5Batcher.ChunkBytes;
 
-    private static readonly PipeOptions Options = new(
-        pauseWriterThreshold: 1 << 20, resumeWriterThreshold: 768 << 10, minimumSegmentSize: 64 << 10, useSynchronizationContext: false);
-
-    private readonly Md5Digest _digest = new(batches);
-    private (PipeWriter Writer, Task Hashing)? _pipeline;
+    private readonly Md5Digest _digest = new();
+    private Md5Backlog? _backlog;
+    private byte[]? _chunk;
     private long _length;
+
+    private int Filled => (int)(_length % Md5Batcher.ChunkBytes);
 
     /// <summary>Appends data. The buffer must not change until the task completes.</summary>
     public ValueTask AppendAsync(ReadOnlyMemory<byte> data)
     {
+        if (_length + data.Length > DirectBytes)
+        {
+            return AppendChunksAsync(_backlog ??= batcher.Open(_digest), data);
+        }
+
         _length += data.Length;
-        return _length <= DirectBytes ? _digest.AppendAsync(data) : AppendLargeAsync(data);
+        _digest.Append(data.Span);
+        return ValueTask.CompletedTask;
     }
 
     /// <summary>Returns the hash. Call once.</summary>
     public async ValueTask<byte[]> FinishAsync()
     {
-        await DrainAsync();
+        if (_backlog is not null)
+        {
+            await batcher.DrainAsync(_backlog);
+            _digest.Append(_chunk is null ? [] : _chunk.AsSpan(0, Filled));
+            _chunk = null;
+            batcher.Close(_backlog, isAbandoned: false);
+        }
+
         return _digest.Finish();
     }
 
     /// <inheritdoc/>
     public void Dispose()
     {
-        // There is no need to wait for the hashing thread. It finishes by itself and uses none of the caller's buffers.
-        _pipeline?.Writer.Complete();
-        _digest.Dispose();
-    }
-
-    private async ValueTask AppendLargeAsync(ReadOnlyMemory<byte> data)
-    {
-        _digest.Begin();
-        if (!batches.HasSpareProcessor)
+        if (_backlog is not null)
         {
-            await DrainAsync();
-            await _digest.AppendAsync(data);
-            return;
-        }
-
-        if (_pipeline is null)
-        {
-            var pipe = new Pipe(Options);
-            _pipeline = (pipe.Writer, HashAsync(pipe.Reader));
-        }
-
-        await _pipeline.Value.Writer.WriteAsync(data, CancellationToken.None);
-    }
-
-    private async ValueTask DrainAsync()
-    {
-        if (_pipeline is var (writer, hashing))
-        {
-            _pipeline = null;
-            await writer.CompleteAsync();
-            await hashing;
+            batcher.Close(_backlog, isAbandoned: true);
         }
     }
 
-    private async Task HashAsync(PipeReader reader)
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    private async ValueTask AppendChunksAsync(Md5Backlog backlog, ReadOnlyMemory<byte> data)
     {
-        try
+        while (!data.IsEmpty)
         {
-            while (await reader.ReadAsync(CancellationToken.None) is var read && !(read.IsCompleted && read.Buffer.IsEmpty))
+            // Without a free chunk, this thread hashes the data, after all the data before it.
+            if (Filled == 0 && _length >= DirectBytes && (_chunk = batcher.TryRent(backlog)) is null)
             {
-                // Release each segment as soon as it is hashed, so that the writer can refill the pipe before it runs empty.
-                _digest.Append(read.Buffer.FirstSpan);
-                reader.AdvanceTo(read.Buffer.GetPosition(read.Buffer.First.Length));
+                await batcher.DrainAsync(backlog);
             }
-        }
-        finally
-        {
-            await reader.CompleteAsync();
+
+            var piece = data[..Math.Min(data.Length, Md5Batcher.ChunkBytes - Filled)];
+            if (_chunk is null)
+            {
+                _digest.Append(piece.Span);
+            }
+            else
+            {
+                piece.CopyTo(_chunk.AsMemory(Filled));
+            }
+
+            data = data[piece.Length..];
+            _length += piece.Length;
+            if (Filled == 0 && _chunk is not null)
+            {
+                _chunk = null;
+                await batcher.SubmitAsync(backlog);
+            }
         }
     }
 }
