@@ -29,7 +29,7 @@ internal static class ClusterAssessment
         {
             HasQuorum = hasQuorum,
             Problems = [.. hasQuorum ? problems : problems.Prepend(outage)],
-            Warnings = [.. warnings.Concat([pool?.HeldCodeNote, status.EtcdWarning]).OfType<string>()],
+            Warnings = [.. warnings.Concat(FindDrainWarnings(status, pool)).Concat([pool?.HeldCodeNote, status.EtcdWarning]).OfType<string>()],
             UnderReplicatedBlobs = pool?.UnderReplicated.Blobs,
             UnderReplicatedBytes = pool?.UnderReplicated.Bytes,
             Nodes = [.. status.Nodes.Select(
@@ -41,6 +41,13 @@ internal static class ClusterAssessment
     public static ImmutableArray<string> FindRejoinWarnings(ClusterStatus status)
         => [.. status.Nodes.Where(node => node.Health is { CanRejoin: false }).Select(node => node.Id.Length > 0 ? node.Id : node.Addr)
             .Select(node => status.UsesDatabase ? FounderWarning(node) : NoPeerWarning(node))];
+
+    // An interrupted removal leaves a member that looks healthy but adds no redundancy.
+    private static IEnumerable<string> FindDrainWarnings(ClusterStatus status, PoolStatus? pool)
+        => (pool?.Disks ?? []).GroupBy(disk => disk.Status.Node, StringComparer.Ordinal)
+            .Where(disks => status.Nodes.Any(node => node.Id == disks.Key) && disks.All(disk => disk.State is DiskState.Draining or DiskState.Drained))
+            .Select(disks => $"Node {disks.Key} receives no object data, because all its disks are draining or drained. "
+                + $"Run 'bleepstore cluster remove {disks.Key}', or keep it with 'bleepstore disk drain DISK --cancel'.");
 
     private static string FounderWarning(string node)
         => $"The cluster.peers of node {node} lists only that node, which allows it to create a new store in an empty database. "

@@ -44,6 +44,7 @@ internal sealed class MemberChanges(ClusterPeer self, ICoordinator coordinator, 
         var hasFailed = await HasFailedAsync(leaving.Peer, cancellationToken);
         if (!isForced)
         {
+            await (hasFailed ? Task.CompletedTask : RequireOtherDisksAsync(leaving.Peer.Id, cancellationToken));
             ImmutableArray<string> incomplete = pool is not null && !hasFailed && !await pool.TryDrainAsync(leaving.Peer.Id, cancellationToken)
                 ? [.. members.Where(member => member != leaving).Select(member => member.Peer.Id.Length == 0 ? member.Peer.Addr : member.Peer.Id)]
                 : [];
@@ -81,6 +82,7 @@ internal sealed class MemberChanges(ClusterPeer self, ICoordinator coordinator, 
         {
             if (!hasFailed)
             {
+                await (isForced ? Task.CompletedTask : RequireOtherDisksAsync(leaving.Id, cancellationToken));
                 return pool is null ? null : await pool.Admin.StartNodeDrainAsync(leaving.Id, new(IsDryRun: true, isForced), cancellationToken);
             }
 
@@ -129,12 +131,26 @@ internal sealed class MemberChanges(ClusterPeer self, ICoordinator coordinator, 
         return pool.Vacancies.HasFailed(peer.Id, isReachable);
     }
 
+    // A draining node receives no new shards. The disks of a node that has just started count as offline for a moment, so wait for them.
+    private async Task RequireOtherDisksAsync(string node, CancellationToken cancellationToken)
+    {
+        for (var poll = 0; pool?.Context.Layout.FindDiskNeededToDrain(node) is { } offline; poll++)
+        {
+            await (poll < OfflinePolls
+                ? Task.Delay(PollInterval, pool.Context.Time, cancellationToken)
+                : throw new ClusterChangeException(
+                    $"Cannot remove node {node}, which is running. Without it, too few disks are online to accept uploads. "
+                    + $"Check the name, or first bring back or replace node {offline.Node} or its disk {offline.Id}."));
+        }
+    }
+
     private ClusterMember FindLeaving(ImmutableArray<ClusterMember> members, string name)
     {
         var leaving = members.FirstOrDefault(member => member.Peer.Id == name || member.Peer.Addr == name)
             ?? throw new ClusterChangeException(
                 $"Node {name} was not found. "
-                + $"The members are: {string.Join(", ", members.Select(member => member.Peer.Id.Length == 0 ? member.Peer.Addr : member.Peer.Id))}.");
+                + $"The members are: {string.Join(", ", members.Select(member => member.Peer.Id.Length == 0 ? member.Peer.Addr : member.Peer.Id))}."
+                + (members.Any(member => member.Peer.Id.Length == 0) ? " To correct a mistyped address, name that address in place of the node." : ""));
         if (members.Length == 1)
         {
             throw new ClusterChangeException($"Cannot remove {name} because it is the only node.");

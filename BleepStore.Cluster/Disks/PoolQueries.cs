@@ -1,5 +1,6 @@
 using BleepStore.Metadata;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Cluster.Disks;
@@ -44,5 +45,23 @@ internal static class PoolQueries
         {
             throw new ClusterChangeException(e.Message, e);
         }
+    }
+
+    /// <summary>Returns an offline disk without which uploads would fail once a node starts to drain, or null.</summary>
+    public static DiskEntry? FindDiskNeededToDrain(this PoolLayout layout, string node)
+    {
+        if (!layout.Map.Disks.Any(IsLeaving))
+        {
+            return null;
+        }
+
+        var map = layout.Map.With(IsLeaving, entry => entry with { State = DiskState.Draining }).Succeed(layout.Map, layout.Nodes);
+        var after = new PoolLayout(map, layout.Disks, layout.Nodes);
+        var targets = after.ChooseTargets(after.Code.Replicas, [], shardLength: long.MinValue, seed: 0);
+        return after.IsDurable(after.Code.Replicas, targets.Select(disk => disk?.Id ?? default))
+            ? null
+            : map.Disks.FirstOrDefault(entry => entry.IsMember && !after.IsWritable(entry.Id));
+
+        bool IsLeaving(DiskEntry entry) => entry.Node == node && entry.IsMember;
     }
 }

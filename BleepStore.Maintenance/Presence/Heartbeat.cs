@@ -75,7 +75,8 @@ internal sealed partial class Heartbeat(
     /// that serves reads but rejects writes.
     /// </summary>
     public string? FindProblem() => Interlocked.Read(ref _reportedAt) is not 0 and var committedAt && time.GetElapsedTime(committedAt) > 3 * Interval
-        ? "The server cannot commit to the metadata database. Check that the database is reachable, is the primary, and is not read-only."
+        ? "The server cannot commit to the metadata database. Check that the database is reachable, is the primary, and is not read-only. "
+            + "A Raft cluster needs a quorum."
         : null;
 
     /// <summary>Sends the next heartbeat without waiting for the interval.</summary>

@@ -35,6 +35,15 @@ public sealed class ClusterAssessmentTests
         => ClusterAssessment.Assess(Assess("ok ok"), pool: null, "c").Problems.ShouldHaveSingleItem().ShouldContain("c is not a member");
 
     [Fact]
+    public void A_member_whose_disks_are_all_drained_causes_a_warning()
+    {
+        (string Node, DiskState State)[] disks = [("a", DiskState.Active), ("a", DiskState.Drained), ("b", DiskState.Drained), ("gone", DiskState.Draining)];
+        var pool = new PoolStatus(new ErasureCode(1, 0), default, [.. disks.Select(disk => new DiskReport(default, disk.State, new(disk.Node, "/disk")))]);
+
+        Assess("ok ok", pool).Warnings.ShouldHaveSingleItem().ShouldStartWith("Node b receives no object data");
+    }
+
+    [Fact]
     public void A_node_is_not_safe_to_stop_if_a_blob_needs_it()
     {
         var pool = new PoolStatus(new ErasureCode(1, 2), default, []) { UnderReplicated = new BlobTally(2, 100), Problems = ["2 blobs have reduced redundancy."] };

@@ -34,12 +34,17 @@ public sealed class NodeReplacementTests
         var (exitCode, refusal) = await first.RunAsync("cluster", "remove", "n1", "--force");
         exitCode.ShouldBe(ExitCodes.Failure);
         refusal.ShouldContain("too few nodes are reachable for a quorum");
+        var pool = first.Server.Services.GetRequiredService<PoolObjectStorage>();
+        await TestTimeout.UntilAsync(() => !pool.Context.Layout.HasOnlineDisk("n2"));
+        (await first.RunAsync("cluster", "replace", "n1", address)).Output.ShouldContain("first bring back or replace node n2");
+        pool.Context.Layout.Map.Disks.ShouldAllBe(disk => disk.IsMember);
 
         // The first command stands for a replacement that was interrupted after its first step.
         await TestTimeout.UntilAsync(async () => (await first.RunAsync("cluster", "add", address)).ExitCode == ExitCodes.Success);
         (await first.RunSuccessfullyAsync("cluster", "replace", "n2", address)).ShouldContain("Code 2+1 survives");
         (await first.RunSuccessfullyAsync("cluster", "replace", "n2", address)).ShouldContain("Nothing was changed");
-        first.Server.Services.GetRequiredService<PoolObjectStorage>().Status.Code.ToString().ShouldBe("2+1");
+        (await first.RunAsync("cluster", "replace", "n2", "127.0.0.1:1")).Output.ShouldContain("To correct a mistyped address");
+        pool.Status.Code.ToString().ShouldBe("2+1");
         await added.StartAsync();
         await WaitUntilHealthyAsync();
         InProcessCluster.BlobFiles(added).Length.ShouldBe(1);

@@ -61,7 +61,10 @@ internal sealed partial class Vacancies(PoolContext pool, DiskSupervisor supervi
         var layout = await pool.RefreshAsync(cancellationToken);
         var vacant = DiskRegistration.Depart(layout.Map, node).Disks.Where(entry => entry.IsVacant && entry.Node == node).ToList();
         var smaller = layout.Map.With(entry => entry.Node == node, DiskRegistration.Retire);
-        var forecast = await _planner.EstimateAsync(layout, smaller, [], cancellationToken);
+
+        // Without its disks, the node would count as a new member that has yet to report them.
+        var others = new PoolLayout(layout.Map, layout.Disks, layout.Nodes.Remove(node, StringComparer.Ordinal));
+        var forecast = await _planner.EstimateAsync(others, smaller, [], cancellationToken);
         if (vacant.Count == 0 || (!isReplaced && !pool.DiskSet.IsExpectingNode && forecast is { Obstacle: null, Reencodes: false }))
         {
             return forecast.AcceptedPlan;

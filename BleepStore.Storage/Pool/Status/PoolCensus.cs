@@ -159,7 +159,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
 
         foreach (var node in layout.Map.VacantNodes)
         {
-            yield return $"Node {node} was removed without a drain. " + (pool.DiskSet.IsExpectingNode
+            yield return $"Node {node} was removed without a drain. " + (pool.DiskSet.IsExpectingNode || !layout.SilentNodes.IsEmpty
                 ? "Start the new node to rebuild its shards there. "
                 : "Add a node with 'bleepstore cluster add' to rebuild its shards there. ")
                 + "Otherwise, they are rebuilt on the remaining nodes after storage.disk_timeout, if the data fits.";

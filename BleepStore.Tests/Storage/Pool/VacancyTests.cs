@@ -64,6 +64,25 @@ public sealed class VacancyTests : PoolTest
         await ShouldBeFullyRedundantAsync("2+2");
     }
 
+    [Theory]
+    [InlineData("d", "1+2")]
+    [InlineData("", "1+1")]
+    public async Task The_plan_to_remove_a_failed_node_does_not_count_that_node(string replacement, string code)
+    {
+        await StartAsync("abc");
+        await FillAsync(4);
+        Fail("c");
+        await StartAsync(replacement);
+
+        var plan = await Pool.Vacancies.PlanAsync("c", isReplaced: replacement.Length > 0, Cancellation);
+
+        plan.Code.ToString().ShouldBe(code);
+        plan.Warnings.ShouldNotContain(warning => warning.Contains("No valid placement", StringComparison.Ordinal));
+        await RemoveAsync("c");
+        await SettleAsync();
+        await ShouldBeFullyRedundantAsync(code);
+    }
+
     [Fact]
     public async Task A_node_that_is_added_but_never_starts_holds_the_vacancy_for_one_more_timeout()
     {
