@@ -26,6 +26,12 @@ public interface IMetadataStore : IAsyncDisposable
     bool IsShared => false;
 
     /// <summary>
+    /// Whether <see cref="FindVersionAsync(long, string, long, CancellationToken)"/> reads from a single point in time. If not, it can miss
+    /// a version that keeps changing between current and noncurrent.
+    /// </summary>
+    bool FindsVersionsAtomically => !IsShared;
+
+    /// <summary>
     /// A random id that the store receives when it is created. The server uses it to reject a storage backend that belongs to another
     /// store.
     /// </summary>

@@ -91,8 +91,10 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
     public async ValueTask<CatalogEntry> FindAsync(BlobId blob, CancellationToken cancellationToken)
     {
         ReadConsistency.IsLocal = false;
+
+        // The caller may delete the shards of an unused blob, so a miss must also survive a database failover. Only a command checks that.
         return await metadata.FindBlobOwnerAsync(blob.Value, cancellationToken) is { } owner
-            ? new CatalogEntry(IsOwned: true, await FindBlobAsync(owner, cancellationToken))
+            ? new CatalogEntry(IsOwned: true, await FindBlobAsync(owner, confirmMiss: metadata.IsShared, cancellationToken))
             : new CatalogEntry(IsOwned: false, Blob: null);
     }
 
@@ -127,10 +129,14 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
         var owners = await metadata.ListBlobOwnersAsync(after?.Value, limit, cancellationToken);
         var blobs = ImmutableArray.CreateBuilder<StoredBlob>(owners.Length);
 
+        // Every deleted version is a miss until its garbage is collected. Confirming a miss conflicts with writes to the same key, so a scan
+        // does that only where the query is unreliable.
+        var confirmMiss = metadata.IsShared && !metadata.FindsVersionsAtomically;
+
         // If the database is shared between servers, run the lookups concurrently, so that they are batched into one request.
         foreach (var chunk in owners.Chunk(metadata.IsShared ? ConcurrentLookups : 1))
         {
-            blobs.AddRange((await Task.WhenAll(chunk.Select(owner => FindBlobAsync(owner, cancellationToken)))).OfType<StoredBlob>());
+            blobs.AddRange((await Task.WhenAll(chunk.Select(owner => FindBlobAsync(owner, confirmMiss, cancellationToken)))).OfType<StoredBlob>());
         }
 
         return (blobs.DrainToImmutable(), owners.Length < limit ? null : new BlobId(owners[^1].BlobId));
@@ -211,16 +217,16 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
         => rows.SelectMany(PoolRows.DecodeGenerations).GroupBy(entry => new DiskId(entry.Disk))
             .ToDictionary(disk => disk.Key, disk => disk.Max(entry => entry.Generation));
 
-    private async Task<StoredBlob?> FindBlobAsync(BlobOwner owner, CancellationToken cancellationToken)
+    private async Task<StoredBlob?> FindBlobAsync(BlobOwner owner, bool confirmMiss, CancellationToken cancellationToken)
     {
         var segment = owner.Key is { } key
-            ? await FindInVersionAsync(owner, key, cancellationToken)
+            ? await FindInVersionAsync(owner, key, confirmMiss, cancellationToken)
             : (await metadata.ListPartsAsync(owner.UploadId ?? "", owner.PartNumber - 1, limit: 1, cancellationToken))
                 .SelectMany(part => part.Segments).FirstOrDefault(candidate => candidate.BlobId == owner.BlobId);
         return segment is null ? null : ContentWriter.ToBlob(segment);
     }
 
-    private async ValueTask<Segment?> FindInVersionAsync(BlobOwner owner, string key, CancellationToken cancellationToken)
+    private async ValueTask<Segment?> FindInVersionAsync(BlobOwner owner, string key, bool confirmMiss, CancellationToken cancellationToken)
     {
         if (await metadata.FindVersionAsync(owner.BucketId, key, owner.Order, cancellationToken) is { } version)
         {
@@ -229,10 +235,8 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
 
         try
         {
-            // In a shared database, the query above can miss a version that keeps changing between current and noncurrent. The caller
-            // would then consider the blob unused and delete its shards. To prevent that, repeat the lookup as a metadata command. Unlike a
-            // query, a command is isolated from concurrent changes.
-            return metadata.IsShared ? await metadata.ExecuteAsync(new FindBlobSegment { Time = time.GetUtcNow(), Owner = owner }, cancellationToken) : null;
+            // Repeat the lookup as a command. Unlike a query, a command is isolated from concurrent changes, and reads only durable rows.
+            return confirmMiss ? await metadata.ExecuteAsync(new FindBlobSegment { Time = time.GetUtcNow(), Owner = owner }, cancellationToken) : null;
         }
         catch (MetadataUnavailableException e) when (e.IsReadOnly)
         {

@@ -16,7 +16,7 @@ internal sealed class CountingRowStore(IRowStore inner) : IRowStore
 
     public bool IsExclusive => inner.IsExclusive;
 
-    public bool HasAtomicReads => inner.HasAtomicReads;
+    public bool HasAtomicReads { get; set; } = inner.HasAtomicReads;
 
     /// <summary>The number of requests since the last call to <see cref="Take"/>.</summary>
     public int Requests => _reads + _pages + _commits;

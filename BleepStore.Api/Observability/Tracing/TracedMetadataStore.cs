@@ -24,6 +24,8 @@ internal sealed class TracedMetadataStore(IMetadataStore inner, ReadOnlyMode? re
 
     public bool IsShared => inner.IsShared;
 
+    public bool FindsVersionsAtomically => inner.FindsVersionsAtomically;
+
     public string StoreId => inner.StoreId;
 
     public long PublishedSequence => inner.PublishedSequence;

@@ -1,8 +1,10 @@
 using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Lanes;
 using BleepStore.Metadata.Shared.Rows;
 using BleepStore.S3.Content.Writing;
+using BleepStore.Storage.Pool;
 
 namespace BleepStore.Tests.Metadata.Pool;
 
@@ -84,6 +86,41 @@ public sealed class SharedPoolCatalogTests : PoolCatalogTest<ObservedEngine>
         (await Catalog.UpdateMapAsync("1", "progress", epoch: 1, Cancellation)).ShouldBeTrue();
 
         (await ReadControlAsync()).ShouldBe(before);
+    }
+
+    // The query tries twice. The other reads are those of the command.
+    [Theory]
+    [InlineData(true, "2 reads, 1 page")]
+    [InlineData(false, "5 reads, 1 page")]
+    public async Task A_scan_confirms_a_deleted_version_with_a_command_only_if_reads_are_not_atomic(bool isAtomic, string requests)
+    {
+        await using var other = await OpenAfterDeletionAsync(PoolBlob(0));
+        Engine.Connections[^1].HasAtomicReads = isAtomic;
+
+        (await CatalogOf(other).ListBlobsAsync(after: null, limit: 10, Cancellation)).Blobs.ShouldBeEmpty();
+
+        Engine.Connections[^1].Take().ShouldBe(requests);
+    }
+
+    [Fact]
+    public async Task A_lookup_confirms_a_deleted_version_with_a_command_even_if_reads_are_atomic()
+    {
+        var blob = PoolBlob(0);
+        await using var other = await OpenAfterDeletionAsync(blob);
+
+        (await CatalogOf(other).FindAsync(IdOf(blob), Cancellation)).ShouldBe(new CatalogEntry(IsOwned: true, Blob: null));
+
+        Engine.Connections[^1].Take().ShouldBe("5 reads");
+    }
+
+    /// <summary>Opens a second writer, which stores a blob and deletes its object.</summary>
+    private async Task<IMetadataStore> OpenAfterDeletionAsync(Segment blob)
+    {
+        var other = Engine.Open(new SharedStoreOptions { Timers = new FakeTimeProvider() });
+        await other.ExecuteAsync(Put("key", segments: blob), Cancellation);
+        await other.ExecuteAsync(Delete("key"), Cancellation);
+        Engine.Connections[^1].Take();
+        return other;
     }
 
     private async Task<long> ReadControlAsync()
