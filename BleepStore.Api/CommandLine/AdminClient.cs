@@ -8,6 +8,7 @@ using BleepStore.Api.Admin;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Api.CommandLine;
 
@@ -183,10 +184,15 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
         request, Convert.ToHexStringLower(SHA256.HashData(body)), options.Server.Region, (options.Auth.AccessKey, options.Auth.SecretKey), headers: []);
 
     // The server does not say what is wrong with a credential, but the client knows which one it sent.
-    private string AddAdvice(string message) => message != AdminPipeline.DeniedMessage ? message
-        : options.Server.AdminToken is null
-            ? $"{message} Set auth.access_key and auth.secret_key to the server's root credentials, or pass the server's --config file."
-            : $"{message} Set server.admin_token to the server's token, or pass the server's --config file.";
+    private string AddAdvice(string message) => (message, options.Server.AdminToken) switch
+    {
+        (AdminPipeline.DeniedMessage, null)
+            => $"{message} Set auth.access_key and auth.secret_key to the server's root credentials, or pass the server's --config file.",
+        (AdminPipeline.DeniedMessage, _) => $"{message} Set server.admin_token to the server's token, or pass the server's --config file.",
+        (_, null) when message == S3Errors.ServiceUnavailable.Message
+            => $"{message} The server may be unable to read its metadata. In that state, the status commands need server.admin_token.",
+        _ => message,
+    };
 
     private static string GetErrorMessage(string text)
     {

@@ -56,6 +56,7 @@ internal static class BackupCommand
 
             async Task BackUpAsync(CheckRun run, CancellationToken token)
             {
+                run.AddLimitation(store.Limitation);
                 var snapshot = await work.RunAsync(target, arguments.Settings, run, token);
                 report.ShowSnapshot(snapshot.Name, target.Name);
             }

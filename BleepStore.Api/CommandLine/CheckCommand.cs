@@ -42,10 +42,9 @@ internal static class CheckCommand
         var report = new CheckReport(output, errors, arguments.IsJson);
         var time = TimeProvider.System;
         var keys = FindKeys(options, host.Variables, store.Metadata);
-        var run = new CheckRun(arguments.Scrub is null ? "fsck" : "scrub", time.GetUtcNow(), report.Show)
-        {
-            Limitation = keys is null ? "root key not available; verifying only the storage checksums of encrypted objects" : null,
-        };
+        var run = new CheckRun(arguments.Scrub is null ? "fsck" : "scrub", time.GetUtcNow(), report.Show);
+        run.AddLimitation(store.Limitation);
+        run.AddLimitation(keys is null ? "root key not available; verifying only the storage checksums of encrypted objects" : null);
         await using (report.ShowProgress(run, time))
         {
             await RunAsync(arguments, store, keys, run, time, stop);

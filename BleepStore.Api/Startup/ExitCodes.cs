@@ -39,7 +39,7 @@ internal static class ExitCodes
           3   cannot bind a listen address
           4   cannot open the store (in use, corrupt, newer format, metadata and storage do not match, WAL missing, or root key missing)
           5   a check, backup or restore found corruption
-          74  a write could not be made durable, or the database lost commits; restart the server
+          74  a write could not be made durable, the database lost commits, or the node was removed from its cluster; see the log
           130 a check, backup or restore was interrupted
         """;
 }

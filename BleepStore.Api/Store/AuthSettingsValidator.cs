@@ -48,12 +48,20 @@ internal sealed class AuthSettingsValidator(IMetadataStore metadata, RootKey roo
         }
     }
 
+    /// <summary>Returns true if applying the settings replaces the stored root credentials.</summary>
+    public async Task<bool> ChangesRootAsync(CancellationToken cancellationToken)
+        => await metadata.FindCredentialAsync(options.Auth.AccessKey, cancellationToken) is { IsStoreRoot: true } stored
+            ? HasOtherSecret(stored)
+            : await metadata.SearchCredentialsAsync(static key => key.IsStoreRoot, cancellationToken) is not null;
+
+    private bool HasOtherSecret(CredentialRecord root)
+        => Encoding.UTF8.GetString(rootKey.Unwrap(root.WrappedSecret.Span, StoreCredentialLookup.ContextOf(root.AccessKey))) != options.Auth.SecretKey;
+
     private bool WouldBeLostToDefaults(CredentialRecord credential)
     {
         if (credential.IsStoreRoot)
         {
-            var secret = rootKey.Unwrap(credential.WrappedSecret.Span, StoreCredentialLookup.ContextOf(credential.AccessKey));
-            return Encoding.UTF8.GetString(secret) != options.Auth.SecretKey;
+            return HasOtherSecret(credential);
         }
 
         // Startup disables every configured user that auth.users no longer lists. If several servers share the database, a server with an

@@ -72,6 +72,12 @@ internal sealed record OfflineStore(IMetadataStore Metadata, IObjectStorage Stor
     /// <summary>The disks of the pool; null without a pool.</summary>
     public LocalDiskSet? Disks { get; init; }
 
+    /// <summary>Explains that other nodes' shards are out of reach. Null unless this is one of several nodes of a cluster.</summary>
+    public string? Limitation
+        => (Storage as PoolObjectStorage)?.Context.Layout is { Nodes: [not "" and var self] } layout && layout.Map.Disks.Any(disk => disk.Node != self)
+            ? "this node is stopped, so objects that need the shards of other nodes appear unreadable; use a running node instead"
+            : null;
+
     public async ValueTask DisposeAsync()
     {
         await Storage.DisposeAsync();

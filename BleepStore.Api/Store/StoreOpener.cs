@@ -4,6 +4,8 @@ using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store.Restore;
 using BleepStore.Api.Store.Snapshots;
+using BleepStore.Cluster;
+using BleepStore.Cluster.Peers;
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
@@ -47,6 +49,10 @@ internal static class StoreOpener
             return options.Server.IsReadOnly
                 ? await OpenReadOnlyAsync(options, environment, cancellationToken)
                 : await StoreStartup.RunAsync(options, environment, cancellationToken);
+        }
+        catch (PeerPortException e)
+        {
+            throw new StartException(ExitCodes.AddressUnavailable, e.Message, e);
         }
         catch (Exception e) when (IsExpected(e))
         {
@@ -186,7 +192,8 @@ internal static class StoreOpener
         string?[] paths = [options.Metadata.IsOnDisk ? options.Metadata.Location : null, hasOnePath ? options.Storage.Location : null];
         if (Array.Find(paths, path => path is not null && !Path.Exists(path)) is { } missing)
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"There is no store: {missing} does not exist.");
+            throw new StartException(
+                ExitCodes.StoreUnavailable, $"There is no store: {missing} does not exist. Pass the server's data directory or its --config file.");
         }
     }
 
@@ -208,9 +215,11 @@ internal static class StoreOpener
         {
             if (options.Cluster is not null && RootKey.IdOf(credential.WrappedSecret.Span) is var needed && !rootKey.Includes(needed))
             {
-                throw new RootKeyException(
-                    $"The cluster needs root key {needed}, but the root key in use is {rootKey.Id}. "
-                    + "If you changed cluster.secret, set cluster.previous_secret to its old value.");
+                var remedy = fromEnvironment == ClusterNode.DeriveRootKey(options.Cluster.Secret)
+                    ? "If you changed cluster.secret, set cluster.previous_secret to its old value."
+                    : $"This node takes its key from {(string.IsNullOrEmpty(fromEnvironment) ? options.RootKeyPath : EncryptionOptions.RootKeyVariable)}. "
+                        + "All nodes must use the same key.";
+                throw new RootKeyException($"The cluster needs root key {needed}, but the root key in use is {rootKey.Id}. {remedy}");
             }
 
             // Detect a wrong root key before it encrypts anything.

@@ -159,6 +159,9 @@ internal sealed partial class StoreStartup
     [LoggerMessage(6450, LogLevel.Warning, "{Warning}")]
     private static partial void LogLowCapacity(ILogger logger, string warning);
 
+    [LoggerMessage(6452, LogLevel.Warning, "auth.access_key or auth.secret_key differs from the stored root credentials, and replaces them on all servers")]
+    private static partial void LogRootChange(ILogger logger);
+
     [SuppressMessage("Reliability", "CA2000", Justification = "The node owns the logger factory.")]
     private async Task JoinClusterAsync(CancellationToken cancellationToken)
     {
@@ -257,7 +260,15 @@ internal sealed partial class StoreStartup
     private async Task<RootKey> VerifyKeysAsync(IMetadataStore metadata, CancellationToken cancellationToken)
     {
         var rootKey = await StoreOpener.OpenRootKeyAsync(_options, _environment, metadata, cancellationToken);
-        await new AuthSettingsValidator(metadata, rootKey, _options).ValidateAsync(cancellationToken);
+        var auth = new AuthSettingsValidator(metadata, rootKey, _options);
+        await auth.ValidateAsync(cancellationToken);
+        if (metadata.IsShared && await auth.ChangesRootAsync(cancellationToken))
+        {
+            using var loggers = _environment.CreateLoggers(_options);
+            var logger = loggers.CreateLogger<AuthSettingsValidator>();
+            LogRootChange(logger);
+        }
+
         return rootKey;
     }
 

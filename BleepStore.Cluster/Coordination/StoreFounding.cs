@@ -20,8 +20,10 @@ internal sealed class StoreFounding(ClusterSettings settings, ClusterCertificate
     /// <summary>The first members, as they describe themselves. Set when <see cref="FindObstacleAsync"/> returns null.</summary>
     public ImmutableArray<ClusterPeer> Founders { get; private set; } = [];
 
-    /// <summary>Records that a running cluster lists this node as a member.</summary>
-    public void OnGreeting(ClusterPeer sender) => _greeting = new Greeting(sender, time.GetTimestamp());
+    /// <summary>
+    /// Records that a running cluster lists this node as a member. Keeps the first sender, because an obstacle is logged only if it repeats.
+    /// </summary>
+    public void OnGreeting(ClusterPeer sender) => _greeting = new Greeting(_greeting?.Sender ?? sender, time.GetTimestamp());
 
     /// <summary>Explains why this node may not create the cluster now, or returns null if it may.</summary>
     public async Task<string?> FindObstacleAsync(CancellationToken cancellationToken)

@@ -79,12 +79,26 @@ internal sealed class PeerServer : IAsyncDisposable
 
     /// <summary>Starts listening.</summary>
     /// <param name="isNew">Returns true if the node has never belonged to a cluster.</param>
+    /// <exception cref="PeerPortException">The port cannot be bound.</exception>
     public static async Task<PeerServer> StartAsync(
         ClusterSettings settings, ClusterCertificates certificates, Func<bool> isNew, CancellationToken cancellationToken)
     {
         var server = new PeerServer(settings, certificates, isNew);
-        await server._server.StartAsync(cancellationToken);
-        return server;
+        try
+        {
+            await server._server.StartAsync(cancellationToken);
+            return server;
+        }
+        catch (Exception e) when (e.GetBaseException() is SocketException cause)
+        {
+            await server.DisposeAsync();
+            var endPoint = new IPEndPoint(IPAddress.Parse(settings.BindHost), settings.Self.Port);
+            throw new PeerPortException(
+                cause.SocketErrorCode == SocketError.AddressAlreadyInUse
+                    ? $"The peer port {endPoint} is already in use. Check that this node is not already running, and that no other node has the same address."
+                    : $"Cannot listen on the peer port {endPoint}: {cause.Message}. Check cluster.bind_addr and the port in this node's address.",
+                e);
+        }
     }
 
     /// <summary>Sets the handler for disk and shard requests.</summary>

@@ -36,7 +36,7 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     public DateTimeOffset StartedAt { get; } = startedAt;
 
     /// <summary>A description of what the check cannot verify, or null if it can verify everything.</summary>
-    public string? Limitation { get; set; }
+    public string? Limitation { get; private set; }
 
     /// <summary>The end time, or null while running.</summary>
     public DateTimeOffset? EndedAt { get; private set; }
@@ -52,6 +52,9 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     /// <summary>The estimated progress of the phase from 0 to 1, or null if unknown.</summary>
     public double? Progress
         => State == CheckState.Done ? 1 : _expectedBytes > 0 ? Math.Min(1, (double)Interlocked.Read(ref _bytes) / _expectedBytes) : _progress;
+
+    /// <summary>Appends to <see cref="Limitation"/>. Does nothing if <paramref name="text"/> is null.</summary>
+    public void AddLimitation(string? text) => Limitation = Limitation is null || text is null ? Limitation ?? text : $"{Limitation}; {text}";
 
     /// <summary>Begins a phase.</summary>
     /// <param name="phase">The name of the phase.</param>

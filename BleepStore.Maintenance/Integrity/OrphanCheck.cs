@@ -29,7 +29,7 @@ internal sealed class OrphanCheck(FsckScope scope)
         }
         catch (StorageUnavailableException e) when (e.IsPartialListing)
         {
-            scope.Run.Limitation = $"{e.Message} Unreferenced blobs on those disks are not reported.";
+            scope.Run.AddLimitation($"{e.Message} Unreferenced blobs on those disks are not reported.");
         }
 
         await CheckAsync(batch, cancellationToken);

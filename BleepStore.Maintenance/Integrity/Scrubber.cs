@@ -41,7 +41,7 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
         var readAhead = new MetadataReadAhead(metadata, isFsck: false);
         var probe = new SegmentProbe(reader.WithInlineBodiesFrom(readAhead.FindInlineBodyAsync), throttle);
         var expected = (await metadata.CountAllAsync(cancellationToken)).Bytes;
-        run.Limitation = _shards?.FindLimitation() is { } offline ? string.Join("; ", new[] { run.Limitation, offline }.OfType<string>()) : run.Limitation;
+        run.AddLimitation(_shards?.FindLimitation());
         run.Begin("bytes", settings.After is null ? expected : 0);
         for (var after = settings.After; ;)
         {

@@ -49,7 +49,7 @@ public sealed class CommandLineAppTests
     {
         var (exitCode, _, errors) = await RunAsync(arguments);
         exitCode.ShouldBe(4);
-        errors.TrimEnd().ShouldBe("bleepstore: There is no store: /nowhere/at-all/metadata.db does not exist.");
+        errors.TrimEnd().ShouldBe("bleepstore: There is no store: /nowhere/at-all/metadata.db does not exist. Pass the server's data directory or its --config file.");
     }
 
     [Theory]

@@ -140,6 +140,7 @@ public sealed class DatabaseClusterTests
         await TestTimeout.UntilAsync(async () => await GetReadinessAsync(cluster.Nodes[1]) == HttpStatusCode.ServiceUnavailable);
         var errors = await Task.WhenAll(cluster.Nodes.Select(node => Should.ThrowAsync<AmazonS3Exception>(() => node.PutAsync("during", Body))));
         errors.ShouldAllBe(error => error.StatusCode == HttpStatusCode.ServiceUnavailable);
+        (await cluster.Nodes[0].RunAsync("cluster", "status")).Output.ShouldContain("the status commands need server.admin_token");
 
         await standby.QueryAsync("SELECT pg_promote()");
         await WaitUntilHealthyAsync(cluster.Nodes[0]);

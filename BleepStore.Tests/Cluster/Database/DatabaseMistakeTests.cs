@@ -6,6 +6,7 @@ using BleepStore.Metadata.Shared.Lanes;
 using BleepStore.Tests.Maintenance.Ownership;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Storage;
+using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.Logging.Abstractions;
 using static BleepStore.Tests.Cluster.Database.DatabaseCluster;
 
@@ -33,6 +34,9 @@ public sealed class DatabaseMistakeTests
         (await CountStoresAsync(cluster, empty)).ShouldBe(0);
         await ShouldFailAsync(With(node, SchemaKey, other.Schema), "but the metadata database contains store");
         await ShouldFailAsync(With(node, "cluster.secret", NewSecret), "cluster.secret is not the secret");
+        var withOtherKey = new TestDeployment(node.Home) { Settings = node.Settings, Configure = node.Configure };
+        withOtherKey.Variables["BLEEPSTORE_ROOT_KEY"] = new string('a', 64);
+        await ShouldFailAsync(withOtherKey, "This node takes its key from BLEEPSTORE_ROOT_KEY");
         await ShouldFailAsync(With(node, "cluster.node_id", "n7"), "belongs to node n1, but cluster.node_id is n7");
         await ShouldFailAsync(With(node, "cluster.enabled", "false"), "database belongs to a cluster");
         await ShouldFailAsync(With(node, "metadata.engine", "raft"), "Set metadata.engine to postgres");
@@ -57,6 +61,52 @@ public sealed class DatabaseMistakeTests
         (await node.RunAsync("storage", "status")).Output.ShouldContain("\"owned\": false");
         (await node.RunSuccessfullyAsync("storage", "claim")).ShouldContain("\"owned\": true");
         cluster.ListExits().ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData("127.0.0.1", "Check that this node is not already running")]
+    [InlineData("192.0.2.1", "Check cluster.bind_addr")]
+    public async Task A_peer_port_that_cannot_be_bound_fails_startup_with_the_remedy(string host, string remedy)
+    {
+        await using var cluster = await CreateAsync(count: 1);
+        await cluster.StartAsync();
+
+        await ShouldFailAsync(With(cluster.Nodes[0], "cluster.bind_addr", host), remedy, ExitCodes.AddressUnavailable);
+    }
+
+    [Fact]
+    public async Task A_node_warns_when_it_changes_the_root_credentials_of_all_nodes()
+    {
+        await using var cluster = await CreateAsync(count: 1);
+        var node = cluster.Nodes[0];
+        using var log = new TestLog();
+        node.Configure += options => options.Log = log;
+
+        foreach (var (key, value, warnings) in new[] { ("secret", "first", 0), ("secret", "first", 0), ("secret", "second", 1), ("access", "other", 2) })
+        {
+            node.Settings[$"auth.{key}_key"] = value + "-root-credential";
+            await node.StartAsync();
+            log.Lines.Count(line => line.Contains("replaces them on all servers", StringComparison.Ordinal)).ShouldBe(warnings);
+        }
+    }
+
+    [Fact]
+    public async Task Offline_commands_on_one_node_say_that_they_cannot_read_the_other_nodes()
+    {
+        await using var cluster = await CreateAsync(count: 3);
+        var node = cluster.Nodes[0];
+        await cluster.StartAsync();
+        await node.RunSuccessfullyAsync("disk", "code", "2+1");
+        await node.PutAsync("key", TestBytes.Make(600_000));
+        await node.StopAsync();
+
+        foreach (var command in (string[][])[["fsck"], ["scrub"], ["backup", cluster.Scratch]])
+        {
+            var (exitCode, output) = await node.RunAsync(command);
+            exitCode.ShouldBe(ExitCodes.DamageFound, output);
+            output.ShouldContain("use a running node instead");
+            output.ShouldContain("blob-unreadable");
+        }
     }
 
     [Fact]
@@ -121,14 +171,30 @@ public sealed class DatabaseMistakeTests
         probes.Database.ShouldBeNull();
     }
 
+    [Fact]
+    public async Task The_reason_to_wait_stays_the_same_while_several_members_greet_a_wiped_node()
+    {
+        var (self, time) = (new ClusterPeer("n0", "127.0.0.1", 1), new FakeTimeProvider());
+        var settings = new ClusterSettings { Self = self, IsListed = true, Others = [], BindHost = self.Host, Directory = "unused", Secret = NewSecret };
+        using var certificates = ClusterCertificates.Create(NewSecret, self.Host, time.GetUtcNow());
+        var founding = new StoreFounding(settings, certificates, new DatabaseProbes(self, certificates, time), time, NullLogger.Instance);
+
+        foreach (var sender in (string[])["n1", "n2"])
+        {
+            time.Advance(TimeSpan.FromSeconds(3));
+            founding.OnGreeting(new ClusterPeer(sender, "127.0.0.1", 2));
+            (await founding.FindObstacleAsync(TestContext.Current.CancellationToken)).ShouldStartWith("Node n1 at");
+        }
+    }
+
     private static TestDeployment With(TestDeployment node, string key, string value)
         => new(node.Home) { Settings = new(node.Settings, StringComparer.Ordinal) { [key] = value }, Configure = node.Configure };
 
-    private static async Task ShouldFailAsync(TestDeployment node, string reason)
+    private static async Task ShouldFailAsync(TestDeployment node, string reason, int exitCode = ExitCodes.StoreUnavailable)
     {
         var error = await Should.ThrowAsync<StartException>(node.StartAsync);
         error.Message.ShouldContain(reason);
-        error.ExitCode.ShouldBe(ExitCodes.StoreUnavailable);
+        error.ExitCode.ShouldBe(exitCode);
     }
 
     private static async Task<long> CountStoresAsync(DatabaseCluster cluster, string schema)
