@@ -75,12 +75,13 @@ public abstract class EventSinkContract(SharedBrokers brokers)
         var confirmed = new ConcurrentQueue<string>();
         using var failed = new SemaphoreSlim(0);
         using var enough = new CancellationTokenSource();
+        var restart = Task.CompletedTask;
         var publishing = Enumerable.Range(0, 8).Select(async subject =>
         {
             for (var i = 0; !enough.IsCancellationRequested; i++)
             {
                 var message = Sinks.Message($"evt_{subject}_{i}", $"photos/{subject}", "{}");
-                await PublishUntilConfirmedAsync(sink, message, () => failed.Release());
+                await Sinks.PublishWithRetriesAsync(sink, message, Cancelled, OnFailure);
                 confirmed.Enqueue(message.Id);
             }
         }).ToArray();
@@ -88,7 +89,8 @@ public abstract class EventSinkContract(SharedBrokers brokers)
         await WaitForMoreThanAsync(100);
         await broker.KillAsync();
         (await failed.WaitAsync(TestTimeout.Limit, Cancelled)).ShouldBeTrue();
-        await broker.RestartAsync(Cancelled);
+        restart = broker.RestartAsync(Cancelled);
+        await restart;
         await WaitForMoreThanAsync(confirmed.Count + 100);
         await enough.CancelAsync();
         await Task.WhenAll(publishing);
@@ -97,6 +99,13 @@ public abstract class EventSinkContract(SharedBrokers brokers)
         confirmed.Except(received).ShouldBeEmpty("confirmed, but not there");
         foreach (var ids in received.Distinct().GroupBy(id => id.Split('_')[1], StringComparer.Ordinal))
             ids.ShouldBe(Enumerable.Range(0, ids.Count()).Select(i => $"evt_{ids.Key}_{i}"));
+
+        // On a busy host, the restart can take longer than a publisher's timeout.
+        bool OnFailure()
+        {
+            failed.Release();
+            return !restart.IsCompleted;
+        }
 
         // A publisher that makes no progress gives up by itself, and its exception names the cause.
         async Task WaitForMoreThanAsync(int count)
@@ -153,6 +162,5 @@ public abstract class EventSinkContract(SharedBrokers brokers)
     protected virtual Task PrepareRefusalAsync(IBroker broker) => Task.CompletedTask;
 
     /// <summary>Retries while the broker is unavailable, as the dispatcher does.</summary>
-    protected static Task PublishUntilConfirmedAsync(IEventSink sink, EventMessage message, Action? onFailure = null)
-        => Sinks.PublishWithRetriesAsync(sink, message, Cancelled, onFailure);
+    protected static Task PublishUntilConfirmedAsync(IEventSink sink, EventMessage message) => Sinks.PublishWithRetriesAsync(sink, message, Cancelled);
 }

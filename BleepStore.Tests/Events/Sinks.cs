@@ -25,7 +25,8 @@ internal static class Sinks
     }
 
     /// <summary>Retries while the broker is unavailable, as the dispatcher does. Throws the last failure after the test timeout.</summary>
-    public static async Task PublishWithRetriesAsync(IEventSink sink, EventMessage message, CancellationToken cancellationToken, Action? onFailure = null)
+    /// <param name="isExpected">Called after each failure. If it returns true, the timeout starts again.</param>
+    public static async Task PublishWithRetriesAsync(IEventSink sink, EventMessage message, CancellationToken cancellationToken, Func<bool>? isExpected = null)
     {
         for (var started = Stopwatch.GetTimestamp(); ;)
         {
@@ -36,7 +37,7 @@ internal static class Sinks
             }
             catch (EventSinkUnavailableException) when (Stopwatch.GetElapsedTime(started) < TestTimeout.Limit)
             {
-                onFailure?.Invoke();
+                started = isExpected?.Invoke() == true ? Stopwatch.GetTimestamp() : started;
                 await Task.Delay(100, cancellationToken);
             }
         }
