@@ -2,7 +2,7 @@
 # Builds the server like a release, and prints the measurements in docs/reference/performance.md. Takes about two hours.
 #   docs/measure.sh                 Run all parts.
 #   docs/measure.sh single pool     Run some of them: single, pool, cluster, process, stateless, database-cluster, garbage, rebuild, replication.
-# Requires Linux, an idle host, and 40 GB on a real disk in TMPDIR. Run ./test.sh once to install MinIO, Garage, etcd and PostgreSQL.
+# Requires Linux, an idle host, and 100 GB on a real disk in TMPDIR. Run ./test.sh once to install MinIO, Garage, etcd and PostgreSQL.
 # Environment variables:
 #   SERVER=FILE         Measure this bleepstore executable instead of building one.
 #   BENCHMARKS=FILE     Use this BleepStore.Benchmarks executable instead of building one.
