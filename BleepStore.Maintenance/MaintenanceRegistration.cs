@@ -5,6 +5,7 @@ using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Presence;
+using BleepStore.Maintenance.Tiers;
 using BleepStore.Metadata;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Pipeline;
@@ -23,6 +24,9 @@ internal sealed record MaintenanceSettings(TimeSpan UploadLease, bool IsWritable
 
     /// <summary>True if an LDAP directory is configured.</summary>
     public bool HasDirectory { get; init; }
+
+    /// <summary>True if tiers are configured.</summary>
+    public bool HasTiers { get; init; }
 }
 
 /// <summary>Registers the background work.</summary>
@@ -47,6 +51,7 @@ internal static class MaintenanceRegistration
         services.TryAddSingleton(DeletionSettings.Default);
         services.AddSingleton<OrphanScanner>();
         services.AddSingleton<BlobSweeper>();
+        services.AddSingleton<TierSweeper>();
         services.AddSingleton<GarbageCollector>();
         services.AddSingleton(provider => new UploadReaper(
             provider.GetRequiredService<IMetadataStore>(), settings.UploadLease, provider.GetRequiredService<TimeProvider>()));
@@ -64,6 +69,13 @@ internal static class MaintenanceRegistration
         if (settings.IsWritable)
         {
             AddWriters(services, settings);
+        }
+
+        if (settings.HasTiers)
+        {
+            services.AddSingleton<TierMonitor>();
+            services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<TierMonitor>());
+            services.AddHostedService(provider => provider.GetRequiredService<TierMonitor>());
         }
 
         return services;

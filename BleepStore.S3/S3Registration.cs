@@ -30,6 +30,7 @@ using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Rules.Quotas;
 using BleepStore.S3.Rules.Replication;
 using BleepStore.S3.Wire.Protocol;
+using BleepStore.Storage.Tiers;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace BleepStore.S3;
@@ -86,6 +87,7 @@ internal static class S3Registration
         services.AddSingleton(new ListingLimiter(ListingLimiter.DefaultSlots));
         services.TryAddSingleton(provider => new MemoryBudget(MemoryBudget.DefaultLimitBytes, provider.GetRequiredService<TimeProvider>()));
         services.TryAddSingleton(BufferSizes.Local);
+        services.TryAddSingleton(StorageTiers.None);
         services.AddSingleton<ThrottleCounts>();
         services.AddSingleton<RequestAdmission>();
         services.AddSingleton<S3ResponseWriter>();

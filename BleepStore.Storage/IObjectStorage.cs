@@ -11,6 +11,9 @@ public readonly record struct BlobAddress(string Bucket, string Key, BlobId Id, 
 {
     /// <summary>Whether BleepStore has encrypted the data, making it unreadable to other programs.</summary>
     public bool IsEncrypted { get; init; }
+
+    /// <summary>The name of the tier to write to, or null for primary storage.</summary>
+    internal string? Tier { get; init; }
 }
 
 /// <summary>A reference to a stored blob. It is kept in the metadata and has everything the backend needs to locate the blob.</summary>

@@ -10,6 +10,7 @@ using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Rules.Encryption.KeyServices;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Status;
+using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Api.CommandLine;
 
@@ -100,7 +101,7 @@ internal static class CheckCommand
             var (reader, readers) = (new ObjectReader(store.Metadata, store.Storage, keys), new ReaderRegistry());
             if (arguments.Scrub is { } scrub)
             {
-                await new Scrubber(store.Metadata, reader, readers, time, store.Storage as PoolObjectStorage).RunAsync(scrub, run, _ => { }, stop);
+                await new Scrubber(store.Metadata, reader, readers, time, store.Storage.Primary() as PoolObjectStorage).RunAsync(scrub, run, _ => { }, stop);
             }
             else
             {
@@ -108,7 +109,7 @@ internal static class CheckCommand
                 await new Fsck(store.Metadata, store.Storage, reader, readers, time).RunAsync(settings, run, stop);
             }
 
-            var failure = FindOfflineDisks(store.Storage as PoolObjectStorage);
+            var failure = FindOfflineDisks(store.Storage.Primary() as PoolObjectStorage);
             run.End(failure is null ? CheckState.Done : CheckState.Failed, time.GetUtcNow(), failure);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)

@@ -15,30 +15,32 @@ internal sealed record AwsStorageOptions(
 
     public bool UseManagedIdentity { get; init; }
 
-    public static AwsStorageOptions Read(SettingReader settings, bool isUsed)
+    /// <summary>Reads the section below <paramref name="parent"/>, which is <c>storage</c> or a tier.</summary>
+    public static AwsStorageOptions Read(SettingReader settings, bool isUsed, string parent = "storage")
     {
+        var key = parent + ".aws";
         var options = new AwsStorageOptions(
-            settings.Read("storage.aws.bucket", null, SettingTypes.OptionalText),
-            settings.Read("storage.aws.region", null, SettingTypes.OptionalText),
-            settings.Read("storage.aws.prefix", null, SettingTypes.OptionalText) ?? "",
-            settings.Read("storage.aws.endpoint_url", null, SettingTypes.OptionalText),
-            settings.Read("storage.aws.use_path_style", null, SettingTypes.OptionalFlag),
-            settings.Read("storage.aws.access_key_id", null, SettingTypes.OptionalText, allowsFile: true),
-            settings.Read("storage.aws.secret_access_key", null, SettingTypes.OptionalText, isSecret: true))
+            settings.Read(key + ".bucket", null, SettingTypes.OptionalText),
+            settings.Read(key + ".region", null, SettingTypes.OptionalText),
+            settings.Read(key + ".prefix", null, SettingTypes.OptionalText) ?? "",
+            settings.Read(key + ".endpoint_url", null, SettingTypes.OptionalText),
+            settings.Read(key + ".use_path_style", null, SettingTypes.OptionalFlag),
+            settings.Read(key + ".access_key_id", null, SettingTypes.OptionalText, allowsFile: true),
+            settings.Read(key + ".secret_access_key", null, SettingTypes.OptionalText, isSecret: true))
         {
-            Naming = StorageOptions.ReadNaming(settings, "storage.aws.naming"),
+            Naming = StorageOptions.ReadNaming(settings, key + ".naming"),
         };
         if (isUsed && options.Bucket is null)
         {
-            settings.Reject("storage.aws.bucket", "is required when storage.backend is aws.");
+            settings.Reject(key + ".bucket", $"is required when {parent}.backend is aws.");
         }
 
         if (options.AccessKeyId is null != options.SecretAccessKey is null)
         {
-            settings.Reject("storage.aws.access_key_id", "must be set together with storage.aws.secret_access_key.");
+            settings.Reject(key + ".access_key_id", $"must be set together with {key}.secret_access_key.");
         }
 
-        return options with { UseManagedIdentity = ManagedIdentitySetting.Read(settings, "storage.aws", options.AccessKeyId is null ? null : "access_key_id") };
+        return options with { UseManagedIdentity = ManagedIdentitySetting.Read(settings, key, options.AccessKeyId is null ? null : "access_key_id") };
     }
 
     /// <summary>Returns the location without credentials.</summary>

@@ -15,31 +15,33 @@ internal sealed record AzureStorageOptions(string? Container, string? Account, s
     /// <summary>The blob service URL, or null to derive it from the account name.</summary>
     public string? EndpointUrl { get; init; }
 
-    public static AzureStorageOptions Read(SettingReader settings, bool isUsed)
+    /// <summary>Reads the section below <paramref name="parent"/>, which is <c>storage</c> or a tier.</summary>
+    public static AzureStorageOptions Read(SettingReader settings, bool isUsed, string parent = "storage")
     {
+        var key = parent + ".azure";
         var options = new AzureStorageOptions(
-            settings.Read("storage.azure.container", null, SettingTypes.OptionalText),
-            settings.Read("storage.azure.account", null, SettingTypes.OptionalText),
-            settings.Read("storage.azure.prefix", null, SettingTypes.OptionalText) ?? "",
-            settings.Read("storage.azure.connection_string", null, SettingTypes.OptionalText, isSecret: true))
+            settings.Read(key + ".container", null, SettingTypes.OptionalText),
+            settings.Read(key + ".account", null, SettingTypes.OptionalText),
+            settings.Read(key + ".prefix", null, SettingTypes.OptionalText) ?? "",
+            settings.Read(key + ".connection_string", null, SettingTypes.OptionalText, isSecret: true))
         {
-            Naming = StorageOptions.ReadNaming(settings, "storage.azure.naming"),
-            EndpointUrl = settings.Read("storage.azure.endpoint_url", null, SettingTypes.OptionalText),
+            Naming = StorageOptions.ReadNaming(settings, key + ".naming"),
+            EndpointUrl = settings.Read(key + ".endpoint_url", null, SettingTypes.OptionalText),
         };
         if (options.EndpointUrl is not null && options.ConnectionString is not null)
         {
             settings.Reject(
-                "storage.azure.endpoint_url", "cannot be combined with storage.azure.connection_string. Set BlobEndpoint in the connection string.");
+                key + ".endpoint_url", $"cannot be combined with {key}.connection_string. Set BlobEndpoint in the connection string.");
         }
 
         if (isUsed && options.Container is null)
         {
-            settings.Reject("storage.azure.container", "is required when storage.backend is azure.");
+            settings.Reject(key + ".container", $"is required when {parent}.backend is azure.");
         }
 
         return options with
         {
-            UseManagedIdentity = ManagedIdentitySetting.Read(settings, "storage.azure", options.ConnectionString is null ? null : "connection_string"),
+            UseManagedIdentity = ManagedIdentitySetting.Read(settings, key, options.ConnectionString is null ? null : "connection_string"),
         };
     }
 

@@ -32,6 +32,8 @@ internal sealed record BleepStoreOptions
 
     public required StorageOptions Storage { get; init; }
 
+    public ImmutableArray<TierOptions> Tiers { get; init; } = [];
+
     public DeletionSettings Deletion { get; init; } = DeletionSettings.Default;
 
     public required EncryptionOptions Encryption { get; init; }

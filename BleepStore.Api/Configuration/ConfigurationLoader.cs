@@ -131,6 +131,7 @@ internal static class ConfigurationLoader
             ExternalUsers = ExternalUserOptions.Read(settings),
         };
         options = options with { Metadata = options.Metadata.PersistedWith(storage), Declaration = Declaration.Read(settings, options.Auth) };
+        options = options with { Tiers = TierOptions.ReadAll(settings, options) };
         options = options with { Deletion = DeletionOptions.Read(settings, options) };
         settings.RejectUnknown();
         SkippedSettings.Reject(settings, environment);

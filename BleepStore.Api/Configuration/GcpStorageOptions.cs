@@ -12,26 +12,28 @@ internal sealed record GcpStorageOptions(string? Bucket, string Prefix, string? 
 
     public bool UseManagedIdentity { get; init; }
 
-    public static GcpStorageOptions Read(SettingReader settings, bool isUsed)
+    /// <summary>Reads the section below <paramref name="parent"/>, which is <c>storage</c> or a tier.</summary>
+    public static GcpStorageOptions Read(SettingReader settings, bool isUsed, string parent = "storage")
     {
+        var key = parent + ".gcp";
         var options = new GcpStorageOptions(
-            settings.Read("storage.gcp.bucket", null, SettingTypes.OptionalText),
-            settings.Read("storage.gcp.prefix", null, SettingTypes.OptionalText) ?? "",
-            settings.Read("storage.gcp.credentials_file", null, SettingTypes.OptionalText),
-            settings.Read("storage.gcp.endpoint_url", null, SettingTypes.OptionalText))
+            settings.Read(key + ".bucket", null, SettingTypes.OptionalText),
+            settings.Read(key + ".prefix", null, SettingTypes.OptionalText) ?? "",
+            settings.Read(key + ".credentials_file", null, SettingTypes.OptionalText),
+            settings.Read(key + ".endpoint_url", null, SettingTypes.OptionalText))
         {
-            Naming = StorageOptions.ReadNaming(settings, "storage.gcp.naming"),
+            Naming = StorageOptions.ReadNaming(settings, key + ".naming"),
         };
         // The project setting is accepted but ignored, because Google Cloud Storage needs a project only to create buckets.
-        settings.IgnoreKey("storage.gcp.project");
+        settings.IgnoreKey(key + ".project");
         if (isUsed && options.Bucket is null)
         {
-            settings.Reject("storage.gcp.bucket", "is required when storage.backend is gcp.");
+            settings.Reject(key + ".bucket", $"is required when {parent}.backend is gcp.");
         }
 
         return options with
         {
-            UseManagedIdentity = ManagedIdentitySetting.Read(settings, "storage.gcp", options.CredentialsFile is null ? null : "credentials_file"),
+            UseManagedIdentity = ManagedIdentitySetting.Read(settings, key, options.CredentialsFile is null ? null : "credentials_file"),
         };
     }
 

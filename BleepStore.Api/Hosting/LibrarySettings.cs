@@ -47,6 +47,7 @@ internal static class LibrarySettings
         {
             Scrub = options.Scrub,
             HasDirectory = options.ExternalUsers.Ldap is not null,
+            HasTiers = !options.Tiers.IsEmpty,
         };
 
     public static TransferSettings ForTransfer(BleepStoreOptions options, HostEnvironmentValues environment)

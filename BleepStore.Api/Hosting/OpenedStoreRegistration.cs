@@ -20,6 +20,7 @@ using BleepStore.S3.Requests;
 using BleepStore.ServiceDefaults;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Tiers;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace BleepStore.Api.Hosting;
@@ -37,8 +38,11 @@ internal static class OpenedStoreRegistration
 
         // The container would dispose the result of a factory, and so close the disks before the metadata log on them.
 #pragma warning disable CA2000 // The store owns the storage.
-        services.AddSingleton<IObjectStorage>(new TracedObjectStorage(store.Storage));
+        // Another server may add a tier that this one lacks. Its blobs must not reach primary storage, which would report them as missing.
+        services.AddSingleton<IObjectStorage>(
+            new TracedObjectStorage(store.Metadata.IsShared ? new TieredStorage(store.Storage.Primary(), store.Tiers) : store.Storage));
 #pragma warning restore CA2000
+        services.AddSingleton(store.Tiers);
         if (store is { Pool: { } pool, Disks: { } disks })
         {
             services.AddSingleton(pool);

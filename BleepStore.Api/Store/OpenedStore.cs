@@ -8,6 +8,7 @@ using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Api.Store;
 
@@ -22,7 +23,10 @@ internal sealed record OpenedStore(IMetadataStore Metadata, IObjectStorage Stora
     public DatabaseConversion? Conversion { get; init; }
 
     /// <summary>The disk pool. Null if a standalone store uses a single directory, or if the storage backend is not <c>local</c>.</summary>
-    public PoolObjectStorage? Pool => Storage as PoolObjectStorage;
+    public PoolObjectStorage? Pool => Storage.Primary() as PoolObjectStorage;
+
+    /// <summary>The tiers, which <see cref="Storage"/> owns.</summary>
+    public StorageTiers Tiers => (Storage as TieredStorage)?.Tiers ?? StorageTiers.None;
 
     /// <summary>This node's disks, which <see cref="Pool"/> owns; null without a pool.</summary>
     public LocalDiskSet? Disks { get; init; }
@@ -48,6 +52,12 @@ internal sealed record OpenedStore(IMetadataStore Metadata, IObjectStorage Stora
 
     public async ValueTask DisposeAsync()
     {
+        // A tier's check uses the metadata.
+        foreach (var tier in Tiers.All)
+        {
+            await tier.DisposeAsync();
+        }
+
         // The metadata commits until it is closed, and its log is on the disks.
         if (Protection is not null)
         {
@@ -75,9 +85,13 @@ internal sealed record OfflineStore(IMetadataStore Metadata, IObjectStorage Stor
     /// <summary>The disks of the pool; null without a pool.</summary>
     public LocalDiskSet? Disks { get; init; }
 
+    /// <summary>The tiers, which <see cref="Storage"/> owns.</summary>
+    public StorageTiers Tiers => (Storage as TieredStorage)?.Tiers ?? StorageTiers.None;
+
     /// <summary>Explains that other nodes' shards are out of reach. Null unless this is one of several nodes of a cluster.</summary>
     public string? Limitation
-        => (Storage as PoolObjectStorage)?.Context.Layout is { Nodes: [not "" and var self] } layout && layout.Map.Disks.Any(disk => disk.Node != self)
+        => (Storage.Primary() as PoolObjectStorage)?.Context.Layout is { Nodes: [not "" and var self] } layout
+            && layout.Map.Disks.Any(disk => disk.Node != self)
             ? "this node is stopped, so objects that need the shards of other nodes appear unreadable; use a running node instead"
             : null;
 

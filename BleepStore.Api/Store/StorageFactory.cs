@@ -64,6 +64,19 @@ internal abstract class StorageFactory : IAsyncDisposable
         return new Local(root, environment, PackOptions.Off);
     }
 
+    /// <summary>Acquires the location of a tier. A directory gets no packs, so that nothing writes to it in the background.</summary>
+    public static async ValueTask<StorageFactory> AcquireTierAsync(
+        StorageOptions options, bool mayWrite, IFatalErrors fatalErrors, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        if (options.IsRemote)
+        {
+            return await AcquireGatewayAsync(options, mayWrite, environment, cancellationToken);
+        }
+
+        var files = new PhysicalFileSystem(fatalErrors);
+        return new Local(mayWrite ? StorageRoot.Open(files, options.LocalRoot) : StorageRoot.Inspect(files, options.LocalRoot), environment, PackOptions.Off);
+    }
+
     /// <summary>Durably records the store ID and the boot number in the storage, to show that this boot may write to it.</summary>
     public virtual ValueTask ClaimAsync(string storeId, uint boot, CancellationToken cancellationToken) => ValueTask.CompletedTask;
 

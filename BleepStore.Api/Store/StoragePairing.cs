@@ -11,6 +11,7 @@ using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Tiers;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace BleepStore.Api.Store;
@@ -47,6 +48,8 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
     {
         var storage = options.Storage;
         var backends = await metadata.ListBackendsAsync(cancellationToken);
+        RequireTiers(backends.Select(StorageTier.NameIn).OfType<string>());
+        backends = backends.RemoveAll(backend => StorageTier.NameIn(backend) is not null);
         var configured = storage.Backend.ToString().ToLowerInvariant();
         var usedBackends = backends.Select(backend => backend == Placement.BackendName ? LocalObjectStorage.BackendName : backend);
         if (usedBackends.FirstOrDefault(backend => backend != configured) is { } other)
@@ -143,6 +146,17 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
         => storage.StoreId is not { } present ? (mustExist ? throw EmptyStorage() : Task.CompletedTask)
             : metadata.IsDurable && present != metadata.StoreId ? throw new ForeignStoreException(storage.Name, present, metadata.StoreId)
             : HalfRestoredDatabase.RejectAsync(metadata, options.Metadata.Location, static () => Task.FromResult(true), cancellationToken);
+
+    private void RequireTiers(IEnumerable<string> used)
+    {
+        if (used.FirstOrDefault(name => !options.Tiers.Any(tier => tier.Definition.Name == name)) is { } missing)
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"The store keeps data in the tier {missing}, which is missing from storage.tiers. Add it again. "
+                + $"To remove a tier, first run 'bleepstore tier recall {missing}', and wait until its deleted data has been collected.");
+        }
+    }
 
     private void RequireNoPool(bool usesPool, DiskAccess access)
     {

@@ -149,7 +149,8 @@ internal static class StoreOpener
             await using var storageFactory = await pairing.OpenAsync(mayRepair ? DiskAccess.Repair : DiskAccess.ReadOnly, cancellationToken);
             var ownership = await pairing.CreateOwnershipAsync(storageFactory, cancellationToken);
             await ownership.VerifyAsync(cancellationToken);
-            return new OfflineStore(metadata, await storageFactory.OpenAsync(cancellationToken), NoBoot, ownership)
+            var storage = TierLocation.AddTiers(await storageFactory.OpenAsync(cancellationToken), options, metadata, ownership, environment);
+            return new OfflineStore(metadata, storage, NoBoot, ownership)
             {
                 Disks = (storageFactory as PoolStorageFactory)?.Disks,
             };

@@ -17,6 +17,7 @@ using BleepStore.S3.Rules.Encryption.KeyServices;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Api.Store;
 
@@ -24,6 +25,8 @@ namespace BleepStore.Api.Store;
 [SuppressMessage("Design", "CA1001", Justification = "The opened store takes over the parts, and a failed startup closes them.")]
 internal sealed partial class StoreStartup
 {
+    private static readonly TimeSpan TierWait = TimeSpan.FromSeconds(3);
+
     private readonly BleepStoreOptions _options;
     private readonly HostEnvironmentValues _environment;
     private readonly ClusterConversion? _conversion;
@@ -73,7 +76,7 @@ internal sealed partial class StoreStartup
                 return null;
             }
 
-            var store = await startup.BootAsync(metadata, storage, rootKey, cancellationToken);
+            var store = await startup.BootAsync(metadata, storage, ownership, rootKey, cancellationToken);
             await (singleServer?.RequireFirstAsync(store.Boot.Boot, cancellationToken) ?? Task.CompletedTask);
             await ProtectMetadataAsync(store, cancellationToken);
             await startup.FinishPendingChangesAsync(store, cancellationToken);
@@ -84,6 +87,7 @@ internal sealed partial class StoreStartup
 
             // A new token would make the Raft metadata outdated, and it is still needed for an undo.
             await (store.Conversion is null ? RenewOwnershipAsync(store, cancellationToken) : Task.CompletedTask);
+            await CheckTiersAsync(store.Tiers, cancellationToken);
             return store with { IgnoresPublicAclsByDefault = await PublicAclDefault.IsIgnoreAsync(metadata, options, cancellationToken) };
         }
         catch
@@ -131,6 +135,11 @@ internal sealed partial class StoreStartup
             request.Delete();
         }
     }
+
+    // A responsive tier is healthy from the first request on. A slow one does not hold up startup.
+    private static async Task CheckTiersAsync(StorageTiers tiers, CancellationToken cancellationToken)
+        => await Task.WhenAll(tiers.All.Select(tier => tier.CheckAsync(cancellationToken)))
+            .WaitAsync(TierWait, TimeProvider.System, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     // A log is useless without a snapshot that it continues, so take one before any change is acknowledged.
     private static async Task ProtectMetadataAsync(OpenedStore store, CancellationToken cancellationToken)
@@ -297,7 +306,8 @@ internal sealed partial class StoreStartup
         }
     }
 
-    private async Task<OpenedStore> BootAsync(IMetadataStore metadata, StorageFactory storage, RootKey rootKey, CancellationToken cancellationToken)
+    private async Task<OpenedStore> BootAsync(
+        IMetadataStore metadata, StorageFactory storage, StorageOwnership ownership, RootKey rootKey, CancellationToken cancellationToken)
     {
         // In-memory metadata has no lasting identity, so it adopts the store ID recorded in the storage.
         var storeId = metadata.IsDurable ? metadata.StoreId : storage.StoreId ?? metadata.StoreId;
@@ -310,9 +320,10 @@ internal sealed partial class StoreStartup
             StartedAt = _environment.Time.GetUtcNow(),
             Beat = 1,
             FeatureLevel = ServerFeatures.Current,
+            Tiers = TierDefinition.Summarize(_options.Tiers.Select(tier => tier.Definition)),
         };
         var boot = await StoreOpener.BeginBootAsync(metadata, storage, storeId, metadata.IsShared ? server : null, _environment.Time, cancellationToken);
-        _storage = await storage.OpenAsync(cancellationToken);
+        _storage = TierLocation.AddTiers(await storage.OpenAsync(cancellationToken), _options, metadata, ownership, _environment);
         return new OpenedStore(metadata, _storage, storeId, boot, rootKey)
         {
             Cluster = _cluster,

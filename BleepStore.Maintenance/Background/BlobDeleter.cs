@@ -4,6 +4,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Maintenance.Background;
 
@@ -11,24 +12,57 @@ namespace BleepStore.Maintenance.Background;
 /// <param name="storage">The storage backend.</param>
 /// <param name="pool">The same backend if it is a disk pool, which takes the whole batch at once.</param>
 /// <param name="concurrency">The number of concurrent deletions in any other backend.</param>
-internal sealed class BlobDeleter(IObjectStorage storage, PoolObjectStorage? pool, int concurrency)
+/// <param name="tiers">The tiers, each of which must prove its ownership for every batch.</param>
+internal sealed class BlobDeleter(IObjectStorage storage, PoolObjectStorage? pool, int concurrency, StorageTiers? tiers = null)
 {
     /// <summary>Returns the error for each blob that may still exist.</summary>
     public async ValueTask<IReadOnlyDictionary<UInt128, Exception>> DeleteAsync(IEnumerable<Segment> segments, CancellationToken cancellationToken)
     {
-        var blobs = segments.Where(segment => segment.Kind == SegmentKind.Blob).Select(ContentWriter.ToBlob).ToList();
-        if (pool is not null)
-        {
-            return (await pool.Deleter.DeleteAsync(blobs, cancellationToken)).ToDictionary(failure => failure.Key.Value, Exception (failure) => failure.Value);
-        }
-
         var failures = new ConcurrentDictionary<UInt128, Exception>();
+        await Task.WhenAll(segments.Where(segment => segment.Kind == SegmentKind.Blob)
+            .GroupBy(segment => segment.Tier, ContentWriter.ToBlob, StringComparer.Ordinal)
+            .Select(place => place.Key is { } tier ? DeleteFromTierAsync(tier, place, failures, cancellationToken)
+                : pool is not null ? DeleteFromPoolAsync(pool, place, failures, cancellationToken)
+                : DeleteEachAsync(storage, place, failures, cancellationToken)));
+        return failures;
+    }
+
+    private static async Task DeleteFromPoolAsync(
+        PoolObjectStorage pool, IEnumerable<StoredBlob> blobs, ConcurrentDictionary<UInt128, Exception> failures, CancellationToken cancellationToken)
+    {
+        foreach (var (blob, error) in await pool.Deleter.DeleteAsync(blobs, cancellationToken))
+        {
+            failures[blob.Value] = error;
+        }
+    }
+
+    private async Task DeleteFromTierAsync(
+        string name, IEnumerable<StoredBlob> blobs, ConcurrentDictionary<UInt128, Exception> failures, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var tier = (tiers ?? StorageTiers.None).Require(name);
+            await tier.VerifyOwnershipAsync(cancellationToken);
+            await DeleteEachAsync(tier, blobs, failures, cancellationToken);
+        }
+        catch (StorageUnavailableException e)
+        {
+            foreach (var blob in blobs)
+            {
+                failures[blob.Id.Value] = e;
+            }
+        }
+    }
+
+    private Task DeleteEachAsync(
+        IObjectStorage place, IEnumerable<StoredBlob> blobs, ConcurrentDictionary<UInt128, Exception> failures, CancellationToken cancellationToken)
+    {
         var options = new ParallelOptions { MaxDegreeOfParallelism = concurrency, CancellationToken = cancellationToken };
-        await Parallel.ForEachAsync(blobs, options, async (blob, token) =>
+        return Parallel.ForEachAsync(blobs, options, async (blob, token) =>
         {
             try
             {
-                await storage.DeleteAsync(blob, token);
+                await place.DeleteAsync(blob, token);
                 JobState.Current?.ReportProgress();
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -36,6 +70,5 @@ internal sealed class BlobDeleter(IObjectStorage storage, PoolObjectStorage? poo
                 failures[blob.Id.Value] = e;
             }
         });
-        return failures;
     }
 }

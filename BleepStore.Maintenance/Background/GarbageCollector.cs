@@ -8,6 +8,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Maintenance.Background;
 
@@ -27,7 +28,8 @@ internal sealed partial class GarbageCollector(
     ICrashPoints crashPoints,
     TimeProvider time,
     ILogger<GarbageCollector> logger,
-    PoolObjectStorage? pool = null)
+    PoolObjectStorage? pool = null,
+    StorageTiers? tiers = null)
 {
     // A batch of garbage rows is committed together with client writes, so a large batch delays those writes. At 3,000 PUT/s, batches of
     // 256 rows stalled writes for half a second. The deletions of one batch run concurrently and share their fsync calls.
@@ -47,7 +49,7 @@ internal sealed partial class GarbageCollector(
 
     private readonly GarbageScheduler _scheduler = new(metadata, time);
     private readonly DeletionGrace _grace = new(metadata, settings.GracePeriod, time);
-    private readonly BlobDeleter _deleter = new(storage, pool, RowsPerCommand);
+    private readonly BlobDeleter _deleter = new(storage, pool, RowsPerCommand, tiers);
     private readonly SemaphoreSlim _gate = new(1);
     private int _batchSize = RowsPerCommand;
     private int _failedRows;

@@ -18,23 +18,26 @@ internal sealed record LedgerSlot(OwnershipToken[] Tokens, OwnershipToken? Confl
 /// Stores the accepted ownership tokens in the metadata (see <see cref="StorageOwnership"/>). The ledger has one entry, called a slot, for
 /// each storage location. A cluster with local disks has one slot per node. Any other deployment has a single slot.
 /// </summary>
-internal sealed class OwnershipLedger(IMetadataStore metadata, TimeProvider time)
+/// <param name="tier">The name of a tier, which has a ledger of its own. Null for primary storage.</param>
+internal sealed class OwnershipLedger(IMetadataStore metadata, TimeProvider time, string? tier = null)
 {
     public const string Property = "ownership";
 
+    private readonly string _property = tier is null ? Property : $"tiers/{tier}/{Property}";
+
     public async ValueTask<Dictionary<string, LedgerSlot>> ReadAsync(CancellationToken cancellationToken)
-        => Parse(await metadata.FindPropertyAsync(Property, cancellationToken));
+        => Parse(await metadata.FindPropertyAsync(_property, cancellationToken));
 
     /// <summary>Applies a change atomically. <paramref name="change"/> is called again if another server updated the ledger first.</summary>
     public async ValueTask UpdateAsync(Action<Dictionary<string, LedgerSlot>> change, CancellationToken cancellationToken)
     {
         while (true)
         {
-            var stored = await metadata.FindPropertyAsync(Property, cancellationToken);
+            var stored = await metadata.FindPropertyAsync(_property, cancellationToken);
             var slots = Parse(stored);
             change(slots);
             var value = JsonSerializer.Serialize(slots, OwnershipJson.Default.Ledger);
-            var update = new UpdateProperty { Time = time.GetUtcNow(), Name = Property, Expected = stored, Value = value };
+            var update = new UpdateProperty { Time = time.GetUtcNow(), Name = _property, Expected = stored, Value = value };
             if (value == stored || await metadata.ExecuteAsync(update, cancellationToken))
             {
                 return;

@@ -32,6 +32,12 @@ internal sealed record OwnershipSettings(DatabaseIdentity Database, string Stora
 
     public bool IsReadOnly { get; init; }
 
+    /// <summary>The name of the tier, or null for primary storage.</summary>
+    public string? Tier { get; init; }
+
+    /// <summary>The <see cref="OwnerMarker.Slot"/> of a new owner file.</summary>
+    public string Slot => Tier is { } tier ? $"tier {tier}" : ReplicaOf is { } node ? $"node {node}" : "storage";
+
     /// <summary>Explains why the owner file does not match this database, or returns null if it matches.</summary>
     public string? FindMismatch(OwnerMarker marker, OwnershipToken[] accepted)
     {

@@ -14,13 +14,12 @@ namespace BleepStore.Maintenance.Ownership;
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore never allocates a wait handle.")]
 internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file, OwnershipSettings settings, TimeProvider time)
 {
-    private const string SharedSlot = "storage";
     private const int TokenHistory = 32;
 
     private const string Remedy = "Nothing is deleted from storage. Reconnect the matching metadata and storage, "
         + "or run 'bleepstore storage claim' if you want to keep this metadata.";
 
-    private readonly OwnershipLedger _ledger = new(metadata, time);
+    private readonly OwnershipLedger _ledger = new(metadata, time, settings.Tier);
     private readonly SemaphoreSlim _gate = new(1);
     private volatile string? _mismatch;
 
@@ -30,6 +29,12 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
     public IMetadataHistory? History { get; init; }
 
     public bool IsTracked => file is not null;
+
+    /// <summary>The owner file as the last check read it.</summary>
+    public OwnerMarker? Marker { get; private set; }
+
+    /// <summary>The cause of <see cref="Mismatch"/> without the remedy.</summary>
+    public string? Cause => _mismatch;
 
     /// <summary>The cause and remedy if the last check failed; otherwise null.</summary>
     public string? Mismatch => _mismatch is { } cause ? $"{cause} {(History?.Advice is { } advice ? advice + " " : "")}{Remedy}" : null;
@@ -86,7 +91,7 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
             // Earlier boots (server runs) may have written blobs that only another copy of the metadata references. Those blobs look
             // unreferenced to this database, but must not be deleted. Mark every known boot as swept (already cleaned up), so that the
             // search for unreferenced blobs skips them.
-            foreach (var boot in (await metadata.ListBootsAsync(node: 0, cancellationToken)).Where(boot => !boot.Swept))
+            foreach (var boot in (await metadata.ListBootsAsync(node: 0, cancellationToken)).Where(boot => !boot.Swept && settings.Tier is null))
             {
                 await metadata.ExecuteAsync(new MarkBootSwept { Time = time.GetUtcNow(), Node = boot.Node, Boot = boot.Boot }, cancellationToken);
             }
@@ -134,6 +139,7 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
             mismatch = settings.FindMismatch(marker, TokensOf(slots, marker));
         }
 
+        Marker = marker;
         mismatch ??= History?.IsNewer == true ? "The metadata is older than its log." : null;
         _mismatch = mismatch ?? slots
             .Where(slot => slot.Key != marker.Slot && slot.Value.Conflict is not null)
@@ -183,8 +189,7 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
 
     private async ValueTask<OwnerMarker> ReadMarkerAsync(CancellationToken cancellationToken)
     {
-        var absent = new OwnerMarker(
-            settings.ReplicaOf is { } node ? $"node {node}" : SharedSlot, Token: OwnershipToken.None, settings.Database, settings.Storage);
+        var absent = new OwnerMarker(settings.Slot, Token: OwnershipToken.None, settings.Database, settings.Storage);
         return await file!.ReadAsync(cancellationToken) is not { } content
             ? absent
             : OwnerMarker.TryParse(content) ?? absent with { Token = OwnerMarker.Unreadable };

@@ -229,6 +229,12 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
 
     private async Task<StoredBlob?> FindBlobAsync(BlobOwner owner, bool confirmMiss, CancellationToken cancellationToken)
     {
+        // The pool would take a tier's blob for one that predates the pool, and overwrite its location.
+        if (Segment.TierOf(owner.Backend) is not null)
+        {
+            return null;
+        }
+
         var segment = owner.Key is { } key
             ? await FindInVersionAsync(owner, key, confirmMiss, cancellationToken)
             : (await metadata.ListPartsAsync(owner.UploadId ?? "", owner.PartNumber - 1, limit: 1, cancellationToken))

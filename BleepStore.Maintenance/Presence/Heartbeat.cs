@@ -7,6 +7,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Shared.Lanes;
 using BleepStore.ServiceDefaults;
+using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Maintenance.Presence;
 
@@ -19,7 +20,7 @@ namespace BleepStore.Maintenance.Presence;
 /// </summary>
 internal sealed partial class Heartbeat(
     IMetadataStore metadata, ReaderRegistry readers, NodeBoot boot, Rejoiner rejoiner, TimeProvider time, ILogger<Heartbeat> logger,
-    JobRunner? jobs = null) : BackgroundService, IHealthCondition, IServerPresence, ILeadership
+    JobRunner? jobs = null, StorageTiers? tiers = null) : BackgroundService, IHealthCondition, IServerPresence, ILeadership
 {
     // Allows for clocks that run at slightly different rates.
     private const double LeaseMargin = 1.03;
@@ -34,6 +35,7 @@ internal sealed partial class Heartbeat(
     private readonly LeaderLease _lease = new(IntervalOf(metadata), time);
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
     private readonly WorkSignal _sendNow = new();
+    private readonly string? _tiers = TierDefinition.Summarize(tiers?.All.Select(tier => tier.Definition) ?? []);
     private long _beat = 1;
     private long _reportedAt;
     private string? _loggedFailure;
@@ -301,6 +303,7 @@ internal sealed partial class Heartbeat(
             Events = GetEventStatus?.Invoke(),
             FeatureLevel = ServerFeatures.Current,
             RootKeyIds = GetRootKeyIds?.Invoke(),
+            Tiers = _tiers,
             ReplicationChanges = GetReplicationChanges?.Invoke() ?? 0,
             Impairments = GetImpairments?.Invoke() ?? Impairments.None,
         };

@@ -18,11 +18,13 @@ internal static class SegmentEncoding
         writer.Number(5, segment.Length);
         writer.Number(6, segment.StoredLength);
         writer.Bytes(8, segment.KeySalt.Span);
+        writer.Id(9, segment.OriginId ?? UInt128.Zero);
     }
 
     public static Segment Read(RecordReader reader)
     {
         var (kind, id, backend, locator, length, stored, salt) = (SegmentKind.Blob, UInt128.Zero, "", "", 0L, 0L, Array.Empty<byte>());
+        UInt128? origin = null;
         while (reader.Next(out var field))
         {
             switch (field)
@@ -34,10 +36,11 @@ internal static class SegmentEncoding
                 case 5: length = reader.Number(); break;
                 case 6: stored = reader.Number(); break;
                 case 8: salt = reader.Bytes().ToArray(); break;
+                case 9: origin = reader.Id(); break;
             }
         }
 
-        return new Segment(kind, id, backend, locator, length, stored) { KeySalt = salt };
+        return new Segment(kind, id, backend, locator, length, stored) { KeySalt = salt, OriginId = origin };
     }
 
     public static void WriteAll(RecordWriter writer, int field, ImmutableArray<Segment> segments)

@@ -32,6 +32,7 @@ internal static class ServerRecordEncoding
         writer.Number(11, record.Lease.Ticks);
         writer.Number(12, (int)record.Impairments);
         writer.OptionalText(15, record.RootKeyIds);
+        writer.OptionalText(16, record.Tiers);
         ServerEventStatusEncoding.Write(writer, 20, record.Events);
         return writer.Written;
     }
@@ -59,6 +60,7 @@ internal static class ServerRecordEncoding
                 case 11: record = record with { Lease = TimeSpan.FromTicks(reader.Number()) }; break;
                 case 12: record = record with { Impairments = (Impairments)reader.Int32() }; break;
                 case 15: record = record with { RootKeyIds = reader.Text() }; break;
+                case 16: record = record with { Tiers = reader.Text() }; break;
                 case 20: record = record with { Events = ServerEventStatusEncoding.Read(reader.Message()) }; break;
                 case 30: record = record with { FeatureLevel = reader.Int32() }; break;
                 case 31: record = record with { ReplicationChanges = reader.Number() }; break;

@@ -4,12 +4,16 @@ namespace BleepStore.Metadata.Records;
 internal static class ServerFeatures
 {
     /// <summary>The <see cref="ServerRecord.FeatureLevel"/> of this release.</summary>
-    public const int Current = 2;
+    public const int Current = 3;
 
     private const int Replication = 1;
     private const int ExternalUsers = 2;
     private const int KeyServices = 2;
     private const int KeyDifferences = 2;
+
+    /// <summary>Returns a server whose release is below a level, or null if there is none.</summary>
+    public static async ValueTask<ServerRecord?> FindOldServerAsync(IMetadataStore metadata, int level, CancellationToken cancellationToken)
+        => metadata.IsShared ? (await metadata.ListServersAsync(cancellationToken)).Servers.FirstOrDefault(server => server.FeatureLevel < level) : null;
 
     /// <summary>
     /// Explains why the store cannot use bucket replication yet, or returns null. An earlier release would not queue its writes, and would

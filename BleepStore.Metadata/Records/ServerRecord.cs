@@ -57,6 +57,9 @@ public sealed record ServerRecord
 
     /// <summary>The IDs of the root keys that the server holds, separated by spaces, the current one first. Null without a root key service.</summary>
     internal string? RootKeyIds { get; init; }
+
+    /// <summary>The fingerprints of the server's tiers, separated by spaces. Null if it has none.</summary>
+    internal string? Tiers { get; init; }
 }
 
 /// <summary>The requests that a server cannot serve.</summary>

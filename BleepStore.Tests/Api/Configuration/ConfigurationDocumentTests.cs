@@ -31,7 +31,15 @@ public sealed class ConfigurationDocumentTests
             ["BLEEPSTORE__ENCRYPTION__KMS__KEYS__0__MATERIAL"] = Convert.ToBase64String(new byte[32]),
         };
         var options = ConfigurationLoader.Load(file: null, user, new Dictionary<string, SourcedValue>());
-        var expected = options.Effective
+        var tier = new Dictionary<string, string>
+        {
+            ["BLEEPSTORE__STORAGE__TIERS__0__NAME"] = "cold",
+            ["BLEEPSTORE__STORAGE__TIERS__0__BACKEND"] = "local",
+            ["BLEEPSTORE__STORAGE__TIERS__0__LOCAL__ROOT_DIR"] = "cold",
+        };
+        var ofTier = ConfigurationLoader.Load(file: null, tier, new Dictionary<string, SourcedValue>()).Effective
+            .Where(setting => setting.Key.Split('.') is ["storage", "tiers", _, not ("aws" or "azure" or "gcp"), ..]);
+        var expected = options.Effective.Concat(ofTier)
             .Select(setting => (Key: $"{setting.Key}.".Replace(".0.", "[].", StringComparison.Ordinal).TrimEnd('.'), Default: setting.Origin is null ? setting.Value : ""))
             .Where(setting => !DependentDefaults.Contains(setting.Key) && !IsOfSink(setting.Key))
             .OrderBy(setting => setting.Key, StringComparer.Ordinal);

@@ -1,0 +1,75 @@
+using BleepStore.Common;
+using BleepStore.Maintenance.Presence;
+using BleepStore.ServiceDefaults;
+using BleepStore.Storage.Tiers;
+
+namespace BleepStore.Maintenance.Tiers;
+
+/// <summary>
+/// Checks each tier on every server, and sweeps it on the leader. A tier's problem degrades health. The report omits the cause, which can
+/// contain paths. The log and the admin API show it.
+/// </summary>
+internal sealed partial class TierMonitor(StorageTiers tiers, TierSweeper sweeper, Heartbeat heartbeat, JobRunner jobs, ILogger<TierMonitor> logger)
+    : BackgroundService, IHealthCondition
+{
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(5);
+
+    // Providers charge for each request, so a healthy tier without writes is checked less often.
+    private const int IdleIntervalsPerCheck = 3;
+
+    public string Name => "tiers";
+
+    public string? FindProblem()
+        => tiers.All.Where(tier => tier.Problem is not null).Select(tier => tier.Name).ToList() is { Count: > 0 } names
+            ? $"These tiers are unreachable or cannot be written: {string.Join(", ", names)}. Run 'bleepstore storage status' for the cause."
+            : null;
+
+    protected override Task ExecuteAsync(CancellationToken stoppingToken)
+        => Task.WhenAll(tiers.All.SelectMany(CreateJobs).Select(job => jobs.RunAsync(job, stoppingToken)));
+
+    private IEnumerable<Job> CreateJobs(StorageTier tier)
+    {
+        var (skipped, hadProblem) = (IdleIntervalsPerCheck, false);
+        yield return Job.Every("tier_check", CheckInterval, CheckAsync) with { StallLimit = TimeSpan.FromMinutes(5) };
+        if (!tier.Guard.IsReadOnly)
+        {
+            yield return Job.Every("tier_orphan_cleanup", SweepInterval, token => sweeper.SweepAsync(tier, token).AsTask()) with
+            {
+                Leadership = heartbeat,
+                WasExpensive = static () => true,
+                StallLimit = TimeSpan.FromHours(1),
+            };
+        }
+
+        async Task CheckAsync(CancellationToken cancellationToken)
+        {
+            if (++skipped >= IdleIntervalsPerCheck || tier.Problem is not null || tier.Guard is TierOwnership { HasWrites: true })
+            {
+                skipped = 0;
+                await tier.CheckAsync(cancellationToken);
+            }
+
+            var problem = tier.Problem;
+            if (problem is not null && !hadProblem)
+            {
+                Log.Unavailable(logger, tier.Name, problem);
+            }
+            else if (problem is null && hadProblem)
+            {
+                Log.Available(logger, tier.Name);
+            }
+
+            hadProblem = problem is not null;
+        }
+    }
+
+    private static partial class Log
+    {
+        [LoggerMessage(7000, LogLevel.Warning, "Tier {Tier} is not fully usable. {Reason}")]
+        public static partial void Unavailable(ILogger logger, string tier, string reason);
+
+        [LoggerMessage(7001, LogLevel.Information, "Tier {Tier} is usable again")]
+        public static partial void Available(ILogger logger, string tier);
+    }
+}

@@ -1,0 +1,28 @@
+namespace BleepStore.Storage.Tiers;
+
+/// <summary>The result of a tier's check.</summary>
+/// <param name="Problem">Why the tier cannot be written, as a sentence for the operator. Null if it can.</param>
+/// <param name="IsOwned">True if the location has proven to belong to this metadata. Only then is a blob deleted, or reported as missing.</param>
+internal sealed record TierVerdict(string? Problem, bool IsOwned)
+{
+    public static readonly TierVerdict Usable = new(Problem: null, IsOwned: true);
+
+    /// <summary>True while another server of the store lacks the tier.</summary>
+    public bool IsMissingOnPeer { get; init; }
+}
+
+/// <summary>Connects to the location of a <see cref="StorageTier"/>, and decides what this server may do there.</summary>
+internal interface ITierGuard : IAsyncDisposable
+{
+    /// <summary>The tier's blobs. Null until a check has found the tier at its location.</summary>
+    IObjectStorage? Storage { get; }
+
+    /// <summary>True if this process must neither write nor delete.</summary>
+    bool IsReadOnly { get; }
+
+    /// <summary>Connects if necessary, and examines the location. Throws if it is unreachable. Calls do not overlap.</summary>
+    ValueTask<TierVerdict> CheckAsync(CancellationToken cancellationToken);
+
+    /// <summary>Makes sure that the blob will be found and deleted if the metadata never references it.</summary>
+    ValueTask PrepareWriteAsync(BlobId blob, CancellationToken cancellationToken);
+}

@@ -1,0 +1,260 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+
+namespace BleepStore.Storage.Tiers;
+
+/// <summary>
+/// One tier (ADR 52). It connects on demand, so an outage never delays startup. Whatever the latest check does not allow fails with
+/// <see cref="StorageUnavailableException"/>. Thread-safe.
+/// </summary>
+internal sealed class StorageTier(TierDefinition definition, ITierGuard guard) : IObjectStorage
+{
+    /// <summary>Precedes the tier's name in <see cref="StoredBlob.Backend"/>.</summary>
+    public const string BackendPrefix = "tier:";
+
+    private static readonly TierVerdict Unchecked = new("It has not responded yet.", IsOwned: false);
+
+    private readonly CancellationTokenSource _closing = new();
+    private readonly Lock _gate = new();
+    private Task _running = Task.CompletedTask;
+    private Task? _waiting;
+    private volatile TierVerdict _verdict = Unchecked;
+    private bool _isDisposed;
+
+    public TierDefinition Definition => definition;
+
+    public ITierGuard Guard => guard;
+
+    /// <summary>The tier's name. Unlike in other backends, it differs from <see cref="Backend"/>.</summary>
+    public string Name => definition.Name;
+
+    /// <summary>The <see cref="StoredBlob.Backend"/> of the tier's blobs.</summary>
+    public string Backend { get; } = BackendPrefix + definition.Name;
+
+    public ImmutableArray<string> Classes => definition.Classes;
+
+    public string Kind => definition.Kind;
+
+    public string Location => definition.Location;
+
+    /// <summary>What the latest check found wrong, or null if the tier is fully usable.</summary>
+    public string? Problem => _verdict.Problem;
+
+    /// <summary>True if the latest check proved that the location belongs to this metadata.</summary>
+    public bool IsOwned => _verdict.IsOwned;
+
+    /// <summary>True while another server of the store lacks the tier, such as during the rolling restart that adds it.</summary>
+    public bool IsMissingOnPeer => _verdict.IsMissingOnPeer;
+
+    public bool IsDurable => true;
+
+    public long? FreeBytes
+    {
+        get
+        {
+            try
+            {
+                return guard.Storage?.FreeBytes;
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                return null;
+            }
+        }
+    }
+
+    /// <summary>Returns the name of the tier that a <see cref="StoredBlob.Backend"/> value refers to, or null for primary storage.</summary>
+    public static string? NameIn(string backend) => backend.StartsWith(BackendPrefix, StringComparison.Ordinal) ? backend[BackendPrefix.Length..] : null;
+
+    /// <summary>Updates <see cref="Problem"/> by a check that begins after this call. Concurrent callers share one. Throws only if canceled.</summary>
+    public Task CheckAsync(CancellationToken cancellationToken) => StartCheck().WaitAsync(cancellationToken);
+
+    /// <summary>Proves anew that blobs may be deleted. Fails at once during a known outage, so that it delays no other deletions.</summary>
+    /// <exception cref="StorageUnavailableException">Nothing may be deleted.</exception>
+    public async ValueTask VerifyOwnershipAsync(CancellationToken cancellationToken)
+    {
+        await (IsOwned || ReferenceEquals(_verdict, Unchecked) ? CheckAsync(cancellationToken) : Task.CompletedTask);
+        _ = RequireChangeable(IsOwned);
+    }
+
+    public async ValueTask<StoredBlob> WriteAsync(BlobAddress address, Stream content, long? length, CancellationToken cancellationToken)
+    {
+        var storage = await PrepareWriteAsync(address.Id, cancellationToken);
+        try
+        {
+            return await storage.WriteAsync(address, content, length, cancellationToken) with { Backend = Backend };
+        }
+        catch (Exception e) when (e is StorageUnavailableException or DirectoryNotFoundException or FileNotFoundException or UnauthorizedAccessException)
+        {
+            // Other errors can come from the content, which is not the tier's fault.
+            throw OnFailed(e);
+        }
+    }
+
+    public async ValueTask<Stream?> OpenAsync(StoredBlob blob, long offset, long length, CancellationToken cancellationToken)
+    {
+        var storage = await ConnectAsync(cancellationToken);
+        try
+        {
+            if (await storage.OpenAsync(blob, offset, length, cancellationToken) is { } content)
+            {
+                return content;
+            }
+        }
+        catch (Exception e) when (IsOutage(e))
+        {
+            throw OnFailed(e);
+        }
+
+        await ConfirmAbsenceAsync(cancellationToken);
+        return null;
+    }
+
+    public async ValueTask<StoredBlob> CopyAsync(StoredBlob source, long offset, long length, BlobAddress address, CancellationToken cancellationToken)
+    {
+        var storage = await PrepareWriteAsync(address.Id, cancellationToken);
+        try
+        {
+            return await storage.CopyAsync(source, offset, length, address, cancellationToken) with { Backend = Backend };
+        }
+        catch (FileNotFoundException)
+        {
+            await ConfirmAbsenceAsync(cancellationToken);
+            throw;
+        }
+        catch (Exception e) when (IsOutage(e))
+        {
+            throw OnFailed(e);
+        }
+    }
+
+    public async ValueTask DeleteAsync(StoredBlob blob, CancellationToken cancellationToken)
+    {
+        await CheckOnceAsync(cancellationToken);
+        var storage = RequireChangeable(IsOwned);
+        try
+        {
+            await storage.DeleteAsync(blob, cancellationToken);
+        }
+        catch (Exception e) when (IsOutage(e))
+        {
+            throw OnFailed(e);
+        }
+    }
+
+    public async IAsyncEnumerable<StoredBlob> ListAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        await foreach (var blob in (await ConnectAsync(cancellationToken)).ListAsync(cancellationToken))
+        {
+            yield return blob with { Backend = Backend };
+        }
+
+        await ConfirmAbsenceAsync(cancellationToken);
+    }
+
+    public async ValueTask RemoveUnfinishedAsync(uint node, uint boot, CancellationToken cancellationToken)
+    {
+        await VerifyOwnershipAsync(cancellationToken);
+        await RequireChangeable(IsOwned).RemoveUnfinishedAsync(node, boot, cancellationToken);
+    }
+
+    public async ValueTask CheckHealthAsync(CancellationToken cancellationToken)
+    {
+        await CheckAsync(cancellationToken);
+        if (Problem is not null)
+        {
+            throw Unavailable();
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        Task last;
+        lock (_gate)
+        {
+            if (_isDisposed)
+            {
+                return;
+            }
+
+            (_isDisposed, last) = (true, _waiting ?? _running);
+        }
+
+        await _closing.CancelAsync();
+        await last;
+        await guard.DisposeAsync();
+        _closing.Dispose();
+    }
+
+    // A connection is closed when its location turns out to be the wrong one, even if it is in use.
+    private static bool IsOutage(Exception e)
+        => e is UnauthorizedAccessException or ObjectDisposedException or (IOException and not (BlobCorruptException or StorageFullException));
+
+    private Task StartCheck()
+    {
+        lock (_gate)
+        {
+            return _isDisposed ? Task.CompletedTask : _waiting ??= CheckAfterAsync(_running);
+        }
+    }
+
+    private async Task CheckAfterAsync(Task previous)
+    {
+        await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        lock (_gate)
+        {
+            (_running, _waiting) = (_waiting!, null);
+        }
+
+        try
+        {
+            _verdict = await guard.CheckAsync(_closing.Token);
+        }
+        catch (Exception e)
+        {
+            _verdict = _verdict with { Problem = e.Message, IsOwned = false };
+        }
+    }
+
+    private Task CheckOnceAsync(CancellationToken cancellationToken)
+        => ReferenceEquals(_verdict, Unchecked) ? CheckAsync(cancellationToken) : Task.CompletedTask;
+
+    // Reads go to the provider even during a known outage, so that they succeed as soon as it ends.
+    private async ValueTask<IObjectStorage> ConnectAsync(CancellationToken cancellationToken)
+    {
+        await (guard.Storage is null ? CheckAsync(cancellationToken) : Task.CompletedTask);
+        return guard.Storage ?? throw Unavailable();
+    }
+
+    private async ValueTask<IObjectStorage> PrepareWriteAsync(BlobId blob, CancellationToken cancellationToken)
+    {
+        await CheckOnceAsync(cancellationToken);
+        var storage = RequireChangeable(Problem is null);
+        await guard.PrepareWriteAsync(blob, cancellationToken);
+        return storage;
+    }
+
+    // An unmounted disk and a deleted bucket look like missing blobs.
+    private async ValueTask ConfirmAbsenceAsync(CancellationToken cancellationToken)
+    {
+        await CheckAsync(cancellationToken);
+        if (!IsOwned)
+        {
+            throw Unavailable();
+        }
+    }
+
+    private IObjectStorage RequireChangeable(bool isAllowed)
+        => guard.IsReadOnly ? throw new StorageUnavailableException($"Tier {Name} is open only for reading.")
+            : isAllowed && guard.Storage is { } storage ? storage
+            : throw Unavailable();
+
+    private StorageUnavailableException Unavailable() => new($"Tier {Name} is unavailable. {Problem}");
+
+    // One failed blob proves no outage, so a check decides.
+    private StorageUnavailableException OnFailed(Exception error)
+    {
+        _ = Problem is null ? StartCheck() : null;
+        return error as StorageUnavailableException ?? new($"Tier {Name} is unavailable. {error.Message}", isThrottled: false, error);
+    }
+}
