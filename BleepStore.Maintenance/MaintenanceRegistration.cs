@@ -5,6 +5,7 @@ using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Presence;
+using BleepStore.Maintenance.Tiering;
 using BleepStore.Maintenance.Tiers;
 using BleepStore.Metadata;
 using BleepStore.S3.Content.Writing;
@@ -57,6 +58,13 @@ internal static class MaintenanceRegistration
             provider.GetRequiredService<IMetadataStore>(), settings.UploadLease, provider.GetRequiredService<TimeProvider>()));
         services.TryAddSingleton<LifecycleCounts>();
         services.AddSingleton<LifecycleWorker>();
+        services.AddSingleton<SegmentCopier>();
+        services.AddSingleton<VersionMover>();
+        services.AddSingleton<DueTransitions>();
+        services.AddSingleton<TierBacklog>();
+        services.AddSingleton<TransitionSurvey>();
+        services.AddSingleton<RecallScan>();
+        services.AddSingleton<TierRecall>();
         services.AddSingleton<AccessLogDelivery>();
         services.TryAddSingleton<IntegrityChecks>();
         services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<IntegrityChecks>());
@@ -90,6 +98,7 @@ internal static class MaintenanceRegistration
         services.AddHostedService(provider => provider.GetRequiredService<EventDelivery>());
         services.AddHostedService(provider => provider.GetRequiredService<WriteQueue>());
         services.AddHostedService<BackgroundWork>();
+        services.AddHostedService<TierMover>();
         services.AddHostedService(provider => provider.GetRequiredService<AccessLogDelivery>());
         if (settings.Scrub is not null)
         {

@@ -55,7 +55,8 @@ public sealed class HeldContents
     /// </summary>
     public bool Names(GarbageEntry entry) => entry.Kind switch
     {
-        GarbageKind.Segment => _blobs.Contains(entry.Segment!.BlobId),
+        // The reader of a multipart object may have loaded a part's record before that part moved to another tier.
+        GarbageKind.Segment => _blobs.Contains(entry.Segment!.BlobId) || (entry.UploadId is { } moved && _uploads.Contains(moved)),
         // An UnlistedParts entry covers the parts that CompleteMultipartUpload left out of the object. No reader pins those parts.
         GarbageKind.Upload => _uploads.Contains(entry.UploadId!),
         _ => false,

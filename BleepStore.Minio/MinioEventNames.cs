@@ -29,6 +29,7 @@ internal static class MinioEventNames
         ("s3:ObjectRemoved:DeleteMarkerCreated", "s3:ObjectRemoved:DeleteMarkerCreated"),
         ("s3:LifecycleExpiration:Delete", "s3:ObjectRemoved:Delete"),
         ("s3:LifecycleExpiration:DeleteMarkerCreated", "s3:ObjectRemoved:DeleteMarkerCreated"),
+        (TransitionEventData.Name, "s3:ObjectTransition:Complete"),
         (ReplicationEventData.Failed, ReplicationEventData.Failed),
     ];
 
@@ -38,7 +39,7 @@ internal static class MinioEventNames
     [
         BucketCreated, BucketRemoved, "s3:ObjectAccessed:Get", "s3:ObjectAccessed:Head", "s3:ObjectAccessed:GetRetention", "s3:ObjectAccessed:GetLegalHold",
         "s3:ObjectAccessed:Attributes", "s3:ObjectRemoved:NoOP", "s3:ObjectRemoved:DeleteAllVersions", "s3:LifecycleDelMarkerExpiration:Delete",
-        "s3:ObjectRestore:Post", "s3:ObjectRestore:Completed", "s3:ObjectTransition:Failed", "s3:ObjectTransition:Complete",
+        "s3:ObjectRestore:Post", "s3:ObjectRestore:Completed", "s3:ObjectTransition:Failed",
         "s3:Replication:OperationCompletedReplication", "s3:Replication:OperationMissedThreshold",
         "s3:Replication:OperationReplicatedAfterThreshold", "s3:Replication:OperationNotTracked", "s3:Scanner:ManyVersions", "s3:Scanner:LargeVersions",
         "s3:Scanner:BigPrefix",

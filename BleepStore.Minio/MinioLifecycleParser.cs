@@ -52,7 +52,7 @@ internal sealed class MinioLifecycleParser : IConfigurationParser<LifecycleConfi
 
     private static XmlNode TranslateActions(XmlNode rule) => rule with
     {
-        Children = [.. rule.Children.Select(action => action.Name == "NoncurrentVersionExpiration" ? TranslateNoncurrent(action) : action)],
+        Children = [.. rule.Children.Select(action => action.Name.StartsWith("Noncurrent", StringComparison.Ordinal) ? TranslateNoncurrent(action) : action)],
     };
 
     // MaxNoncurrentVersions is an older name for NewerNoncurrentVersions. For MinIO, a count of zero means that no count is set.

@@ -65,6 +65,7 @@ internal static class S3Registration
         services.AddSingleton<RuleAuthors>();
         services.AddSingleton<AclReader>();
         services.AddSingleton<BucketConfigurations>();
+        services.AddSingleton<Rules.Tiering.TransitionTargets>();
         services.AddSingleton<ReplicationChanges>();
         services.TryAddSingleton(new ReplicationHome("memory"));
         services.AddSingleton<BucketQuotas>();

@@ -68,6 +68,7 @@ namespace BleepStore.Api.Admin;
 [JsonSerializable(typeof(RestoreRequest))]
 [JsonSerializable(typeof(RestoreRoutes.RestoreView))]
 [JsonSerializable(typeof(RewindRequest))]
+[JsonSerializable(typeof(RecallRequest))]
 [JsonSerializable(typeof(RootKeyRoutes.RootKeyView))]
 [JsonSerializable(typeof(ProtectionReport))]
 [JsonSerializable(typeof(RootKeys.RewrapReport))]

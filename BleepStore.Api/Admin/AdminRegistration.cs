@@ -15,6 +15,7 @@ internal static class AdminRegistration
         services.AddSingleton<CredentialStore>();
         services.AddSingleton<IAdminRoutes, RestoreRoutes>();
         services.AddSingleton<IAdminRoutes, RewindRoutes>();
+        services.AddSingleton<IAdminRoutes, TierRecallRoutes>();
         services.AddSingleton<IAdminRoutes, DiskRoutes>();
         services.AddSingleton<IAdminRoutes, ServerRoutes>();
         services.AddSingleton<IAdminRoutes, OverviewRoutes>();

@@ -103,6 +103,8 @@ internal static class CommandExamples
         "bucket public remove photos/shared",
         "bucket reassign photos --from old-account --dry-run",
         "bucket rewind photos/2026/ --to 2026-01-31T12:00:00Z --dry-run",
+        "tier list",
+        "tier recall cold photos/2026/ --rate 50MiB",
         "bucket quota list --table",
         "bucket quota show photos",
         "bucket quota set photos --max-bytes 10GiB",

@@ -85,6 +85,7 @@ internal static class CommandLineApp
             new DiskCommands(cli).Create(),
             .. new BackupCommands(cli).All,
             .. new StorageCommands(cli).All,
+            new TierCommands(cli).Create(),
             new BucketCommands(cli).Create(),
             new ReplicationCommands(cli).Create(),
             new SiteCommands(cli).Create(),

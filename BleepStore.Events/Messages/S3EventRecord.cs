@@ -49,6 +49,7 @@ public sealed class S3EventRecord(string region, Func<string, string> hostId)
         json.WriteEndObject();
         WriteKey(json, row);
         json.WriteEndObject();
+        TransitionEventData.Write(json, row.Intent);
         ReplicationEventData.Write(json, row.Intent);
         json.WriteEndObject();
         json.WriteEndArray();
@@ -72,7 +73,7 @@ public sealed class S3EventRecord(string region, Func<string, string> hostId)
             && !row.Intent.Name.StartsWith("s3:ObjectTagging:", StringComparison.Ordinal);
         json.WriteStartObject("object");
         json.WriteString("key", EncodeKey(row.Key));
-        if (isCreated || row.Intent.Name == ReplicationEventData.Failed)
+        if (isCreated || row.Intent.Name is ReplicationEventData.Failed or TransitionEventData.Name)
         {
             json.WriteNumber("size", row.Size);
         }

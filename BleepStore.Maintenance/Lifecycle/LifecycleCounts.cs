@@ -7,6 +7,7 @@ internal enum LifecycleAction
     RemoveVersion,
     RemoveMarker,
     AbortUpload,
+    Transition,
 }
 
 /// <summary>Counts lifecycle actions since startup. Thread-safe.</summary>

@@ -122,12 +122,7 @@ internal sealed class LifecycleScan
         return _objectPrefixes.Count + _uploadPrefixes.Count > 0;
     }
 
-    // Drop a prefix such as "logs/2024/" if another rule has "logs/", so that each object key is scanned only once.
-    private static Queue<string> Prefixes(IEnumerable<LifecycleRule> rules)
-    {
-        var all = rules.Select(rule => rule.Filter.Prefix ?? "").Distinct(StringComparer.Ordinal).ToList();
-        return new Queue<string>(all.Where(prefix => !all.Exists(other => other.Length < prefix.Length && prefix.StartsWith(other, StringComparison.Ordinal))));
-    }
+    private static Queue<string> Prefixes(IEnumerable<LifecycleRule> rules) => new(LifecycleEvaluator.DistinctPrefixes(rules));
 
     private async ValueTask ReadObjectsAsync(string prefix, CancellationToken cancellationToken)
     {
@@ -178,10 +173,7 @@ internal sealed class LifecycleScan
                 _noncurrentSeen++;
             }
 
-            // Replication can move an old version above a newer one, which is noncurrent only from then on.
-            _newerTime = version.Rank != 0 && version.Rank < version.Order && !(version.IsDeleteMarker && version.Replication is not { IsReplica: true })
-                ? new DateTimeOffset(version.Order, TimeSpan.Zero)
-                : version.LastModified;
+            _newerTime = LifecycleEvaluator.SupersedesAt(version);
         }
 
         if (!page.IsTruncated)

@@ -25,7 +25,7 @@ public enum GarbageKind
 /// </param>
 /// <param name="Ordinal">The entry's index among the entries that the command queued.</param>
 /// <param name="Segment">The segment, for <see cref="GarbageKind.Segment"/>.</param>
-/// <param name="UploadId">The upload, for Upload and UnlistedParts entries.</param>
+/// <param name="UploadId">The upload, for Upload and UnlistedParts entries, and for the former segment of a part that has moved.</param>
 /// <param name="BucketId">The bucket, for <see cref="GarbageKind.Bucket"/>.</param>
 public sealed record GarbageEntry(long Sequence, int Ordinal, GarbageKind Kind, Segment? Segment = null, string? UploadId = null,
     long BucketId = 0);

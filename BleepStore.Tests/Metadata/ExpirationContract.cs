@@ -4,7 +4,7 @@ using BleepStore.Metadata.Records;
 
 namespace BleepStore.Tests.Metadata;
 
-/// <summary>The engine contract for lifecycle expiration, which is checked again in the transaction.</summary>
+/// <summary>The engine contract for lifecycle expiration and moves between tiers, which are checked again in the transaction.</summary>
 public abstract class ExpirationContract<TEngine> : StoreTest<TEngine>
     where TEngine : ITestEngine, new()
 {
@@ -143,6 +143,82 @@ public abstract class ExpirationContract<TEngine> : StoreTest<TEngine>
     }
 
     /// <summary>Puts versions of one key, oldest first, and adjacent keys whose versions must not be counted.</summary>
+    [Fact]
+    public async Task A_move_changes_only_the_data_and_the_class_and_releases_the_old_blob()
+    {
+        await ConfigureAsync();
+        await ExecuteAsync(new SetBucketVersioning { Time = Now(), Bucket = Bucket, BucketId = BucketId, IsEnabled = true });
+        await ExecuteAsync(Put("key"));
+        var seen = (await FindAsync("key"))!;
+        await ExecuteAsync(new SetObjectTags { Time = Now(), Bucket = Bucket, BucketId = BucketId, Key = "key", Tags = [new("a", "b")] });
+        await ExecuteAsync(Put("key"));
+        var move = Move(seen, seen.Segments[0]) with { Rules = null };
+
+        (await ExecuteAsync(move)).IsDone.ShouldBeTrue();
+
+        var moved = (await Store.FindVersionAsync(BucketId, "key", seen.VersionId, Cancellation))!;
+        (moved.StorageClass, moved.Order, moved.LastModified, moved.ETag, moved.Tags.Length).ShouldBe(("GLACIER", seen.Order, seen.LastModified, seen.ETag, 1));
+        var copy = moved.Segments.ShouldHaveSingleItem();
+        (copy.Tier, copy.FirstBlobId).ShouldBe(("cold", seen.Segments[0].BlobId));
+        (await Store.FindBlobOwnerAsync(copy.BlobId, Cancellation))!.Order.ShouldBe(seen.Order);
+        (await GarbageAsync()).ShouldHaveSingleItem().Segment!.BlobId.ShouldBe(seen.Segments[0].BlobId);
+        (await FindAsync("key"))!.StorageClass.ShouldBe("STANDARD");
+        (await Store.CountAsync(BucketId, Cancellation)).ShouldBe(new BucketCounters(1, 20));
+        (await ExecuteAsync(move with { Version = moved })).Status.ShouldBe(WriteStatus.ObjectChanged, "the source blob is no longer in use");
+    }
+
+    [Fact]
+    public async Task A_version_that_changed_after_it_was_copied_is_not_moved()
+    {
+        await ConfigureAsync();
+        await ExecuteAsync(Put("key"));
+        var seen = (await FindAsync("key"))!;
+        var move = Move(seen, seen.Segments[0]);
+
+        (await ExecuteAsync(move with { Rules = "<other/>" })).Status.ShouldBe(WriteStatus.PreconditionFailed);
+        (await ExecuteAsync(move with { IsNoncurrent = true })).Status.ShouldBe(WriteStatus.PreconditionFailed);
+        (await ExecuteAsync(move with { Version = seen with { StorageClass = "STANDARD_IA" } })).Status.ShouldBe(WriteStatus.ObjectChanged);
+        await ExecuteAsync(new SetObjectTags { Time = Now(), Bucket = Bucket, BucketId = BucketId, Key = "key", Tags = [new("keep", "me")] });
+        (await ExecuteAsync(move)).Status.ShouldBe(WriteStatus.PreconditionFailed);
+        (await GarbageAsync()).ShouldBeEmpty();
+        await ExecuteAsync(Put("key"));
+        (await ExecuteAsync(move with { Rules = null })).Status.ShouldBe(WriteStatus.VersionMissing);
+        (await Store.FindBlobOwnerAsync(move.Copies[0].Copy.BlobId, Cancellation)).ShouldBeNull();
+    }
+
+    [Fact]
+    public async Task A_part_moves_in_place_and_its_old_blob_names_the_upload_that_readers_pin()
+    {
+        await ConfigureAsync();
+        await ExecuteAsync(Initiate("key", "upload"));
+        await ExecuteAsync(Part("key", "upload", 1));
+        await ExecuteAsync(Part("key", "upload", 2));
+        await ExecuteAsync(await CompleteAsync("key", "upload", 1, 2));
+        var (seen, before) = ((await FindAsync("key"))!, await Store.ListPartsAsync("upload", 0, 10, Cancellation));
+
+        (await ExecuteAsync(Move(seen, before[1].Segments[0]) with { PartNumber = 1 })).Status.ShouldBe(WriteStatus.ObjectChanged);
+        (await ExecuteAsync(Move(seen, before[1].Segments[0]) with { PartNumber = 2, StorageClass = null })).IsDone.ShouldBeTrue();
+        (await FindAsync("key"))!.StorageClass.ShouldBe("STANDARD");
+        (await ExecuteAsync(Move(seen, before[0].Segments[0]) with { PartNumber = 1 })).IsDone.ShouldBeTrue();
+
+        var (moved, after) = ((await FindAsync("key"))!, await Store.ListPartsAsync("upload", 0, 10, Cancellation));
+        (moved.StorageClass, moved.UploadId).ShouldBe(("GLACIER", "upload"));
+        after.Select(part => (part.ETag, part.LastModified, part.Segments[0].Tier)).ShouldBe(before.Select(part => (part.ETag, part.LastModified, (string?)"cold")));
+        (await Store.FindBlobOwnerAsync(after[1].Segments[0].BlobId, Cancellation))!.PartNumber.ShouldBe(2);
+        (await GarbageAsync()).Select(entry => (entry.Kind, entry.UploadId)).ShouldBe([(GarbageKind.Segment, "upload"), (GarbageKind.Segment, "upload")]);
+    }
+
+    private MoveVersion Move(ObjectRecord version, Segment source) => new()
+    {
+        Time = Now(),
+        Bucket = Bucket,
+        BucketId = BucketId,
+        Version = version,
+        Copies = [new SegmentCopy(source.BlobId, NewBlob(backend: "tier:cold") with { OriginId = source.BlobId })],
+        StorageClass = "GLACIER",
+        Rules = Rules,
+    };
+
     private async Task<List<ObjectRecord>> PutVersionsAsync(int count)
     {
         await ExecuteAsync(new SetBucketVersioning { Time = Now(), Bucket = Bucket, BucketId = BucketId, IsEnabled = true });

@@ -9,7 +9,7 @@ internal sealed class LifecycleGauges
     private static readonly (LifecycleAction Action, string Label)[] Actions =
     [
         (LifecycleAction.Expire, "expire"), (LifecycleAction.RemoveVersion, "remove_version"), (LifecycleAction.RemoveMarker, "remove_marker"),
-        (LifecycleAction.AbortUpload, "abort_upload"),
+        (LifecycleAction.AbortUpload, "abort_upload"), (LifecycleAction.Transition, "transition"),
     ];
 
     public LifecycleGauges(StoreInstruments instruments, LifecycleCounts counts)

@@ -5,6 +5,7 @@ using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Rules.Acl;
 using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Rules.Tiering;
 
 namespace BleepStore.Api.Store.Declarations;
 
@@ -21,10 +22,11 @@ internal sealed class BucketPlanner(DeclarationScope scope, PolicyBinder binder,
         var all = server.DeclaredBuckets.Concat(server.Buckets.Select(name => new DeclaredBucket(name, BucketSettings.None)))
             .DistinctBy(bucket => bucket.Name, StringComparer.Ordinal);
         var planned = new Dictionary<string, PlannedBucket>(StringComparer.Ordinal);
-        foreach (var (declared, bucket) in await DeclarationPlan.ReadAllAsync(
+        foreach (var (entry, bucket) in await DeclarationPlan.ReadAllAsync(
             all, async each => (each, await scope.Metadata.FindBucketAsync(each.Name, cancellationToken))))
         {
-            CheckEventTargets(declared);
+            CheckEventTargets(entry);
+            var declared = await CheckTransitionsAsync(entry, cancellationToken);
             planned[declared.Name] = bucket is null ? await PlanCreationAsync(declared, cancellationToken)
                 : await PlanUpdateAsync(bucket.OwnerId == scope.RootId ? declared : QuotaOnly(declared, bucket), bucket, cancellationToken);
         }
@@ -121,6 +123,30 @@ internal sealed class BucketPlanner(DeclarationScope scope, PolicyBinder binder,
                     + $"do not include the root account ({scope.RootId}), which owns bucket {declared.Name}.");
             }
         }
+    }
+
+    /// <summary>Returns the bucket without its lifecycle rules if another server could not read their transitions.</summary>
+    private async Task<DeclaredBucket> CheckTransitionsAsync(DeclaredBucket declared, CancellationToken cancellationToken)
+    {
+        var (document, settings) = (LifecycleConfiguration.Document, declared.Settings);
+        if (settings.Configurations.GetValueOrDefault(document.Name) is not { } text)
+        {
+            return declared;
+        }
+
+        var rules = document.Read(text);
+        var served = scope.Tiers.SelectMany(tier => tier.Definition.Classes.Add(tier.Definition.Name.ToUpperInvariant())).ToHashSet(StringComparer.Ordinal);
+        if (TransitionTargets.FindUnserved(rules, served.Contains) is { } unserved)
+        {
+            plan.Errors.Add($"{scope.Describe(declared.Entry + ".lifecycle")}: {unserved}");
+        }
+        else if (await TransitionTargets.FindUpgradeProblemAsync(scope.Metadata, rules, cancellationToken) is not null)
+        {
+            plan.Skipped.Add(new SkippedSetting(declared.Name, document.Name, "another server runs a release without lifecycle transitions"));
+            return declared with { Settings = settings with { Configurations = settings.Configurations.Remove(document.Name) } };
+        }
+
+        return declared;
     }
 
     /// <summary>

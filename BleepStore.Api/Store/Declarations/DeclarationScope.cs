@@ -37,6 +37,9 @@ internal sealed class DeclarationScope(
 
     public BleepStoreOptions Options => options;
 
+    /// <summary>The running server's tiers, which an applied file cannot change.</summary>
+    public IEnumerable<TierOptions> Tiers => (apply?.Server ?? options).Tiers;
+
     public string RootId => rootId;
 
     public ReplicationHome Home => home;

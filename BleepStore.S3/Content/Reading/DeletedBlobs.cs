@@ -35,7 +35,7 @@ internal static class DeletedBlobs
 
         // The collector removes the owner row before the queue entry, so read them in the opposite order.
         var garbage = await metadata.ReadGarbageAsync(after: null, long.MaxValue, GarbageRows, cancellationToken);
-        return garbage.Any(entry => entry.Kind == GarbageKind.Upload && entry.UploadId == owner.UploadId)
+        return garbage.Any(entry => entry.Kind == GarbageKind.Upload ? entry.UploadId == owner.UploadId : entry.Segment?.BlobId == owner.BlobId)
             || await metadata.FindBlobOwnerAsync(owner.BlobId, cancellationToken) is null;
     }
 }

@@ -30,8 +30,11 @@ internal sealed record LifecycleConfiguration(ImmutableArray<LifecycleRule> Rule
         },
     };
 
-    /// <summary>The stored value of <see cref="MinimumSizeHeader"/>. It has no effect because transitions are not supported.</summary>
+    /// <summary>The stored value of <see cref="MinimumSizeHeader"/>.</summary>
     public string MinimumSize { get; init; } = DefaultMinimumSize;
+
+    /// <summary>True if objects of any size can move to the archive classes by default.</summary>
+    public bool ArchivesSmallObjects => MinimumSize != DefaultMinimumSize;
 
     /// <summary>Returns a copy with the header value applied. A null header keeps the current value.</summary>
     /// <exception cref="S3Exception">InvalidRequest.</exception>
@@ -71,11 +74,7 @@ internal sealed record LifecycleConfiguration(ImmutableArray<LifecycleRule> Rule
             throw XmlValues.Invalid("Base level prefix cannot be used in Lifecycle V2, prefixes are only supported in the Filter.");
         }
 
-        // Check this last so that validation errors take precedence over NotImplemented.
-        return nodes.Any(LifecycleTransitions.Has)
-            ? throw new S3Exception(S3Errors.NotImplemented.WithMessage(
-                "Lifecycle rules with Transition or NoncurrentVersionTransition are not supported."))
-            : new LifecycleConfiguration(rules);
+        return new LifecycleConfiguration(rules);
     }
 
     private static void Write(S3XmlWriter writer, LifecycleConfiguration configuration)

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Security.Cryptography;
 using BleepStore.S3.Wire.Protocol;
@@ -56,6 +57,17 @@ internal sealed record LifecycleRule
     /// <summary>Days after which an incomplete multipart upload is aborted.</summary>
     public int? AbortUploadDays { get; init; }
 
+    /// <summary>The changes of the current version's storage class, in request order.</summary>
+    public ImmutableArray<LifecycleTransition> Transitions { get; init; } = [];
+
+    /// <summary>The changes of a noncurrent version's storage class, in request order.</summary>
+    public ImmutableArray<LifecycleTransition> NoncurrentTransitions { get; init; } = [];
+
+    public bool HasTransitions => Transitions.Length + NoncurrentTransitions.Length > 0;
+
+    /// <summary>The storage classes of all transitions.</summary>
+    public IEnumerable<string> TransitionClasses => Transitions.Concat(NoncurrentTransitions).Select(transition => transition.StorageClass);
+
     /// <summary>Parses a rule.</summary>
     /// <param name="isStrict">
     /// True to validate the rule as AWS does, or false to validate it as MinIO does. MinIO has additional actions. It also allows
@@ -92,9 +104,54 @@ internal sealed record LifecycleRule
             };
         }
 
-        var transitions = LifecycleTransitions.Check(node);
-        rule.CheckActions(transitions);
+        rule = rule with
+        {
+            Transitions = LifecycleTransition.ParseCurrent(node, isStrict),
+            NoncurrentTransitions = LifecycleTransition.ParseNoncurrent(node, isStrict),
+        };
+        rule.CheckActions();
+        if (isStrict)
+        {
+            LifecycleTransition.CheckOrder(rule.Transitions, LifecycleTransition.Current, rule.ExpirationDays, rule.ExpirationDate);
+            LifecycleTransition.CheckOrder(rule.NoncurrentTransitions, LifecycleTransition.Noncurrent, rule.NoncurrentDays, expirationDate: null);
+        }
+
         return rule;
+    }
+
+    /// <summary>The <c>Date</c> of an action; null when absent.</summary>
+    /// <exception cref="S3Exception">MalformedXML if the date is invalid; InvalidArgument if it is not midnight UTC.</exception>
+    public static DateTimeOffset? ReadDate(XmlNode action)
+    {
+        if (action.TrimmedText("Date") is not { } text)
+        {
+            return null;
+        }
+
+        var date = Timestamp.Parse(text, TimestampSyntax.DateOrTime)
+            ?? throw action.Required("Date").MustBe("a date such as 2030-01-31 or 2030-01-31T00:00:00Z");
+        return date.TimeOfDay == TimeSpan.Zero ? date : throw new S3Exception(S3Errors.Argument("Date", text, "'Date' must be at midnight GMT"));
+    }
+
+    /// <summary>The <c>NewerNoncurrentVersions</c> of an action; null when absent.</summary>
+    /// <exception cref="S3Exception">InvalidArgument.</exception>
+    public static int? ReadNewerVersions(XmlNode action, bool isStrict)
+        => action.Number("NewerNoncurrentVersions") is not { } newer ? null
+            : newer >= 1 && newer <= (isStrict ? MaxNewerVersions : int.MaxValue - 1) ? (int)newer
+            : throw new S3Exception(S3Errors.Argument(
+                "NewerNoncurrentVersions",
+                newer.ToString(CultureInfo.InvariantCulture),
+                $"'NewerNoncurrentVersions' for {action.Name} action must be a positive integer of at most 100"));
+
+    public static void WriteDate(S3XmlWriter writer, DateTimeOffset? date)
+        => writer.Optional("Date", date?.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture));
+
+    public static void WriteNumber(S3XmlWriter writer, string name, int? value)
+    {
+        if (value is { } number)
+        {
+            writer.Element(name, number);
+        }
     }
 
     public void Write(S3XmlWriter writer)
@@ -103,11 +160,21 @@ internal sealed record LifecycleRule
         writer.Element("ID", Id);
         Filter.Write(writer, HasFilter);
         writer.Element("Status", IsEnabled ? "Enabled" : "Disabled");
+        foreach (var transition in Transitions)
+        {
+            transition.Write(writer, LifecycleTransition.Current);
+        }
+
+        foreach (var transition in NoncurrentTransitions)
+        {
+            transition.Write(writer, LifecycleTransition.Noncurrent);
+        }
+
         if (ExpirationDays is not null || ExpirationDate is not null || ExpiredObjectDeleteMarker is not null)
         {
             writer.Start("Expiration");
             WriteNumber(writer, "Days", ExpirationDays);
-            writer.Optional("Date", ExpirationDate?.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture));
+            WriteDate(writer, ExpirationDate);
             if (ExpiredObjectDeleteMarker is { } marker)
             {
                 writer.Element("ExpiredObjectDeleteMarker", marker);
@@ -160,7 +227,7 @@ internal sealed record LifecycleRule
             ? this with
             {
                 ExpirationDays = node.Positive("Days", "Expiration"),
-                ExpirationDate = LifecycleTransitions.ReadDate(node),
+                ExpirationDate = ReadDate(node),
                 ExpiredObjectDeleteMarker = node.Flag("ExpiredObjectDeleteMarker"),
             }
             : throw node.Malformed("must have exactly one of Days, Date and ExpiredObjectDeleteMarker");
@@ -173,25 +240,19 @@ internal sealed record LifecycleRule
             return this;
         }
 
-        node.Allow("NoncurrentDays", "NewerNoncurrentVersions");
-        var newer = node.Number("NewerNoncurrentVersions");
-        return newer is null || (newer >= 1 && newer <= (isStrict ? MaxNewerVersions : int.MaxValue - 1))
-            ? this with
-            {
-                NoncurrentDays = node.Positive("NoncurrentDays", "NoncurrentVersionExpiration")
-                    ?? (isStrict || newer is null ? throw node.Missing("NoncurrentDays") : 0),
-                NewerNoncurrentVersions = (int?)newer,
-            }
-            : throw new S3Exception(S3Errors.Argument(
-                "NewerNoncurrentVersions",
-                newer.Value.ToString(CultureInfo.InvariantCulture),
-                "'NewerNoncurrentVersions' for NoncurrentVersionExpiration action must be a positive integer of at most 100"));
+        var newer = ReadNewerVersions(node.Allow("NoncurrentDays", "NewerNoncurrentVersions"), isStrict);
+        return this with
+        {
+            NoncurrentDays = node.Positive("NoncurrentDays", "NoncurrentVersionExpiration")
+                ?? (isStrict || newer is null ? throw node.Missing("NoncurrentDays") : 0),
+            NewerNoncurrentVersions = newer,
+        };
     }
 
-    private void CheckActions(bool hasTransitions)
+    private void CheckActions()
     {
         var hasExpiration = ExpirationDays is not null || ExpirationDate is not null || ExpiredObjectDeleteMarker is not null;
-        if (!hasExpiration && NoncurrentDays is null && AbortUploadDays is null && MarkerExpirationDays is null && !hasTransitions)
+        if (!hasExpiration && NoncurrentDays is null && AbortUploadDays is null && MarkerExpirationDays is null && !HasTransitions)
         {
             throw XmlValues.Invalid("At least one action needs to be specified in a rule.");
         }
@@ -206,14 +267,6 @@ internal sealed record LifecycleRule
             throw XmlValues.Invalid(
                 $"{(MarkerExpirationDays is null ? "ExpiredObjectDeleteMarker" : MarkerExpiration)} "
                 + $"cannot be specified with {(Filter.Tags.IsEmpty ? "object size" : "Tags")}.");
-        }
-    }
-
-    private static void WriteNumber(S3XmlWriter writer, string name, int? value)
-    {
-        if (value is { } number)
-        {
-            writer.Element(name, number);
         }
     }
 }

@@ -87,6 +87,19 @@ internal static class LifecycleEvaluator
             && Matches(rule, newest)
             && now >= calendar.DueAt(newest.LastModified, days));
 
+    /// <summary>Returns when a version made the next older one noncurrent. Replication can move an old version above a newer one later.</summary>
+    public static DateTimeOffset SupersedesAt(ObjectRecord version)
+        => version.Rank != 0 && version.Rank < version.Order && !(version.IsDeleteMarker && version.Replication is not { IsReplica: true })
+            ? new DateTimeOffset(version.Order, TimeSpan.Zero)
+            : version.LastModified;
+
+    /// <summary>Returns the rules' prefixes. It drops "logs/2024/" if another rule has "logs/", so that a scan reads each key only once.</summary>
+    public static IEnumerable<string> DistinctPrefixes(IEnumerable<LifecycleRule> rules)
+    {
+        var all = rules.Select(rule => rule.Filter.Prefix ?? "").Distinct(StringComparer.Ordinal).ToList();
+        return all.Where(prefix => !all.Exists(other => other.Length < prefix.Length && prefix.StartsWith(other, StringComparison.Ordinal)));
+    }
+
     // Delete markers never match tag or size filters.
     private static bool Matches(LifecycleRule rule, ObjectRecord version)
         => version.IsDeleteMarker

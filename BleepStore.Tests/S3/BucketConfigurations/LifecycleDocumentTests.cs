@@ -40,17 +40,24 @@ public sealed class LifecycleDocumentTests(MemoryApiHost fixture) : IClassFixtur
     [InlineData("<Rule><Status>Enabled</Status><Filter><And><Tag><Key>a</Key><Value>b</Value></Tag><Tag><Key>a</Key><Value>c</Value></Tag></And></Filter>" + Days + "</Rule>", "InvalidRequest")]
     [InlineData(Head + Days + "</Rule>" + Head + Days + "</Rule>", "InvalidArgument")]
     [InlineData(Head + Days + "</Rule><Rule><ID>b</ID><Prefix>p</Prefix><Status>Enabled</Status>" + Days + "</Rule>", "InvalidRequest")]
-    [InlineData(Head + "<Transition><Days>30</Days><StorageClass>GLACIER</StorageClass></Transition></Rule>", "NotImplemented")]
-    [InlineData(Head + "<NoncurrentVersionTransition><NoncurrentDays>30</NoncurrentDays><StorageClass>GLACIER</StorageClass></NoncurrentVersionTransition></Rule>", "NotImplemented")]
-    [InlineData(Head + "<Transition><Days>0</Days><StorageClass>STANDARD_IA</StorageClass></Transition><Transition><Date>2030-01-01T00:00:00Z</Date><StorageClass>GLACIER</StorageClass></Transition></Rule>", "NotImplemented")]
-    [InlineData(Head + Days + "<NoncurrentVersionTransition><NoncurrentDays>30</NoncurrentDays><StorageClass>STANDARD_IA</StorageClass></NoncurrentVersionTransition><NoncurrentVersionTransition><NoncurrentDays>60</NoncurrentDays><NewerNoncurrentVersions>3</NewerNoncurrentVersions><StorageClass>GLACIER</StorageClass></NoncurrentVersionTransition></Rule>", "NotImplemented")]
+    [InlineData(Head + "<Transition><Days>30</Days><StorageClass>GLACIER</StorageClass></Transition></Rule>", "InvalidStorageClass")]
+    [InlineData(Head + "<NoncurrentVersionTransition><NoncurrentDays>30</NoncurrentDays><StorageClass>GLACIER</StorageClass></NoncurrentVersionTransition></Rule>", "InvalidStorageClass")]
+    [InlineData(Head + "<Transition><Days>0</Days><StorageClass>STANDARD_IA</StorageClass></Transition><Transition><Date>2030-01-01T00:00:00Z</Date><StorageClass>GLACIER</StorageClass></Transition></Rule>", "InvalidRequest")]
+    [InlineData(Head + Days + "<NoncurrentVersionTransition><NoncurrentDays>30</NoncurrentDays><StorageClass>STANDARD_IA</StorageClass></NoncurrentVersionTransition><NoncurrentVersionTransition><NoncurrentDays>60</NoncurrentDays><NewerNoncurrentVersions>3</NewerNoncurrentVersions><StorageClass>GLACIER</StorageClass></NoncurrentVersionTransition></Rule>", "InvalidStorageClass")]
+    [InlineData(Head + "<Transition><Days>30</Days><StorageClass>GLACIER</StorageClass></Transition><Transition><Days>60</Days><StorageClass>GLACIER</StorageClass></Transition></Rule>", "InvalidRequest")]
+    [InlineData(Head + "<Transition><Days>30</Days><StorageClass>GLACIER</StorageClass></Transition><Transition><Days>60</Days><StorageClass>STANDARD_IA</StorageClass></Transition></Rule>", "InvalidArgument")]
+    [InlineData(Head + "<Transition><Days>30</Days><StorageClass>GLACIER</StorageClass></Transition><Expiration><Days>30</Days></Expiration></Rule>", "InvalidArgument")]
+    [InlineData(Head + "<Transition><Days>30</Days><StorageClass>GLACIER</StorageClass></Transition><Expiration><Date>2030-01-01T00:00:00Z</Date></Expiration></Rule>", "InvalidRequest")]
+    [InlineData(Head + "<NoncurrentVersionTransition><NoncurrentDays>30</NoncurrentDays><StorageClass>GLACIER</StorageClass></NoncurrentVersionTransition><NoncurrentVersionExpiration><NoncurrentDays>9</NoncurrentDays></NoncurrentVersionExpiration></Rule>", "InvalidArgument")]
+    [InlineData(Head + "<Transition><Days>30</Days><StorageClass>STANDARD</StorageClass></Transition></Rule>", "MalformedXML")]
+    [InlineData(Head + "<Transition><Days>4294967296</Days><StorageClass>GLACIER</StorageClass></Transition></Rule>", "MalformedXML")]
     [InlineData(Head + "<Transition><Days>30</Days><StorageClass>ICE</StorageClass></Transition></Rule>", "MalformedXML")]
     [InlineData(Head + "<Transition><Days>-1</Days><StorageClass>GLACIER</StorageClass></Transition></Rule>", "InvalidArgument")]
     [InlineData(Head + "<Transition><StorageClass>GLACIER</StorageClass></Transition></Rule>", "MalformedXML")]
     public async Task An_invalid_document_is_rejected(string rules, string code)
     {
         var bucket = await TestBucket.CreateAsync(fixture.Host);
-        (await PutAsync(bucket, rules)).ShouldRefuse(code == "NotImplemented" ? 501 : 400, code);
+        (await PutAsync(bucket, rules)).ShouldRefuse(400, code);
         (await bucket.GetDocumentAsync("lifecycle")).ShouldRefuse(404, "NoSuchLifecycleConfiguration");
     }
 

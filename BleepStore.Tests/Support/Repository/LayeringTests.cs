@@ -12,7 +12,7 @@ public sealed class LayeringTests
     [Theory]
     [InlineData("bleepstore", "BleepStore.Api", "Configuration", "Startup", "RootKeys", "Store", "Accounts", "Observability", "Clustering", "Disks", "Admin", "Hosting", "CommandLine", ".")]
     [InlineData("BleepStore.S3", "BleepStore.S3", "Wire", "Authentication", "Requests", "Rules", "Content", "Authorization", "Accounts", "Operations", "Pipeline", ".")]
-    [InlineData("BleepStore.Maintenance", "BleepStore.Maintenance", "AccessLogs,Background,Integrity,Lifecycle,Ownership,Pool,Presence,MetadataLogs,Tiers", "Snapshots", ".")]
+    [InlineData("BleepStore.Maintenance", "BleepStore.Maintenance", "AccessLogs,Background,Integrity,Lifecycle,Ownership,Pool,Presence,MetadataLogs,Tiers", "Snapshots,Tiering", ".")]
     [InlineData("BleepStore.Transfer", "BleepStore.Transfer", "Remote", "Backups,Import,Migration,Rewind", "Replication", ".")]
     [InlineData("BleepStore.Metadata", "BleepStore.Metadata", "Records,RecordEncoding,Commands,Listing,Snapshots,.", "Files", "Engines", "Memory,Sqlite,Shared", "Local,Postgres,DynamoDb,Cosmos,Firestore,Etcd")]
     [InlineData("BleepStore.Storage", "BleepStore.Storage", "Checksums", ".", "Tiers", "FileSystem", "Local,Memory", "Pool", "Gateways", "Aws,Azure,Gcp,Sqlite", "CloudCredentials")]

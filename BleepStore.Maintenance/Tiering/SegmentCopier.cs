@@ -1,0 +1,103 @@
+using System.IO.Hashing;
+using BleepStore.Common;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Expiration;
+using BleepStore.Storage;
+
+namespace BleepStore.Maintenance.Tiering;
+
+/// <summary>Copies a blob's stored bytes to a new blob in another place, and verifies the copy. It needs no encryption keys.</summary>
+internal sealed class SegmentCopier(
+    IObjectStorage storage, ObjectReader reader, ContentWriter writer, PendingBlobs pending, FreeSpaceGuard freeSpace, LifecycleSettings settings,
+    ICrashPoints crashPoints)
+{
+    private const int BufferBytes = 64 << 10;
+
+    /// <summary>Returns the segment of the copy, which the caller must commit or discard through <see cref="ContentWriter"/>.</summary>
+    /// <param name="source">A blob that the caller has pinned.</param>
+    /// <exception cref="IOException">The source is unreadable, or the copy failed or differs from the source. The copy has been discarded.</exception>
+    public async Task<Segment> CopyAsync(Segment source, BlobAddress address, MoveBudget budget, CancellationToken cancellationToken)
+    {
+        var length = ContentWriter.ToBlob(source).Length;
+        if (address.Tier is null && !freeSpace.CanAddBytes(length))
+        {
+            throw new StorageFullException("Free space is below storage.min_free.");
+        }
+
+        await using var content = new HashedStream(await reader.OpenStoredAsync(source, 0, length, cancellationToken), budget);
+        var blob = await pending.WriteAsync(storage, address with { IsEncrypted = !source.KeySalt.IsEmpty }, content, length, cancellationToken);
+        var copy = new Segment(SegmentKind.Blob, blob.Id.Value, blob.Backend, blob.Locator, source.Length, blob.StoredLength)
+        {
+            // Release 0.2 ignores the origin, but finds the ID in the salt. Recalled data thus survives a downgrade.
+            KeySalt = DataKey.PinBlobId(source.KeySalt, new BlobId(source.FirstBlobId)),
+            OriginId = source.FirstBlobId,
+        };
+        try
+        {
+            crashPoints.Hit("tier.copied");
+            await VerifyAsync(copy, length, content, cancellationToken);
+            crashPoints.Hit("tier.verified");
+            return copy;
+        }
+        catch
+        {
+            await writer.DiscardAsync(new WrittenContent([copy], default));
+            throw;
+        }
+    }
+
+    // Reads through the new segment, exactly as a client's request will.
+    private async Task VerifyAsync(Segment copy, long length, HashedStream sent, CancellationToken cancellationToken)
+    {
+        if (sent.Count != length)
+        {
+            throw new IOException($"The source has {sent.Count} bytes instead of {length}.");
+        }
+
+        try
+        {
+            // Opening an empty range checks that the blob exists with the right size.
+            var count = settings.ReadsCopiesBack ? length : 0;
+            await using var stored = new HashedStream(await reader.OpenStoredAsync(copy, 0, count, cancellationToken), budget: null);
+            await stored.CopyToAsync(Stream.Null, BufferBytes, cancellationToken);
+            if (settings.ReadsCopiesBack && (stored.Count, stored.Hash) != (sent.Count, sent.Hash))
+            {
+                throw new IOException("The copy failed verification: its content differs from the original.");
+            }
+        }
+        catch (BlobCorruptException e)
+        {
+            throw new IOException($"The copy failed verification: {e.Detail}.", e);
+        }
+    }
+
+    /// <summary>Hashes and rate-limits the stream that it owns.</summary>
+    private sealed class HashedStream(Stream inner, MoveBudget? budget) : ReadOnlyStream
+    {
+        private readonly XxHash128 _hash = new();
+        private readonly JobState? _job = JobState.Current;
+
+        public long Count { get; private set; }
+
+        public UInt128 Hash => _hash.GetCurrentHashAsUInt128();
+
+        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            var count = await inner.ReadAsync(buffer, cancellationToken);
+            _hash.Append(buffer.Span[..count]);
+            Count += count;
+            _job?.ReportProgress();
+            await (budget?.ChargeAsync(count, cancellationToken) ?? ValueTask.CompletedTask);
+            return count;
+        }
+
+        public override async ValueTask DisposeAsync()
+        {
+            await inner.DisposeAsync();
+            await base.DisposeAsync();
+        }
+    }
+}

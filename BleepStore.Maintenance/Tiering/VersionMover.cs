@@ -1,0 +1,193 @@
+using System.Runtime.CompilerServices;
+using BleepStore.Events.Messages;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Reading;
+using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Rules.Notifications;
+using BleepStore.Storage;
+
+namespace BleepStore.Maintenance.Tiering;
+
+/// <summary>A version and the place where it belongs.</summary>
+/// <param name="Tier">The name of the destination tier, or null for primary storage.</param>
+internal sealed record VersionMove(BucketRecord Bucket, ObjectRecord Version, bool IsCurrent, string? Tier, string StorageClass)
+{
+    /// <summary>The lifecycle configuration that requires the move, or null for a recall.</summary>
+    public string? Rules { get; init; }
+
+    /// <summary>Checks whether a segment has yet to move. Inline data stays in the metadata.</summary>
+    public bool Includes(Segment segment) => segment.Kind == SegmentKind.Blob && segment.Tier != Tier;
+}
+
+/// <summary>
+/// Moves one version between primary storage and the tiers. Each commit switches to a verified copy and releases the old blob, so the
+/// version is complete at all times. A multipart version moves part by part, and an interrupted move continues with the remaining parts.
+/// Its first part moves last, together with the storage class.
+/// </summary>
+internal sealed class VersionMover(
+    IMetadataStore metadata, SegmentCopier copier, ContentWriter writer, PartReader parts, BlobIdSource ids, ReaderRegistry readers, EventIntents events,
+    CorruptionReporter corruption, ICrashPoints crashPoints, TimeProvider time)
+{
+    private const int PartsPerPage = 1000;
+
+    // Each blob adds two rows to a commit, and some databases allow only 100.
+    private const int BlobsPerCommit = 8;
+
+    /// <summary>Returns false if nothing had to move, or if the version or the rules have changed in the meantime.</summary>
+    /// <exception cref="IOException">The move failed. The version is still intact.</exception>
+    public async Task<bool> MoveAsync(VersionMove move, MoveBudget budget, CancellationToken cancellationToken)
+    {
+        // The record from the listing is not pinned, so its data may be gone.
+        using var pin = readers.Enter(metadata.PublishedSequence);
+        var version = await metadata.FindVersionAsync(move.Bucket.BucketId, move.Version.Key, move.Version.Order, cancellationToken);
+        if (version is null || !await IsStillDueAsync(move, version, cancellationToken))
+        {
+            return false;
+        }
+
+        pin.KeepOnly(HeldContent.Of(version));
+        move = move with { Version = version };
+        try
+        {
+            var steps = await PlanAsync(move, cancellationToken);
+            return (steps.Count > 0 || move.StorageClass != version.StorageClass)
+                && await MoveAllButFirstAsync(move, steps, budget, cancellationToken)
+                && await FinishAsync(move, steps.FirstOrDefault() ?? new Step(PartNumber: 0, []), budget, cancellationToken);
+        }
+        catch (BlobCorruptException e)
+        {
+            await corruption.ReportAsync(e, "tier move", move.Bucket.Name, version.Key);
+            throw;
+        }
+    }
+
+    /// <summary>Enumerates the parts of a multipart version in order.</summary>
+    public async IAsyncEnumerable<PartRecord> ListPartsAsync(string uploadId, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        for (var (after, count) = (0, PartsPerPage); count == PartsPerPage;)
+        {
+            var page = await parts.ListAsync(uploadId, after, PartsPerPage, cancellationToken);
+            foreach (var part in page)
+            {
+                yield return part;
+                after = part.PartNumber;
+            }
+
+            count = page.Length;
+        }
+    }
+
+    // The commit checks this too. Checking first avoids a useless copy.
+    private async ValueTask<bool> IsStillDueAsync(VersionMove move, ObjectRecord version, CancellationToken cancellationToken)
+        => version.StorageClass == move.Version.StorageClass && (move.Rules is null || (version.Tags.SequenceEqual(move.Version.Tags)
+            && (await metadata.FindBucketAsync(move.Bucket.Name, cancellationToken))?.Configurations.GetValueOrDefault(ExpireObjects.Configuration)
+                == move.Rules));
+
+    private async ValueTask<List<Step>> PlanAsync(VersionMove move, CancellationToken cancellationToken)
+    {
+        var steps = Split(partNumber: 0, move.Version.Segments).ToList();
+        if (move.Version.UploadId is not { } uploadId)
+        {
+            return steps;
+        }
+
+        var count = 0;
+        await foreach (var part in ListPartsAsync(uploadId, cancellationToken))
+        {
+            steps.AddRange(Split(part.PartNumber, part.Segments));
+            count++;
+        }
+
+        return count == move.Version.PartCount
+            ? steps
+            : throw new InvalidDataException($"The metadata has {count} of the version's {move.Version.PartCount} parts. Run 'bleepstore fsck'.");
+
+        IEnumerable<Step> Split(int partNumber, IEnumerable<Segment> segments)
+            => segments.Where(move.Includes).Chunk(BlobsPerCommit).Select(chunk => new Step(partNumber, chunk));
+    }
+
+    private async Task<bool> MoveAllButFirstAsync(VersionMove move, List<Step> steps, MoveBudget budget, CancellationToken cancellationToken)
+    {
+        var isRejected = false;
+        if (steps.Count > 1)
+        {
+            await Parallel.ForEachAsync(
+                steps.Skip(1).TakeWhile(_ => !isRejected),
+                new ParallelOptions { MaxDegreeOfParallelism = MoveBudget.LargeBlobs, CancellationToken = cancellationToken },
+                async (step, token) =>
+                {
+                    if (await CommitAsync(move, step, storageClass: null, intent: null, budget, token))
+                    {
+                        crashPoints.Hit("tier.part_moved");
+                    }
+                    else
+                    {
+                        isRejected = true;
+                    }
+                });
+        }
+
+        return !isRejected;
+    }
+
+    private async Task<bool> FinishAsync(VersionMove move, Step step, MoveBudget budget, CancellationToken cancellationToken)
+    {
+        // This throws if the backlog of an event target is full, so it precedes the copy.
+        var intent = move.Rules is null ? null : events.ForServer(type: null, TransitionEventData.Name, move.Bucket);
+        intent = intent is null ? null : TransitionEventData.AddTo(intent, move.StorageClass);
+        if (!await CommitAsync(move, step, move.StorageClass, intent, budget, cancellationToken))
+        {
+            return false;
+        }
+
+        crashPoints.Hit("tier.moved");
+        events.OnCommitted(intent);
+        return true;
+    }
+
+    private async Task<bool> CommitAsync(
+        VersionMove move, Step step, string? storageClass, EventIntent? intent, MoveBudget budget, CancellationToken cancellationToken)
+    {
+        var copies = new List<SegmentCopy>();
+        try
+        {
+            foreach (var source in step.Segments)
+            {
+                var copy = await budget.RunAsync(
+                    source.Length, () => copier.CopyAsync(source, CreateAddress(move), budget, cancellationToken), cancellationToken);
+                copies.Add(new SegmentCopy(source.BlobId, copy));
+            }
+        }
+        catch
+        {
+            await writer.DiscardAsync(Written());
+            throw;
+        }
+
+        var command = new MoveVersion
+        {
+            Time = time.GetUtcNow(),
+            Bucket = move.Bucket.Name,
+            BucketId = move.Bucket.BucketId,
+            Version = move.Version,
+            PartNumber = step.PartNumber,
+            Copies = [.. copies],
+            StorageClass = storageClass,
+            Rules = move.Rules,
+            IsNoncurrent = move.Rules is not null && !move.IsCurrent,
+            Event = intent,
+        };
+        return (await writer.CommitAsync(metadata, command, Written(), cancellationToken)).IsDone;
+
+        WrittenContent Written() => new([.. copies.Select(copy => copy.Copy)], default);
+    }
+
+    // A gateway may name a blob after its key only if the blob is a whole current object.
+    private BlobAddress CreateAddress(VersionMove move)
+        => new(move.Bucket.Name, move.Version.Key, ids.Next(), IsPart: !move.IsCurrent || move.Version.Segments.Length != 1) { Tier = move.Tier };
+
+    /// <summary>The blobs that one commit replaces.</summary>
+    private sealed record Step(int PartNumber, Segment[] Segments);
+}

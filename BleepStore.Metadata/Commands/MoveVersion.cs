@@ -1,0 +1,142 @@
+using System.Collections.Immutable;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Metadata.Commands;
+
+/// <summary>A durable, verified copy of a blob in another place.</summary>
+/// <param name="Source">The ID of the blob that was copied.</param>
+internal sealed record SegmentCopy(UInt128 Source, Segment Copy);
+
+/// <summary>
+/// Switches a version, or one of its parts, to copies of its blobs and queues the old blobs for garbage collection. It can also change the
+/// version's storage class. Nothing else about the version changes, so it needs no quota and queues no replication.
+/// </summary>
+internal sealed record MoveVersion : MetadataCommand<WriteOutcome>
+{
+    public required string Bucket { get; init; }
+
+    public required long BucketId { get; init; }
+
+    /// <summary>The version as the caller read it. The command fails if it is gone, or if its storage class or its data has changed.</summary>
+    public required ObjectRecord Version { get; init; }
+
+    /// <summary>The part whose blobs were copied, or 0 for a version without parts. The part must be in the version's manifest.</summary>
+    public int PartNumber { get; init; }
+
+    public ImmutableArray<SegmentCopy> Copies { get; init; } = [];
+
+    /// <summary>The new storage class, or null if more parts have yet to move.</summary>
+    public string? StorageClass { get; init; }
+
+    /// <summary>
+    /// The lifecycle configuration that requires the move, or null for an operator's move. A transition fails if the rules or the version's
+    /// tags have changed, or if the version has yet to be replicated.
+    /// </summary>
+    public string? Rules { get; init; }
+
+    /// <summary>True if the command must fail when the version has become current again.</summary>
+    public bool IsNoncurrent { get; init; }
+
+    public EventIntent? Event { get; init; }
+
+    public override int SizeBytes => 2048;
+
+    internal override bool IsUpload => true;
+
+    internal override void AddPrefetchHints(IPrefetchHints rows)
+    {
+        rows.Bucket(Bucket);
+        rows.Object(BucketId, Version.Key);
+        rows.BlobOwners([.. Copies.Select(copy => copy.Copy)]);
+        if (Version.UploadId is { } uploadId)
+        {
+            rows.Part(uploadId, PartNumber);
+        }
+    }
+
+    public override WriteOutcome Apply(IMetadataTransaction transaction)
+    {
+        if (transaction.FindBucket(Bucket, BucketId) is not { } bucket)
+        {
+            return new WriteOutcome(WriteStatus.BucketMissing);
+        }
+
+        var current = transaction.FindObject(BucketId, Version.Key);
+        if (transaction.FindAt(BucketId, Version.Key, Version.Order, current) is not { IsDeleteMarker: false } stored)
+        {
+            return new WriteOutcome(WriteStatus.VersionMissing);
+        }
+
+        var isCurrent = current?.Order == stored.Order;
+        if ((IsNoncurrent && isCurrent) || (Rules is not null && !IsStillDue(bucket, stored)))
+        {
+            return new WriteOutcome(WriteStatus.PreconditionFailed);
+        }
+
+        var part = stored.UploadId is { } uploadId ? transaction.FindPart(uploadId, PartNumber) : null;
+        var before = part?.Segments ?? stored.Segments;
+        if (stored.UploadId != Version.UploadId || stored.StorageClass != Version.StorageClass
+            || !Copies.All(copy => before.Any(segment => segment.BlobId == copy.Source)))
+        {
+            return new WriteOutcome(WriteStatus.ObjectChanged);
+        }
+
+        var after = Replace(transaction, before, stored);
+        if (part is not null && !Copies.IsEmpty)
+        {
+            transaction.PutPart(bucketId: 0, key: "", part with { Segments = after });
+        }
+
+        var moved = part is null ? stored with { Segments = after } : stored;
+        moved = StorageClass is null ? moved : moved with { StorageClass = StorageClass };
+        if (!ReferenceEquals(moved, stored))
+        {
+            Put(transaction, moved, isCurrent);
+        }
+
+        if (Event is not null)
+        {
+            transaction.EnqueueEvent(Event, Bucket, moved, transaction.NextOrder(Time));
+        }
+
+        return WriteOutcome.Of(bucket, moved);
+    }
+
+    private bool IsStillDue(BucketRecord bucket, ObjectRecord stored)
+        => bucket.Configurations.GetValueOrDefault(ExpireObjects.Configuration) == Rules
+            && stored.Tags.SequenceEqual(Version.Tags)
+            && !ReplicationState.IsUnfinished(bucket, stored);
+
+    private ImmutableArray<Segment> Replace(IMetadataTransaction transaction, ImmutableArray<Segment> segments, ObjectRecord stored)
+    {
+        var owner = stored.UploadId is null
+            ? new BlobOwner(BlobId: 0, BucketId, stored.Key, stored.Order, UploadId: null, PartNumber: 0)
+            : new BlobOwner(BlobId: 0, BucketId: 0, Key: null, Order: 0, stored.UploadId, PartNumber);
+        transaction.AttachData([.. Copies.Select(copy => copy.Copy)], inlineBody: default, owner);
+        var replaced = segments.ToBuilder();
+        for (var index = 0; index < segments.Length; index++)
+        {
+            var blobId = segments[index].BlobId;
+            if (Copies.FirstOrDefault(copy => copy.Source == blobId) is { } found)
+            {
+                // Release the stored segment, not the one that the caller read: the disk pool may have moved its shards since.
+                transaction.AddGarbage(GarbageKind.Segment, segments[index], stored.UploadId);
+                replaced[index] = found.Copy;
+            }
+        }
+
+        return replaced.ToImmutable();
+    }
+
+    private void Put(IMetadataTransaction transaction, ObjectRecord version, bool isCurrent)
+    {
+        if (isCurrent)
+        {
+            transaction.PutObject(BucketId, version);
+        }
+        else
+        {
+            transaction.PutVersion(BucketId, version);
+        }
+    }
+}
