@@ -17,6 +17,7 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
     // The timeout for a repair assumes that the peer rebuilds each of its concurrent jobs at least this fast.
     private const long RepairedBytesPerSecond = 256 << 10;
 
+    private readonly WriteWindow _window = new();
     private volatile DiskStatus _status = status;
 
     public DiskId Id => id;
@@ -32,6 +33,10 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
         using var call = await BeginAsync(cancellationToken);
         using var body = new ShardContent(shard, content, length, call);
         await body.FillAsync(cancellationToken);
+
+        // A streamed write may wait for its client, and a repair for other work, so neither may hold a place in the window.
+        var window = body.HasEnded && !isRepair ? _window : null;
+        await (window?.EnterAsync(cancellationToken) ?? ValueTask.CompletedTask);
         try
         {
             var path = $"{DiskProtocol.Root}/{id}/{shard}{(isRepair ? "?repair" : "")}";
@@ -41,6 +46,10 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
         {
             error.Throw();
             throw;
+        }
+        finally
+        {
+            window?.Exit();
         }
     }
 

@@ -17,7 +17,9 @@ internal sealed class ShardContent(BlobId shard, Stream source, long? declaredLe
     private byte[]? _buffer = ArrayPool<byte>.Shared.Rent((int)Math.Min((declaredLength ?? DiskProtocol.ChunkSize) + 1, DiskProtocol.ChunkSize));
     private int _filled;
     private long _total;
-    private bool _hasEnded;
+
+    /// <summary>True if the whole source has been read.</summary>
+    public bool HasEnded { get; private set; }
 
     /// <summary>The exception that the source threw, if any.</summary>
     public ExceptionDispatchInfo? SourceError { get; private set; }
@@ -29,13 +31,13 @@ internal sealed class ShardContent(BlobId shard, Stream source, long? declaredLe
     public async ValueTask FillAsync(CancellationToken cancellationToken)
     {
         var buffer = _buffer.AsMemory();
-        for (_filled = 0; !_hasEnded && (_filled < buffer.Length || _total == declaredLength);)
+        for (_filled = 0; !HasEnded && (_filled < buffer.Length || _total == declaredLength);)
         {
             var count = await source.ReadAsync(_filled < buffer.Length ? buffer[_filled..] : new byte[1], cancellationToken);
-            (_filled, _total, _hasEnded) = (_filled + count, _total + count, count == 0);
-            if (_total > declaredLength || (_hasEnded && _total < declaredLength))
+            (_filled, _total, HasEnded) = (_filled + count, _total + count, count == 0);
+            if (_total > declaredLength || (HasEnded && _total < declaredLength))
             {
-                throw new EndOfStreamException($"The source of shard {shard} is {(_hasEnded ? "shorter" : "longer")} than its declared length.");
+                throw new EndOfStreamException($"The source of shard {shard} is {(HasEnded ? "shorter" : "longer")} than its declared length.");
             }
         }
     }
@@ -53,7 +55,7 @@ internal sealed class ShardContent(BlobId shard, Stream source, long? declaredLe
         {
             call.StartTimeout();
             await stream.WriteAsync(_buffer.AsMemory(0, _filled), cancellationToken);
-            if (_hasEnded)
+            if (HasEnded)
             {
                 return;
             }
@@ -74,7 +76,7 @@ internal sealed class ShardContent(BlobId shard, Stream source, long? declaredLe
     protected override bool TryComputeLength(out long length)
     {
         length = declaredLength ?? _total;
-        return declaredLength is not null || _hasEnded;
+        return declaredLength is not null || HasEnded;
     }
 
     protected override void Dispose(bool disposing)

@@ -18,7 +18,14 @@ public sealed class ClusterCertificates : IDisposable
     private readonly X509Certificate2 _authority;
     private readonly string _keyPem;
 
-    private ClusterCertificates(X509Certificate2 authority, X509Certificate2 own, string keyPem) => (_authority, Own, _keyPem) = (authority, own, keyPem);
+    // Without a context, every connection builds the chain of the node's own certificate again, against the system's CAs.
+    private readonly SslStreamCertificateContext _context;
+
+    private ClusterCertificates(X509Certificate2 authority, X509Certificate2 own, string keyPem)
+    {
+        (_authority, Own, _keyPem) = (authority, own, keyPem);
+        _context = SslStreamCertificateContext.Create(own, additionalCertificates: null, offline: true);
+    }
 
     /// <summary>The node's certificate, including its private key.</summary>
     public X509Certificate2 Own { get; }
@@ -26,8 +33,8 @@ public sealed class ClusterCertificates : IDisposable
     /// <summary>The TLS options for connecting to other nodes.</summary>
     public SslClientAuthenticationOptions ClientOptions => new()
     {
-        ClientCertificates = [Own],
-        CertificateChainPolicy = OfflineChainPolicy.Create(),
+        ClientCertificateContext = _context,
+        CertificateChainPolicy = CreateChainPolicy(),
         RemoteCertificateValidationCallback = (_, certificate, _, _) => IsMember(certificate),
     };
 
@@ -77,11 +84,9 @@ public sealed class ClusterCertificates : IDisposable
             return false;
         }
 
-        using var chain = new X509Chain { ChainPolicy = OfflineChainPolicy.Create() };
-        chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-        chain.ChainPolicy.CustomTrustStore.Add(_authority);
-        using var copy = X509CertificateLoader.LoadCertificate(certificate.GetRawCertData());
-        return chain.Build(copy);
+        using var chain = new X509Chain { ChainPolicy = CreateChainPolicy() };
+        using var copy = certificate is X509Certificate2 ? null : X509CertificateLoader.LoadCertificate(certificate.GetRawCertData());
+        return chain.Build(copy ?? (X509Certificate2)certificate);
     }
 
     /// <summary>Writes the certificates and key as PEM files for etcd, readable only by the current user.</summary>
@@ -107,6 +112,18 @@ public sealed class ClusterCertificates : IDisposable
     {
         _authority.Dispose();
         Own.Dispose();
+    }
+
+    /// <summary>
+    /// Returns a policy that trusts only the cluster CA. Every handshake must use it, even though <see cref="IsMember"/> decides: with the
+    /// default policy, OpenSSL first sorts all of the system's CAs into a new store.
+    /// </summary>
+    internal X509ChainPolicy CreateChainPolicy()
+    {
+        var policy = OfflineChainPolicy.Create();
+        policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
+        policy.CustomTrustStore.Add(_authority);
+        return policy;
     }
 
     // The scalar must be less than the order of the P-256 curve. That is guaranteed unless its first 32 bits are all ones.

@@ -52,7 +52,7 @@ internal sealed class PeerServer : IAsyncDisposable
                     ServerCertificate = certificates.Own,
                     ClientCertificateMode = ClientCertificateMode.RequireCertificate,
                     ClientCertificateValidation = (certificate, _, _) => certificates.IsMember(certificate),
-                    OnAuthenticate = static (_, tls) => tls.CertificateChainPolicy = OfflineChainPolicy.Create(),
+                    OnAuthenticate = (_, tls) => tls.CertificateChainPolicy = certificates.CreateChainPolicy(),
                 });
                 listener.Use(handshakes.End);
                 listener.Use(BatchedResponses.AboveTls);

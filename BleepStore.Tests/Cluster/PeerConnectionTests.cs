@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Disks;
 using BleepStore.Cluster.Log;
@@ -44,6 +46,38 @@ public sealed class PeerConnectionTests : IAsyncLifetime
         using var response = await client.GetAsync(new Uri(_peer.Blobs, PeerProtocol.State), Token);
 
         response.StatusCode.ShouldBe(HttpStatusCode.OK);
+    }
+
+    [Fact]
+    public void A_handshake_does_not_search_the_CAs_of_the_system()
+    {
+        var options = _certificates.ClientOptions;
+
+        options.ClientCertificateContext!.TargetCertificate.ShouldBe(_certificates.Own);
+        options.CertificateChainPolicy!.TrustMode.ShouldBe(X509ChainTrustMode.CustomRootTrust);
+        options.CertificateChainPolicy.CustomTrustStore.Single().Subject.ShouldBe(_certificates.Own.Issuer);
+    }
+
+    // A client resumes TLS sessions only with a host name.
+    [Fact]
+    public async Task Only_members_connect_by_name_after_a_member_has_connected()
+    {
+        using var stranger = ClusterCertificates.Create(new string('x', 32), "localhost", TimeProvider.System.GetUtcNow());
+        var (trusting, distrusting) = (_certificates.ClientOptions, stranger.ClientOptions);
+        (trusting.ClientCertificateContext, distrusting.ClientCertificateContext) = (distrusting.ClientCertificateContext, trusting.ClientCertificateContext);
+
+        for (var round = 0; round < 3; round++)
+        {
+            (await GetStateAsync(_certificates.ClientOptions)).ShouldBe("member");
+            await Should.ThrowAsync<HttpRequestException>(() => GetStateAsync(trusting));
+            await Should.ThrowAsync<HttpRequestException>(() => GetStateAsync(distrusting));
+        }
+
+        async Task<string> GetStateAsync(SslClientAuthenticationOptions options)
+        {
+            using var client = new HttpClient(new SocketsHttpHandler { SslOptions = options, UseProxy = false });
+            return await client.GetStringAsync(new UriBuilder(new Uri(_peer.Blobs, PeerProtocol.State)) { Host = "localhost" }.Uri, Token);
+        }
     }
 
     [Fact]
