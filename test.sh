@@ -55,7 +55,7 @@ conda_packages=(minio-client=2025.08.13.08.35.41 minio-server=2025.01.20.14.49.0
 conda_packages+=(actionlint=1.7.12 shellcheck=0.11.0 garage=2.2.0)
 conda_packages+=(vault=2.0.1 moto=5.1.22)
 [[ " $* " == *" --release "* || $* == *OpenTofu* ]] && conda_packages+=(opentofu=1.11.5 terraform-provider-aws=6.46.0)
-[[ " $* " == *" --release "* ]] && conda_packages+=(docker-compose=2.40.1 seaweedfs=4.18)
+[[ " $* " == *" --release "* ]] && conda_packages+=(docker-compose=2.40.1 seaweedfs=4.18 s5cmd=2.3.0)
 conda_root=$PWD/BleepStore.Tests/bin/tools
 for package in "${conda_packages[@]}"; do
     # moto brings its own Python and OpenSSL, which must not hide the system's.

@@ -9,6 +9,7 @@ root.Subcommands.Add(new LoadCommand());
 root.Subcommands.Add(new BarsCommand());
 root.Subcommands.Add(new ScaleCommand());
 root.Subcommands.Add(new PeersCommand());
+root.Subcommands.Add(new JobsCommand());
 root.Subcommands.Add(new RebuildCommand());
 root.Subcommands.Add(new ReplicationCommand());
 root.Subcommands.Add(new MicroCommand());

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Builds the server like a release, and prints the measurements in docs/reference/performance.md. Takes about two hours.
 #   docs/measure.sh                 Run all parts.
-#   docs/measure.sh single pool     Run some of them: single, pool, cluster, process, stateless, database-cluster, garbage, rebuild, replication.
-# Requires Linux, an idle host, and 100 GB on a real disk in TMPDIR. Run ./test.sh once to install MinIO, Garage, etcd and PostgreSQL.
+#   docs/measure.sh single pool     Run some of them: single, pool, cluster, cluster-default, jobs-single, jobs-pool, jobs-cluster,
+#                                   jobs-cluster-default, process, stateless, database-cluster, garbage, rebuild, replication.
+# Requires Linux, an idle host, and 100 GB on a real disk in TMPDIR. Run ./test.sh --release once to install MinIO, Garage, s5cmd, etcd and PostgreSQL.
 # Environment variables:
 #   SERVER=FILE         Measure this bleepstore executable instead of building one.
 #   BENCHMARKS=FILE     Use this BleepStore.Benchmarks executable instead of building one.
@@ -21,6 +22,11 @@ declare -A commands=(
     [single]="peers single"
     [pool]="peers pool"
     [cluster]="peers cluster --code 2+1"
+    [cluster-default]="peers cluster --code 1+2 --minio-only --only put-16m"
+    [jobs-single]="jobs single"
+    [jobs-pool]="jobs pool"
+    [jobs-cluster]="jobs cluster --code 2+1 --minio-only"
+    [jobs-cluster-default]="jobs cluster --code 1+2 --minio-only"
     [process]="bars --only start,memory --data ."
     [stateless]="scale --only servers"
     [database-cluster]="scale --only pool-writes,pool-rebuild,pool-idle --seconds 10"
@@ -28,13 +34,13 @@ declare -A commands=(
     [rebuild]="rebuild"
     [replication]="replication"
 )
-[[ $# -gt 0 ]] || set -- single pool cluster process stateless database-cluster garbage rebuild replication
+[[ $# -gt 0 ]] || set -- single pool cluster cluster-default jobs-{single,pool,cluster,cluster-default} process stateless database-cluster garbage rebuild replication
 for part in "$@"; do
     [[ -n $part && -n ${commands[$part]:-} ]] || { echo "Unknown part '$part'. See --help." >&2; exit 2; }
 done
 
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
-for tools in "$root"/BleepStore.Tests/bin/tools/{minio,garage}-*/bin; do
+for tools in "$root"/BleepStore.Tests/bin/tools/{minio,garage,s5cmd}-*/bin; do
     PATH=$tools:$PATH
 done
 

@@ -41,6 +41,9 @@ internal static class ProcessUsage
     /// <summary>Returns the current resident memory in bytes.</summary>
     public static long Resident(IEnumerable<int> processIds) => processIds.Sum(id => Status(id, "VmRSS:"));
 
+    /// <summary>Returns the resident memory without mapped files, whose pages the kernel can share and evict.</summary>
+    public static long Allocated(IEnumerable<int> processIds) => processIds.Sum(id => Status(id, "RssAnon:") + Status(id, "RssShmem:"));
+
     /// <summary>Returns the peak resident memory since process start or the last call to <see cref="ResetPeak"/>.</summary>
     public static long Peak(IEnumerable<int> processIds) => processIds.Sum(id => Status(id, "VmHWM:"));
 

@@ -9,13 +9,19 @@ internal static class ExternalCommand
 {
     /// <summary>Runs a program and returns its standard output.</summary>
     /// <exception cref="LoadException">The program is missing or has failed.</exception>
-    public static async Task<string> RunAsync(string program, string[] arguments, CancellationToken cancellationToken)
+    public static Task<string> RunAsync(string program, string[] arguments, CancellationToken cancellationToken)
+        => RunAsync(new ProcessStartInfo(program, arguments), cancellationToken);
+
+    /// <inheritdoc cref="RunAsync(string, string[], CancellationToken)"/>
+    public static async Task<string> RunAsync(ProcessStartInfo start, CancellationToken cancellationToken)
     {
-        using var process = Start(
-            new ProcessStartInfo(program, arguments) { UseShellExecute = false, RedirectStandardOutput = true, RedirectStandardError = true });
+        (start.UseShellExecute, start.RedirectStandardOutput, start.RedirectStandardError) = (false, true, true);
+        using var process = Start(start);
         var streams = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(cancellationToken), process.StandardError.ReadToEndAsync(cancellationToken));
         await process.WaitForExitAsync(cancellationToken);
-        return process.ExitCode == 0 ? streams[0].Trim() : throw new LoadException($"{program} {string.Join(' ', arguments)} failed: {streams[1].Trim()}");
+        return process.ExitCode == 0
+            ? streams[0].Trim()
+            : throw new LoadException($"{start.FileName} {string.Join(' ', start.ArgumentList)} failed: {streams[1].Trim()}");
     }
 
     /// <summary>Starts a program.</summary>

@@ -9,6 +9,14 @@ using BleepStore.Benchmarks.Wire;
 
 namespace BleepStore.Benchmarks.Peers;
 
+/// <summary>The nodes and disks that each store in a comparison gets.</summary>
+internal enum StoreShape
+{
+    OneDisk,
+    Pool,
+    Cluster,
+}
+
 /// <summary>A running object store in the comparison.</summary>
 internal sealed record ComparedStore(string Name, string Version, IReadOnlyList<ScaleServer> Nodes)
 {

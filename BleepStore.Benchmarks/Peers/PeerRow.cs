@@ -32,12 +32,18 @@ internal sealed record PeerRow(string Name, string Title, double? SingleTarget, 
             static requests => new ListWorkload(requests, keys: 2000, ListPosition.Start, hasDelimiter: false, isFilled: false)),
     ];
 
-    /// <summary>The target for one node with six disks.</summary>
-    public double PoolTarget { get; private init; } = 1;
+    private double PoolTarget { get; init; } = 1;
 
     private bool IsWrite { get; init; }
 
     private bool HasOneConnection { get; init; }
+
+    public double? TargetOf(StoreShape shape) => shape switch
+    {
+        StoreShape.OneDisk => SingleTarget,
+        StoreShape.Pool => PoolTarget,
+        _ => ClusterTarget,
+    };
 
     /// <summary>
     /// Returns the number of nodes that receive requests, and the number of connections to each of them. Only workloads with concurrent

@@ -101,6 +101,21 @@ public sealed class BenchmarkRunTests
     }
 
     [Fact]
+    [Release]
+    public async Task The_job_comparison_prints_a_ratio_for_each_job()
+    {
+        TestRequirement.Program("minio", "conda-forge's minio-server");
+        TestRequirement.Program("s5cmd", "conda-forge's s5cmd");
+        var result = await ToolProcess.RunAsync(Command("jobs", "single", "--minio-only", "--files", "20", "--large-size", "2MiB", "--rounds", "2"), Token);
+
+        result.ExitCode.ShouldBe(0, result.Describe());
+        foreach (var job in (string[])["Upload 20 mixed files, first after startup", "Upload 20 mixed files", "Download them", "Upload 2 MiB", "Download it", "Copy it"])
+        {
+            result.StandardOutput.ShouldMatch($@"\| {job} \|[^|]+\|[^|]+\| \d+\.\d\d \|");
+        }
+    }
+
+    [Fact]
     public async Task The_peer_comparison_names_a_missing_program()
     {
         using var directory = new TemporaryDirectory();
