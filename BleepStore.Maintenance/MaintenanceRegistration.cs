@@ -99,6 +99,7 @@ internal static class MaintenanceRegistration
         services.AddHostedService(provider => provider.GetRequiredService<WriteQueue>());
         services.AddHostedService<BackgroundWork>();
         services.AddHostedService<TierMover>();
+        services.AddHostedService<RestoreExpiration>();
         services.AddHostedService(provider => provider.GetRequiredService<AccessLogDelivery>());
         if (settings.Scrub is not null)
         {

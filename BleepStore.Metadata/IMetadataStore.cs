@@ -229,6 +229,10 @@ public interface IMetadataStore : IAsyncDisposable
     /// <summary>Names of all storage backends that hold blobs, according to the metadata.</summary>
     ValueTask<ImmutableArray<string>> ListBackendsAsync(CancellationToken cancellationToken);
 
+    /// <summary>Returns the usage of each storage tier that holds data, by tier name, in constant time.</summary>
+    ValueTask<IReadOnlyDictionary<string, TierUsage>> ListTierUsageAsync(CancellationToken cancellationToken)
+        => ValueTask.FromResult<IReadOnlyDictionary<string, TierUsage>>(ImmutableDictionary<string, TierUsage>.Empty);
+
     /// <summary>
     /// Applies a command in one transaction. On return, the change is visible to queries, and it is durable if <see cref="IsDurable"/> is
     /// true. If this method throws <see cref="OperationCanceledException"/>, the command is never applied. After the commit has started,

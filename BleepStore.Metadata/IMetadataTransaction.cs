@@ -160,6 +160,11 @@ public interface IMetadataTransaction
 
     void DeleteBlobOwner(UInt128 blobId);
 
+    /// <summary>Adjusts one of the <see cref="BackendCounters"/>. Adding or deleting an owner row already does so.</summary>
+    internal void AddToBackend(string counter, long change)
+    {
+    }
+
     /// <summary>Stores an inline body (object data kept in the metadata) under its blob id.</summary>
     void PutInlineBody(UInt128 blobId, ReadOnlyMemory<byte> body);
 

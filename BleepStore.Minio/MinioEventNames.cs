@@ -23,6 +23,8 @@ internal static class MinioEventNames
         ("s3:ObjectCreated:CompleteMultipartUpload", "s3:ObjectCreated:CompleteMultipartUpload"),
         ("s3:ObjectTagging:Put", "s3:ObjectCreated:PutTagging"),
         ("s3:ObjectTagging:Delete", "s3:ObjectCreated:DeleteTagging"),
+        (RestoreEventData.Post, RestoreEventData.Post),
+        (RestoreEventData.Completed, RestoreEventData.Completed),
         (RetentionChanged, "s3:ObjectCreated:PutRetention"),
         (LegalHoldChanged, "s3:ObjectCreated:PutLegalHold"),
         ("s3:ObjectRemoved:Delete", "s3:ObjectRemoved:Delete"),
@@ -39,7 +41,7 @@ internal static class MinioEventNames
     [
         BucketCreated, BucketRemoved, "s3:ObjectAccessed:Get", "s3:ObjectAccessed:Head", "s3:ObjectAccessed:GetRetention", "s3:ObjectAccessed:GetLegalHold",
         "s3:ObjectAccessed:Attributes", "s3:ObjectRemoved:NoOP", "s3:ObjectRemoved:DeleteAllVersions", "s3:LifecycleDelMarkerExpiration:Delete",
-        "s3:ObjectRestore:Post", "s3:ObjectRestore:Completed", "s3:ObjectTransition:Failed",
+        "s3:ObjectTransition:Failed",
         "s3:Replication:OperationCompletedReplication", "s3:Replication:OperationMissedThreshold",
         "s3:Replication:OperationReplicatedAfterThreshold", "s3:Replication:OperationNotTracked", "s3:Scanner:ManyVersions", "s3:Scanner:LargeVersions",
         "s3:Scanner:BigPrefix",

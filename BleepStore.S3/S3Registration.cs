@@ -29,6 +29,7 @@ using BleepStore.S3.Rules.Notifications;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Rules.Quotas;
 using BleepStore.S3.Rules.Replication;
+using BleepStore.S3.Rules.Tiering;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage.Tiers;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -108,8 +109,10 @@ internal static class S3Registration
 
     private static void AddContent(IServiceCollection services, S3Settings settings)
     {
+        services.AddSingleton<StorageClassRules>();
         services.AddSingleton<ContentWriter>();
         services.AddSingleton<ObjectReader>();
+        services.AddSingleton<ArchiveGate>();
         services.AddSingleton<ObjectCopier>();
         services.AddSingleton<PartReader>();
         services.AddSingleton<RemoteTargets>();

@@ -6,8 +6,10 @@ using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations;
 using BleepStore.S3.Operations.Buckets;
+using BleepStore.S3.Operations.Configurations;
 using BleepStore.S3.Operations.Service;
 using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Tiering;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.WebConsole;
@@ -17,7 +19,8 @@ namespace BleepStore.WebConsole;
 /// the caller lacks ListBuckets permission, the response also names the buckets in which the caller can list at least one folder. The
 /// result is only a hint: each operation is still authorized when called.
 /// </summary>
-internal sealed class ConsolePermissions(Authorizer authorizer, ListableFolders folders, IMetadataStore metadata, ListingLimiter listings)
+internal sealed class ConsolePermissions(
+    Authorizer authorizer, ListableFolders folders, IMetadataStore metadata, ListingLimiter listings, StorageClassRules classes)
 {
     private const int BucketPageSize = 1000;
 
@@ -57,6 +60,11 @@ internal sealed class ConsolePermissions(Authorizer authorizer, ListableFolders 
         await using var json = new Utf8JsonWriter(context.Response.BodyWriter);
         json.WriteStartObject();
         WriteArray(json, "operations", allowed);
+        if (allowed.Contains(nameof(PutBucketLifecycleConfiguration)))
+        {
+            WriteArray(json, "tier_classes", classes.ListTierClasses(request.Incoming.Dialect.IsMinio));
+        }
+
         if (listable is not null)
         {
             WriteArray(json, "folders", listable);

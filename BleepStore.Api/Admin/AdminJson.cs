@@ -74,6 +74,7 @@ namespace BleepStore.Api.Admin;
 [JsonSerializable(typeof(RootKeys.RewrapReport))]
 [JsonSerializable(typeof(ServerRoutes.ServerStatus))]
 [JsonSerializable(typeof(SettingsView))]
+[JsonSerializable(typeof(TierRoutes.TiersView))]
 [JsonSerializable(typeof(StorageSummaryRoutes.BackendStatus))]
 [JsonSerializable(typeof(StorageSummaryRoutes.StoreTotals))]
 [JsonSerializable(typeof(TaskRoutes.TaskView))]

@@ -1,4 +1,5 @@
 using BleepStore.Api.Accounts;
+using BleepStore.Api.Observability;
 using BleepStore.Api.Observability.Metrics;
 using BleepStore.Minio;
 using BleepStore.S3.Authentication.Identities;
@@ -20,6 +21,8 @@ internal static class AdminRegistration
         services.AddSingleton<IAdminRoutes, ServerRoutes>();
         services.AddSingleton<IAdminRoutes, OverviewRoutes>();
         services.AddSingleton<IAdminRoutes, JobRoutes>();
+        services.AddSingleton<TierReporter>();
+        services.AddSingleton<IAdminRoutes, TierRoutes>();
         services.AddSingleton<IAdminRoutes, CredentialRoutes>();
         services.AddSingleton<IAdminRoutes, IntegrityRoutes>();
         services.AddSingleton<IAdminRoutes, StorageRoutes>();
@@ -51,6 +54,7 @@ internal static class AdminRegistration
         {
             services.AddSingleton<IAdminRoutes, MetricsRoutes>();
             services.AddSingleton<ReplicationGauges>();
+            services.AddSingleton<TierGauges>();
             services.AddSingleton<MetricsHistory>();
             services.AddHostedService(provider => provider.GetRequiredService<MetricsHistory>());
         }

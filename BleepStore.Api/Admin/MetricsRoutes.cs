@@ -4,7 +4,8 @@ namespace BleepStore.Api.Admin;
 
 /// <summary>Serves the metrics as JSON at <c>/admin/metrics</c>, and their recent history.</summary>
 internal sealed class MetricsRoutes(
-    MetricsRegistry registry, StoreGauges gauges, MetricsHistory history, ReplicationGauges replication, UsageGauges? usage = null) : IAdminRoutes
+    MetricsRegistry registry, StoreGauges gauges, MetricsHistory history, ReplicationGauges replication, TierGauges tiers, UsageGauges? usage = null)
+    : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes =>
     [
@@ -15,7 +16,8 @@ internal sealed class MetricsRoutes(
     private async ValueTask<AdminResponse> GetAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         await Task.WhenAll(
-            gauges.RefreshAsync(cancellationToken), replication.RefreshAsync(cancellationToken), usage?.RefreshAsync(cancellationToken) ?? Task.CompletedTask);
+            gauges.RefreshAsync(cancellationToken), replication.RefreshAsync(cancellationToken), tiers.RefreshAsync(cancellationToken),
+            usage?.RefreshAsync(cancellationToken) ?? Task.CompletedTask);
         var metrics = new Dictionary<string, SeriesView[]>(StringComparer.Ordinal);
         registry.Collect(family => metrics.Add(family.Name, [.. family.Series().Select(View)]));
         return AdminResponse.Ok(new MetricsView(metrics));

@@ -1,5 +1,6 @@
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Disks;
+using BleepStore.Api.Observability;
 using BleepStore.Api.Observability.Health;
 using BleepStore.Api.Observability.Metrics;
 using BleepStore.Api.Store;
@@ -24,7 +25,7 @@ namespace BleepStore.Api.Admin;
 /// </summary>
 internal sealed class OverviewRoutes(
     OpenedStore store, BleepStoreOptions options, DiskReporter reporter, HealthMonitor health, DrainState drain, IntegrityChecks checks,
-    BackupHistory backups, ReplicationReporter replication, JobRunner jobs, TimeProvider time,
+    BackupHistory backups, ReplicationReporter replication, TierReporter tiers, JobRunner jobs, TimeProvider time,
     CertificateExpiry certificates, MetadataDiskSpace metadataDisk, ClusterMonitor? monitor = null) : IAdminRoutes
 {
     public const string Path = "/admin/overview";
@@ -89,6 +90,7 @@ internal sealed class OverviewRoutes(
             destinations is { Count: > 0 } ? ReplicationSummary.Of(destinations) : null)
         {
             Jobs = JobView.List(jobs),
+            Tiers = counts?.Tiers,
         };
     }
 
@@ -144,7 +146,10 @@ internal sealed class OverviewRoutes(
     {
         var counters = await store.Metadata.CountAllAsync(cancellationToken);
         var events = await store.Metadata.CountEventsAsync(cancellationToken);
-        return new Counts(new UsageSummary(counters.Buckets, counters.Objects, counters.Bytes), new BacklogSummary(events.Events, events.DeadLetters));
+        return new Counts(
+            new UsageSummary(counters.Buckets, counters.Objects, counters.Bytes),
+            new BacklogSummary(events.Events, events.DeadLetters),
+            await tiers.ListAsync(cancellationToken));
     }
 
     private async Task<List<DestinationStatus>> ListDestinationsAsync(CancellationToken cancellationToken)
@@ -185,7 +190,7 @@ internal sealed class OverviewRoutes(
     private long? SubtractReserve(long? free, long? total)
         => free is { } bytes && total is { } size ? Math.Max(0, bytes - DiskSpaceBudget.ReserveOf(size, options.Storage.MinFree)) : free;
 
-    private sealed record Counts(UsageSummary Usage, BacklogSummary Backlog);
+    private sealed record Counts(UsageSummary Usage, BacklogSummary Backlog, TierView[] Tiers);
 
     private sealed record Space(DisksView Disks, CapacitySummary Capacity, List<string> Problems);
 }

@@ -1,4 +1,5 @@
 using BleepStore.Api.Disks;
+using BleepStore.Api.Observability;
 using BleepStore.Cluster;
 using BleepStore.Transfer.Replication;
 
@@ -26,6 +27,9 @@ internal sealed record OverviewView(
 
     /// <summary>The background jobs of the server that responded. Null from a server of version 0.2.</summary>
     public JobView[]? Jobs { get; init; }
+
+    /// <summary>The storage tiers. Null from a server of version 0.2.</summary>
+    public TierView[]? Tiers { get; init; }
 }
 
 /// <summary>The server that responded.</summary>

@@ -2,6 +2,7 @@ using System.Globalization;
 using BleepStore.Api.Admin;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Disks;
+using BleepStore.Api.Observability;
 using BleepStore.Cluster;
 
 namespace BleepStore.Api.CommandLine;
@@ -32,6 +33,7 @@ internal static class StatusScreen
                 ? $"{Size(usage.Bytes)} in {Count(usage.Objects, "object")} and {Count(usage.Buckets, "bucket")} (the size includes old versions)"
                 : "Unknown"]),
             ("Capacity", view.Capacity is { } capacity ? Describe(capacity) : ["Unknown"]),
+            ("Tiers", Limit([.. (view.Tiers ?? []).Select(Describe)])),
             ("Redundancy", view is { Redundancy: { } redundancy, Disks.Redundancy: { } details }
                 ? [redundancy.Summary, $"Object data: {details.ObjectData}", $"Metadata: {details.Metadata}"]
                 : ["Unknown"]),
@@ -61,6 +63,9 @@ internal static class StatusScreen
         => $"{cluster.Nodes.Count(node => node.IsReachable)} of {cluster.Nodes.Length} online, "
             + (cluster.UsesDatabase ? (cluster.HasQuorum ? "shared database: " : "NO DATABASE: ") : cluster.HasQuorum ? "quorum: " : "NO QUORUM: ")
             + string.Join(", ", cluster.Nodes.Select(node => $"{(string.IsNullOrEmpty(node.Id) ? node.Addr : node.Id)} ({node.State})"));
+
+    private static string Describe(TierView tier)
+        => $"{tier.Name}{(tier.Problem is null ? "" : " (UNAVAILABLE)")}: {Size(tier.Bytes)} in {Count(tier.Versions, "version")}";
 
     private static IEnumerable<string> Describe(DisksView pool)
     {

@@ -25,7 +25,11 @@ internal static class AdmissionRegistration
     public static IServiceCollection AddAdmission(this IServiceCollection services, BleepStoreOptions options, ErasureCode? code, TimeProvider time)
     {
         services.AddSingleton(new MemoryBudget(BudgetOf(options), time));
-        services.AddSingleton(BufferSizesOf(options, code) with { ReadAheadBytes = ReadAheadBytesOf(options) });
+        services.AddSingleton(BufferSizesOf(options, code) with
+        {
+            ReadAheadBytes = ReadAheadBytesOf(options),
+            TierWriteBytes = options.Tiers.Select(tier => WriteBytesOf(tier.Storage)).DefaultIfEmpty().Max(),
+        });
         if (options.Limits.Rates.IsEnabled)
         {
             services.AddSingleton(_ => new RateLimits(options.Limits.Rates));
@@ -40,15 +44,20 @@ internal static class AdmissionRegistration
             : options.Server.Compatibility != Compatibility.Minio ? MemoryBudget.DefaultLimitBytes
             : Math.Max(MemoryBudget.DefaultLimitBytes / 2, MemoryBudget.DefaultLimitBytes - (PayloadCipher.DerivationBytes / 2));
 
+    // An upload needs two part buffers, because the cloud and SQLite backends fill one part while they send another.
+    private static long WriteBytesOf(StorageOptions storage)
+        => storage.Backend is StorageBackend.Local or StorageBackend.Memory
+            ? Math.Max(BufferSizes.Local.WriteBytes, storage.LocalPackThreshold)
+            : 2L * BlobUpload.DefaultPartSize;
+
     private static BufferSizes BufferSizesOf(BleepStoreOptions options, ErasureCode? code)
     {
+        var writeBytes = WriteBytesOf(options.Storage);
         if (options.Storage.Backend is not (StorageBackend.Local or StorageBackend.Memory))
         {
-            // An upload needs two part buffers, because the cloud and SQLite backends fill one part while they send another.
-            return new BufferSizes(2L * BlobUpload.DefaultPartSize, options.Storage.Naming == ObjectNaming.Key ? PlainFormat.ChunkSize : FrameLayout.FrameSize);
+            return new BufferSizes(writeBytes, options.Storage.Naming == ObjectNaming.Key ? PlainFormat.ChunkSize : FrameLayout.FrameSize);
         }
 
-        var writeBytes = Math.Max(BufferSizes.Local.WriteBytes, options.Storage.LocalPackThreshold);
         if (code is not { Width: var width, Data: var data })
         {
             return BufferSizes.Local with { WriteBytes = writeBytes };

@@ -50,6 +50,7 @@ public sealed class S3EventRecord(string region, Func<string, string> hostId)
         WriteKey(json, row);
         json.WriteEndObject();
         TransitionEventData.Write(json, row.Intent);
+        RestoreEventData.Write(json, row.Intent);
         ReplicationEventData.Write(json, row.Intent);
         json.WriteEndObject();
         json.WriteEndArray();
@@ -70,10 +71,10 @@ public sealed class S3EventRecord(string region, Func<string, string> hostId)
         var isMarker = row.Intent.Name.EndsWith(":DeleteMarkerCreated", StringComparison.Ordinal);
         var isCreated = row.Intent.Name.StartsWith("s3:ObjectCreated:", StringComparison.Ordinal);
         var isRemoved = !isMarker && !isCreated && row.Intent.Name.EndsWith(":Delete", StringComparison.Ordinal)
-            && !row.Intent.Name.StartsWith("s3:ObjectTagging:", StringComparison.Ordinal);
+            && !row.Intent.Name.StartsWith("s3:ObjectTagging:", StringComparison.Ordinal) && row.Intent.Name != RestoreEventData.Delete;
         json.WriteStartObject("object");
         json.WriteString("key", EncodeKey(row.Key));
-        if (isCreated || row.Intent.Name is ReplicationEventData.Failed or TransitionEventData.Name)
+        if (isCreated || row.Intent.Name is ReplicationEventData.Failed or TransitionEventData.Name or RestoreEventData.Post or RestoreEventData.Completed)
         {
             json.WriteNumber("size", row.Size);
         }
@@ -113,6 +114,7 @@ public sealed class S3EventRecord(string region, Func<string, string> hostId)
 
     private static string VersionOf(string name)
         => name.StartsWith("s3:ObjectCreated:", StringComparison.Ordinal) || name.StartsWith("s3:ObjectRemoved:", StringComparison.Ordinal)
+            || name is RestoreEventData.Post or RestoreEventData.Completed
             ? "2.1"
             : name == ReplicationEventData.Failed ? "2.2" : "2.3";
 

@@ -16,7 +16,7 @@ internal sealed class CounterCheck(FsckScope scope)
 
     // Queries can see a write shortly before the store's change counter includes it. Wait this long before concluding that no write
     // occurred.
-    private static readonly TimeSpan PublishDelay = TimeSpan.FromMilliseconds(100);
+    internal static readonly TimeSpan PublishDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The totals of an empty bucket.</summary>
     public static BucketUsage Zero => new() { Details = new UsageCounters() };

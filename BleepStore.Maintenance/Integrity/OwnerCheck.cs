@@ -16,6 +16,7 @@ internal sealed class OwnerCheck(FsckScope scope)
         scope.Run.Begin("owner rows");
         var expected = scope.Run.GetTotals().Blobs;
         var seen = 0L;
+        var tiers = new TierCounterCheck(scope, (await scope.Metadata.ReadActivityAsync(cancellationToken)).Changes);
         for (UInt128? after = null; ;)
         {
             var page = await scope.Metadata.ListBlobOwnersAsync(after, OwnersPerPage, cancellationToken);
@@ -25,9 +26,11 @@ internal sealed class OwnerCheck(FsckScope scope)
                 await CheckAsync(owner, segment, cancellationToken);
             }
 
+            tiers.Add(page);
             scope.Run.Advance(seen += page.Length, expected);
             if (page.Length < OwnersPerPage)
             {
+                await tiers.VerifyAsync(cancellationToken);
                 return;
             }
 

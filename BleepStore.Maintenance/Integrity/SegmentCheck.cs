@@ -68,7 +68,7 @@ internal sealed class SegmentCheck(FsckScope scope)
         {
             await CheckMissingOwnerAsync(subject, expected, cancellationToken);
         }
-        else if (expected with { Backend = owner.Backend } != owner)
+        else if (expected.StoredAs(owner.Backend, segment.StoredLength, isFirst: !owner.IsContinuation) != owner)
         {
             scope.Disputed.Add(segment.BlobId);
             var other = await scope.Owners.LocateAsync(owner, segment: null, cancellationToken);

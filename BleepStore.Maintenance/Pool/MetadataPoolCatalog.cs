@@ -89,7 +89,11 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
         }
     }
 
-    public async ValueTask<long> EstimateBytesAsync(CancellationToken cancellationToken) => (await metadata.CountAllAsync(cancellationToken)).Bytes;
+    public async ValueTask<long> EstimateBytesAsync(CancellationToken cancellationToken)
+    {
+        var tiered = (await metadata.ListTierUsageAsync(cancellationToken)).Values.Sum(tier => tier.Bytes);
+        return Math.Max(0, (await metadata.CountAllAsync(cancellationToken)).Bytes - tiered);
+    }
 
     public async ValueTask<CatalogEntry> FindAsync(BlobId blob, CancellationToken cancellationToken)
     {

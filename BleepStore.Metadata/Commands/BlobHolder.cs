@@ -13,6 +13,9 @@ internal sealed record BlobHolder(BlobOwner Owner, ObjectRecord? Version, bool I
     /// <summary>The segment that refers to the blob, or null if the version or part no longer uses the blob.</summary>
     public Segment? Segment => Segments.FirstOrDefault(segment => segment.BlobId == Owner.BlobId);
 
+    /// <summary>Whether the blob is the first segment of the version or part.</summary>
+    public bool IsFirst => Segments is [var first, ..] && first.BlobId == Owner.BlobId;
+
     private ImmutableArray<Segment> Segments => Version?.Segments ?? Part!.Segments;
 
     /// <summary>
@@ -59,10 +62,10 @@ internal sealed record BlobHolder(BlobOwner Owner, ObjectRecord? Version, bool I
             transaction.PutVersion(Owner.BucketId, Version with { Segments = segments });
         }
 
-        if (Owner.Backend != place.Backend)
+        if (Owner.StoredAs(place.Backend, place.StoredLength, IsFirst) is var owner && owner != Owner)
         {
             transaction.DeleteBlobOwner(Owner.BlobId);
-            transaction.PutBlobOwner(Owner with { Backend = place.Backend });
+            transaction.PutBlobOwner(owner);
         }
 
         if (moved is not null && transaction.NeedsRepair(moved))

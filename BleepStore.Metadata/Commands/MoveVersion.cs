@@ -88,7 +88,7 @@ internal sealed record MoveVersion : MetadataCommand<WriteOutcome>
         }
 
         var moved = part is null ? stored with { Segments = after } : stored;
-        moved = StorageClass is null ? moved : moved with { StorageClass = StorageClass };
+        moved = StorageClass is null ? moved : moved with { StorageClass = StorageClass, RestoreExpiry = null };
         if (!ReferenceEquals(moved, stored))
         {
             Put(transaction, moved, isCurrent);

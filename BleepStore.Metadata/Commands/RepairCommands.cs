@@ -1,3 +1,5 @@
+using BleepStore.Metadata.Records;
+
 namespace BleepStore.Metadata.Commands;
 
 /// <summary>Corrects a bucket's counters by the differences that an offline check found.</summary>
@@ -22,6 +24,18 @@ public sealed record AdjustCounters : MetadataCommand<bool>
     }
 }
 
+/// <summary>Corrects a tier's counters by the difference that an offline check found.</summary>
+internal sealed record AdjustTierUsage(string Tier, TierUsage Change) : MetadataCommand<bool>
+{
+    public override bool FreesSpace => true;
+
+    public override bool Apply(IMetadataTransaction transaction)
+    {
+        transaction.AddToTier(Tier, Change);
+        return true;
+    }
+}
+
 /// <summary>
 /// Recreates a missing owner row, which maps a blob to its object version or part. Returns false if the row already exists, or if that version or
 /// part does not reference the blob.
@@ -29,7 +43,7 @@ public sealed record AdjustCounters : MetadataCommand<bool>
 public sealed record RestoreBlobOwner : MetadataCommand<bool>
 {
     /// <summary>The row to create. The command fills in the storage backend name from the segment that refers to the blob.</summary>
-    public required Records.BlobOwner Owner { get; init; }
+    public required BlobOwner Owner { get; init; }
 
     /// <inheritdoc/>
     public override bool FreesSpace => true;
@@ -37,12 +51,13 @@ public sealed record RestoreBlobOwner : MetadataCommand<bool>
     /// <inheritdoc/>
     public override bool Apply(IMetadataTransaction transaction)
     {
-        if (BlobHolder.Find(transaction, Owner)?.Segment is not { Kind: Records.SegmentKind.Blob } named || transaction.FindBlobOwner(Owner.BlobId) is not null)
+        if (BlobHolder.Find(transaction, Owner) is not { Segment: { Kind: SegmentKind.Blob } named } holder
+            || transaction.FindBlobOwner(Owner.BlobId) is not null)
         {
             return false;
         }
 
-        transaction.PutBlobOwner(Owner with { Backend = named.Backend });
+        transaction.PutBlobOwner(Owner.StoredAs(named.Backend, named.StoredLength, holder.IsFirst));
         if (transaction.NeedsRepair(named))
         {
             transaction.QueueRepair(named);

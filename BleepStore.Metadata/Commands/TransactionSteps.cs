@@ -32,7 +32,8 @@ internal static class TransactionSteps
                     transaction.RequireOpenDisks(segment);
                 }
 
-                transaction.PutBlobOwner(owner with { BlobId = segment.BlobId, Backend = segment.Backend });
+                var isFirst = segment.BlobId == segments[0].BlobId;
+                transaction.PutBlobOwner(owner.StoredAs(segment.Backend, segment.StoredLength, isFirst) with { BlobId = segment.BlobId });
                 if (transaction.NeedsRepair(segment))
                 {
                     transaction.QueueRepair(segment);

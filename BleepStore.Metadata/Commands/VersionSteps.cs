@@ -38,6 +38,7 @@ internal static class VersionSteps
             VersionId = versionId,
             IsNull = isNull,
             ImportMark = null,
+            RestoreExpiry = null,
             Replication = null,
             Rank = InheritRank(before, order),
         };

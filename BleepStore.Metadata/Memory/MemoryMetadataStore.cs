@@ -322,7 +322,11 @@ public sealed class MemoryMetadataStore(long? maxBytes = null) : IMetadataStore
 
     /// <inheritdoc/>
     public ValueTask<ImmutableArray<string>> ListBackendsAsync(CancellationToken cancellationToken)
-        => PageAsync(_state.Backends.From("").Select(row => row.Key).Where(name => name.Length > 0), int.MaxValue, cancellationToken);
+        => PageAsync(_state.Backends.From("").Select(row => row.Key).Where(BackendCounters.IsBackend), int.MaxValue, cancellationToken);
+
+    /// <inheritdoc/>
+    public ValueTask<IReadOnlyDictionary<string, TierUsage>> ListTierUsageAsync(CancellationToken cancellationToken)
+        => ValueTask.FromResult(BackendCounters.SumByTier(_state.Backends.From("").Select(row => KeyValuePair.Create(row.Key, row.Value))));
 
     /// <inheritdoc/>
     public ValueTask CheckHealthAsync(CancellationToken cancellationToken)

@@ -221,7 +221,7 @@ internal sealed partial class MemoryTransaction : IMetadataTransaction
     {
         DeleteBlobOwner(owner.BlobId);
         _state = _state with { BlobOwners = _state.BlobOwners.With(owner.BlobId, owner) };
-        AddToBackend(owner.Backend, 1);
+        this.CountOwner(owner, 1);
     }
 
     /// <inheritdoc/>
@@ -230,7 +230,7 @@ internal sealed partial class MemoryTransaction : IMetadataTransaction
         if (_state.BlobOwners.TryFind(blobId, out var owner))
         {
             _state = _state with { BlobOwners = _state.BlobOwners.Without(blobId) };
-            AddToBackend(owner.Backend, -1);
+            this.CountOwner(owner, -1);
         }
     }
 
@@ -374,9 +374,10 @@ internal sealed partial class MemoryTransaction : IMetadataTransaction
         }
     }
 
-    private void AddToBackend(string backend, long blobs)
+    /// <inheritdoc/>
+    void IMetadataTransaction.AddToBackend(string counter, long change)
     {
-        var count = _state.Backends.Find(backend) + blobs;
-        _state = _state with { Backends = count == 0 ? _state.Backends.Without(backend) : _state.Backends.With(backend, count) };
+        var count = _state.Backends.Find(counter) + change;
+        _state = _state with { Backends = count == 0 ? _state.Backends.Without(counter) : _state.Backends.With(counter, count) };
     }
 }

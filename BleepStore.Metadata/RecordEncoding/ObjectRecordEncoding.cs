@@ -40,6 +40,7 @@ internal static class ObjectRecordEncoding
         writer.Flag(31, record.HasForeignETag);
         ReplicationEncoding.Write(writer, 32, record.Replication);
         writer.Number(33, record.Rank);
+        writer.Time(34, record.RestoreExpiry ?? default);
         return writer.Written;
     }
 
@@ -54,6 +55,7 @@ internal static class ObjectRecordEncoding
         var (locked, importMark, hasForeignETag, replication, rank) = (ObjectLock.None, default(string), false, default(ReplicationState), 0L);
         ImmutableArray<KeyValuePair<string, string>>.Builder? metadata = null, tags = null;
         ImmutableArray<Segment>.Builder? segments = null;
+        DateTimeOffset? restoreExpiry = null;
         while (reader.Next(out var field))
         {
             switch (field)
@@ -82,6 +84,7 @@ internal static class ObjectRecordEncoding
                 case 31: hasForeignETag = reader.Flag(); break;
                 case 32: replication = ReplicationEncoding.Read(reader.Message()); break;
                 case 33: rank = reader.Number(); break;
+                case 34: restoreExpiry = reader.Time(); break;
             }
         }
 
@@ -111,6 +114,7 @@ internal static class ObjectRecordEncoding
             HasForeignETag = hasForeignETag,
             Replication = replication,
             Rank = rank,
+            RestoreExpiry = restoreExpiry,
         };
     }
 }

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace BleepStore.Metadata.Records;
 
 /// <summary>The kind of data that an entry in the garbage collection queue refers to. The numeric values are persisted.</summary>
@@ -44,6 +46,24 @@ public sealed record BlobOwner(UInt128 BlobId, long BucketId, string? Key, long 
 {
     /// <summary>Name of the storage backend that holds the blob.</summary>
     public string Backend { get; init; } = "";
+
+    /// <summary>The stored size of a blob in a tier, which deleting the row subtracts from the tier's usage. It is 0 for other blobs.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    internal long TierBytes { get; init; }
+
+    /// <summary>True for a blob in a tier that is not the first segment of its version or part, and so does not count as a version.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    internal bool IsContinuation { get; init; }
+
+    /// <summary>Returns the row for a blob that occupies <paramref name="storedBytes"/> in <paramref name="backend"/>.</summary>
+    /// <param name="isFirst">Whether the blob is the first segment of its version or part.</param>
+    internal BlobOwner StoredAs(string backend, long storedBytes, bool isFirst)
+    {
+        var isTiered = Segment.TierOf(backend) is not null;
+        return this with { Backend = backend, TierBytes = isTiered ? storedBytes : 0, IsContinuation = isTiered && !isFirst };
+    }
 }
 
 /// <summary>A record of one node startup.</summary>

@@ -107,6 +107,11 @@ public sealed record ObjectRecord
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     internal long Rank { get; init; }
 
+    /// <summary>The time until which RestoreObject made the archived version readable, or null.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal DateTimeOffset? RestoreExpiry { get; init; }
+
     /// <summary>If the object's data is stored inline (in the metadata store), its single segment; otherwise null.</summary>
     internal Segment? InlineSegment => Segments is [{ Kind: SegmentKind.Inline } only] ? only : null;
 

@@ -51,12 +51,15 @@ internal static class SharedRecords
         writer.OptionalText(4, owner.UploadId);
         writer.Number(5, owner.PartNumber);
         writer.Text(6, owner.Backend);
+        writer.Number(7, owner.TierBytes);
+        writer.Flag(8, owner.IsContinuation);
         return writer.Written;
     }
 
     public static BlobOwner DecodeOwner(ReadOnlySpan<byte> bytes, UInt128 blobId)
     {
         var (bucketId, key, order, uploadId, part, backend) = (0L, default(string), 0L, default(string), 0, "");
+        var (tierBytes, isContinuation) = (0L, false);
         for (var reader = RecordReader.Open(bytes); reader.Next(out var field);)
         {
             switch (field)
@@ -67,10 +70,12 @@ internal static class SharedRecords
                 case 4: uploadId = reader.Text(); break;
                 case 5: part = reader.Int32(); break;
                 case 6: backend = InternedStrings.Of(reader.Bytes()); break;
+                case 7: tierBytes = reader.Number(); break;
+                case 8: isContinuation = reader.Flag(); break;
             }
         }
 
-        return new BlobOwner(blobId, bucketId, key, order, uploadId, part) { Backend = backend };
+        return new BlobOwner(blobId, bucketId, key, order, uploadId, part) { Backend = backend, TierBytes = tierBytes, IsContinuation = isContinuation };
     }
 
     public static ReadOnlySpan<byte> Encode(RecordWriter writer, RememberedOperation operation)

@@ -24,7 +24,7 @@ internal sealed record StoreState(Versioned<ControlRow> Control, ImmutableArray<
 
     public OutboxCounters Events => new(Math.Max(0, Lanes.Sum(lane => lane.Value.Events)), Math.Max(0, Lanes.Sum(lane => lane.Value.DeadLetters)));
 
-    /// <summary>The storage backends that hold at least one blob.</summary>
+    /// <summary>The names of the <see cref="BackendCounters"/> that are not zero.</summary>
     public IEnumerable<string> Backends => Lanes.SelectMany(lane => lane.Value.Backends).GroupBy(share => share.Key, StringComparer.Ordinal)
         .Where(shares => shares.Sum(share => share.Value) != 0).Select(shares => shares.Key).Order(StringComparer.Ordinal);
 

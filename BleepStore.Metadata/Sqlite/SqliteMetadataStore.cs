@@ -271,7 +271,15 @@ public sealed partial class SqliteMetadataStore : IMetadataStore
 
     /// <inheritdoc/>
     public ValueTask<ImmutableArray<string>> ListBackendsAsync(CancellationToken cancellationToken)
-        => ReadAsync(0, static (queries, _) => queries.ListBackends().ToImmutableArray(), cancellationToken);
+        => ReadAsync(
+            0,
+            static (queries, _) => queries.ListBackendCounters().Where(row => row.Value > 0).Select(row => row.Key)
+                .Where(BackendCounters.IsBackend).ToImmutableArray(),
+            cancellationToken);
+
+    /// <inheritdoc/>
+    public ValueTask<IReadOnlyDictionary<string, TierUsage>> ListTierUsageAsync(CancellationToken cancellationToken)
+        => ReadAsync(0, static (queries, _) => BackendCounters.SumByTier(queries.ListBackendCounters()), cancellationToken);
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()

@@ -67,7 +67,7 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
     private readonly SqliteStatement _properties = database.Prepare(
         "SELECT name, value FROM properties WHERE name >= ? AND name <> ? AND name < ? ORDER BY name");
     private readonly SqliteStatement _lifecyclePlace = database.Prepare("SELECT record FROM lifecycle_place");
-    private readonly SqliteStatement _backends = database.Prepare("SELECT name FROM backends WHERE blobs > 0 AND name <> '' ORDER BY name");
+    private readonly SqliteStatement _backends = database.Prepare("SELECT name, blobs FROM backends ORDER BY name");
 
     private const string OwnerColumns = "SELECT blob_id, bucket_id, key, \"order\", upload_id, part_number, backend FROM blob_owners ";
 
@@ -277,17 +277,16 @@ internal sealed class SqliteQueries(SqliteDatabase database) : ISqliteQueries
     public List<BootRecord> ListBoots(uint node)
         => _boots.Bind(node).All(int.MaxValue, row => new BootRecord((uint)row.Int64(0), (uint)row.Int64(1), row.Int64(2) != 0));
 
-    public List<string> ListBackends() => _backends.All(int.MaxValue, row => row.Text(0));
+    public List<KeyValuePair<string, long>> ListBackendCounters() => _backends.All(int.MaxValue, row => KeyValuePair.Create(row.Text(0), row.Int64(1)));
 
     private static BlobOwner ReadOwner(SqliteStatement row)
-        => new(
+        => new BlobOwner(
             row.BlobId(0),
             row.Int64(1),
             row.IsNull(2) ? null : row.Text(2),
             row.Int64(3),
             row.IsNull(4) ? null : row.Text(4),
-            row.Int32(5))
-        { Backend = row.Text(6) };
+            row.Int32(5)).WithBackendColumn(row.Text(6));
 
     /// <summary>Runs several reads against one snapshot. Uses a savepoint because the connection may already be in a transaction.</summary>
     private T ReadConsistently<T>(Func<T> read, params ReadOnlySpan<SqliteStatement> rows)

@@ -298,7 +298,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
             Insert(owner);
         }
 
-        AddToBackend(owner.Backend, 1);
+        this.CountOwner(owner, 1);
     }
 
     /// <inheritdoc/>
@@ -307,7 +307,7 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
         if (FindBlobOwner(blobId) is { } owner)
         {
             Write(_rows.DeleteOwner.BindId(blobId));
-            AddToBackend(owner.Backend, -1);
+            this.CountOwner(owner, -1);
         }
     }
 
@@ -370,10 +370,12 @@ internal sealed partial class SqliteTransaction : IMetadataTransaction
     {
         var row = _rows.PutOwner.BindId(owner.BlobId).Bind(owner.BucketId);
         _ = owner.Key is null ? row.Bind((string?)null) : row.BindKey(owner.Key);
-        Write(row.Bind(owner.Order).Bind(owner.UploadId).Bind(owner.PartNumber).Bind(owner.Backend));
+        Write(row.Bind(owner.Order).Bind(owner.UploadId).Bind(owner.PartNumber).Bind(BackendColumn.Format(owner)));
     }
 
-    private void AddToBackend(string backend, long blobs) => _backends[backend] = _backends.GetValueOrDefault(backend) + blobs;
+    /// <inheritdoc/>
+    void IMetadataTransaction.AddToBackend(string counter, long change)
+        => (_commandWrote, _backends[counter]) = (true, _backends.GetValueOrDefault(counter) + change);
 
     private void CacheBucket(BucketRecord bucket)
     {

@@ -108,7 +108,9 @@ internal sealed partial class MinioAdminRoutes(
         HttpContext context, IncomingRequest incoming, BufferedDocument document, AuditRecord record, CancellationToken cancellationToken)
     {
         var path = incoming.RawPath[Prefix.Length..];
-        var operation = path.Split('/', 2) is ["v3" or "v4", var name] ? _operations.GetValueOrDefault((incoming.Method, name)) : null;
+        var operation = path.Split('/', 2) is ["v3" or "v4", var name]
+            ? _operations.GetValueOrDefault((incoming.Method, TierOperations.ToOperationName(name)))
+            : null;
         record.Action = operation?.Name;
         var (verified, signer) = await AuthenticateAsync(incoming, cancellationToken);
         record.SetCaller(verified.Caller);
@@ -133,7 +135,7 @@ internal sealed partial class MinioAdminRoutes(
         {
             throw AdminErrors.NotSupported(
                 $"The MinIO admin call {incoming.Method} {path} is not supported by BleepStore. "
-                    + "It supports mc quota, mc replicate, mc idp ldap and mc admin info, user, group, policy and accesskey. "
+                    + "It supports mc quota, mc replicate, mc ilm tier, mc idp ldap and mc admin info, user, group, policy and accesskey. "
                     + "For other tasks, see 'bleepstore --help'.");
         }
 
@@ -208,6 +210,7 @@ internal static class MinioAdminRegistration
         services.AddSingleton<ServiceAccounts>();
         services.AddSingleton<IAdminOperations, ServerOperations>();
         services.AddSingleton<IAdminOperations, QuotaOperations>();
+        services.AddSingleton<IAdminOperations, TierOperations>();
         services.AddSingleton<IAdminOperations, UserOperations>();
         services.AddSingleton<IAdminOperations, GroupOperations>();
         services.AddSingleton<IAdminOperations, PolicyOperations>();

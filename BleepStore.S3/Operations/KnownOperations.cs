@@ -49,7 +49,6 @@ internal static class KnownOperations
         new("PutObjectAnnotation", "PUT", Object, "annotation", "annotationName=x"),
         new("DeleteObjectAnnotation", "DELETE", Object, "annotation", "annotationName=x"),
         new("GetObjectTorrent", "GET", Object, "torrent"),
-        new("RestoreObject", "POST", Object, "restore"),
         new("SelectObjectContent", "POST", Object, "select", "select-type=2"),
         new("RenameObject", "PUT", Object, "renameObject"),
         new("UpdateObjectEncryption", "PUT", Object, "encryption"),
@@ -57,7 +56,7 @@ internal static class KnownOperations
 
     /// <summary>
     /// Checks whether <see cref="All"/> has an operation with this method and resource type and with no subresource (a query parameter such
-    /// as <c>?restore</c>). If so, the router responds with NotImplemented instead of MethodNotAllowed.
+    /// as <c>?torrent</c>). If so, the router responds with NotImplemented instead of MethodNotAllowed.
     /// </summary>
     public static bool IsWithoutSubresource(string method, S3Resource resource)
         => All.Any(operation => operation.Query.IsEmpty && operation.Method == method && operation.Resource == resource);

@@ -88,6 +88,7 @@ internal static class S3Operations
         S3Route.To<GetObjectTagging>(),
         S3Route.To<PutObjectTagging>(),
         S3Route.To<DeleteObjectTagging>(),
+        S3Route.To<RestoreObject>(),
         S3Route.To<ListObjectAnnotations>(),
         S3Route.To<CreateMultipartUpload>(),
         S3Route.To<UploadPart>(),

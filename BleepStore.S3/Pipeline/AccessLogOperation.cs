@@ -26,6 +26,7 @@ internal static class AccessLogOperation
         ["policyStatus"] = "POLICY_STATUS",
         ["publicAccessBlock"] = "PUBLIC_ACCESS_BLOCK",
         ["requestPayment"] = "REQUEST_PAYMENT",
+        ["restore"] = "RESTORE",
         ["retention"] = "RETENTION",
         ["uploadId"] = "UPLOAD",
         ["uploads"] = "UPLOADS",

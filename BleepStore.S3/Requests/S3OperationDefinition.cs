@@ -79,6 +79,9 @@ internal sealed record S3OperationDefinition(string Name, string Method, S3Resou
     /// </summary>
     public int SuccessStatus { get; init; } = 200;
 
+    /// <summary>The meaning of status 202 for the OpenAPI document, or null if it is not a normal response.</summary>
+    public string? AcceptedSummary { get; init; }
+
     /// <summary>The event type published on success, if any.</summary>
     public string? Event { get; init; }
 

@@ -83,6 +83,50 @@ public abstract class BookkeepingContract<TEngine> : StoreTest<TEngine>
     }
 
     [Fact]
+    public async Task The_usage_of_a_tier_follows_its_blobs()
+    {
+        Segment[] joined = [NewBlob(100, "tier:cold"), NewBlob(200, "tier:cold")];
+        var (first, second, other) = (NewBlob(1000, "tier:cold"), NewBlob(2000, "tier:cold"), NewBlob(5, "tier:deep"));
+        await ExecuteAsync(Put("local"));
+        await ExecuteAsync(Put("joined", segments: joined));
+        await ExecuteAsync(Put("other", segments: other));
+        await ExecuteAsync(Initiate("parts", "u"));
+        foreach (var (number, segment) in new[] { (1, first), (2, second) })
+        {
+            var part = Part("parts", "u", number);
+            await ExecuteAsync(part with { Part = part.Part with { Segments = [segment] } });
+        }
+
+        var usage = await Store.ListTierUsageAsync(Cancellation);
+        (usage.Count, usage["cold"], usage["deep"]).ShouldBe((2, new TierUsage(4, 2, 3300 + (4 * 32)), new TierUsage(1, 1, 37)));
+        (await Store.ListBackendsAsync(Cancellation)).ShouldBe(["local", "tier:cold", "tier:deep"]);
+
+        await ExecuteAsync(new CollectGarbage { Time = Now(), Blobs = [joined[0].BlobId, joined[1].BlobId, other.BlobId] });
+        (await Store.ListTierUsageAsync(Cancellation)).ShouldHaveSingleItem().Value.ShouldBe(new TierUsage(2, 1, 3064));
+
+        await ExecuteAsync(new AdjustTierUsage("cold", new TierUsage(0, 1, -64)) { Time = Now() });
+        (await Store.ListTierUsageAsync(Cancellation))["cold"].ShouldBe(new TierUsage(2, 2, 3000));
+    }
+
+    [Fact]
+    public async Task A_restore_period_is_stored_with_the_version_and_ends_once()
+    {
+        var put = await ExecuteAsync(Put("a"));
+        var restore = new RestoreArchived(Bucket, BucketId, "a", put.Order, "STANDARD", Start.AddDays(1)) { Time = Now() };
+        (await ExecuteAsync(restore with { StorageClass = "GLACIER" })).Outcome.Status.ShouldBe(WriteStatus.ObjectChanged);
+        (await ExecuteAsync(restore)).WasRestored.ShouldBeFalse();
+        (await ExecuteAsync(restore with { Expiry = Start.AddDays(2) })).WasRestored.ShouldBeTrue();
+        (await FindAsync("a"))!.RestoreExpiry.ShouldBe(Start.AddDays(2));
+
+        var (name, value) = (await Store.ListPropertiesAsync(RestorePeriod.Area, after: null, 10, Cancellation)).ShouldHaveSingleItem();
+        var end = new EndRestorePeriod(RestorePeriod.Parse(name, value)) { Time = Now(), Event = Event("ended") };
+        (await ExecuteAsync(end), await ExecuteAsync(end)).ShouldBe((true, false));
+        (await FindAsync("a"))!.RestoreExpiry.ShouldBeNull();
+        (await Store.ListPropertiesAsync(RestorePeriod.Area, after: null, 10, Cancellation)).ShouldBeEmpty();
+        (await Store.ReadOutboxAsync(0, 10, Cancellation)).ShouldHaveSingleItem().Key.ShouldBe("a");
+    }
+
+    [Fact]
     public async Task An_owner_row_is_restored_only_where_it_is_missing_and_its_record_names_the_blob()
     {
         var (segment, other) = (NewBlob(backend: "old"), NewBlob());

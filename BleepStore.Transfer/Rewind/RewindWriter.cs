@@ -167,7 +167,7 @@ internal sealed class RewindWriter(
     {
         var (bucket, key, isPart) = (copy.Bucket.Name, copy.Source.Key, copy.Source.UploadId is not null);
         WrittenContent written;
-        if (copy.Key is null && segments is [var only] && blobs.CanCopy(only, length))
+        if (copy.Key is null && segments is [var only] && blobs.CanCopy(only, length, copy.Source.StorageClass))
         {
             written = await blobs.CopyAsync(bucket, key, only, offset: 0, length, isPart, cancellationToken);
         }

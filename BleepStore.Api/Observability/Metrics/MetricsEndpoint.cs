@@ -16,7 +16,7 @@ internal sealed record MetricsAccess(bool IsPublic, string? AdminToken);
 /// <summary>Serves <c>/metrics</c>. Remote callers need the admin token unless metrics are public.</summary>
 internal sealed class MetricsEndpoint(
     MetricsRegistry registry, StoreGauges gauges, MetricsAccess access, HealthGauges? health = null, AuditLog? audit = null, UsageGauges? usage = null,
-    ReplicationGauges? replication = null)
+    ReplicationGauges? replication = null, TierGauges? tiers = null)
 {
     private readonly byte[]? _tokenHash = string.IsNullOrEmpty(access.AdminToken) ? null : Hash(access.AdminToken);
 
@@ -41,6 +41,7 @@ internal sealed class MetricsEndpoint(
             gauges.RefreshAsync(context.RequestAborted),
             health?.RefreshAsync(context.RequestAborted) ?? Task.CompletedTask,
             replication?.RefreshAsync(context.RequestAborted) ?? Task.CompletedTask,
+            tiers?.RefreshAsync(context.RequestAborted) ?? Task.CompletedTask,
             usage?.RefreshAsync(context.RequestAborted) ?? Task.CompletedTask);
         var isOpenMetrics = PrefersOpenMetrics(context.Request.Headers.Accept.ToString());
         var bytes = new ArrayBufferWriter<byte>(16 * 1024);

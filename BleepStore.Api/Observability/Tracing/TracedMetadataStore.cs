@@ -181,6 +181,9 @@ internal sealed class TracedMetadataStore(IMetadataStore inner, ReadOnlyMode? re
     public ValueTask<ImmutableArray<string>> ListBackendsAsync(CancellationToken cancellationToken)
         => Span.EndAsync(Start("ListBackends"), inner.ListBackendsAsync(cancellationToken));
 
+    public ValueTask<IReadOnlyDictionary<string, TierUsage>> ListTierUsageAsync(CancellationToken cancellationToken)
+        => Span.EndAsync(Start("ListTierUsage"), inner.ListTierUsageAsync(cancellationToken));
+
     public ValueTask<TResult> ExecuteAsync<TResult>(MetadataCommand<TResult> command, CancellationToken cancellationToken)
         => readOnly is { Hold.IsCompleted: false } && AccessGuard.IsActive
             ? throw new S3Exception(readOnly.Rejection)

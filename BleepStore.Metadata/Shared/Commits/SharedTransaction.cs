@@ -188,7 +188,7 @@ internal sealed partial class SharedTransaction(RowBuffer rows, CommandScope sco
     {
         DeleteBlobOwner(owner.BlobId);
         rows.Put(RowKeys.BlobOwner(owner.BlobId), SharedRecords.Encode(_writer, owner));
-        AddToBackend(owner.Backend, 1);
+        this.CountOwner(owner, 1);
     }
 
     /// <inheritdoc/>
@@ -210,7 +210,7 @@ internal sealed partial class SharedTransaction(RowBuffer rows, CommandScope sco
         {
             scope.Use(Guards.Collector);
             rows.Delete(RowKeys.BlobOwner(blobId));
-            AddToBackend(owner.Backend, -1);
+            this.CountOwner(owner, -1);
         }
     }
 
@@ -370,9 +370,10 @@ internal sealed partial class SharedTransaction(RowBuffer rows, CommandScope sco
         }
     }
 
-    private void AddToBackend(string backend, long blobs)
+    /// <inheritdoc/>
+    void IMetadataTransaction.AddToBackend(string counter, long change)
     {
-        var count = Lane.Backends.GetValueOrDefault(backend) + blobs;
-        Lane = Lane with { Backends = count == 0 ? Lane.Backends.Remove(backend) : Lane.Backends.SetItem(backend, count) };
+        var count = Lane.Backends.GetValueOrDefault(counter) + change;
+        Lane = Lane with { Backends = count == 0 ? Lane.Backends.Remove(counter) : Lane.Backends.SetItem(counter, count) };
     }
 }

@@ -48,7 +48,7 @@ internal sealed record LaneRow
     /// <summary>This lane's share of the count of dead letters (undeliverable events). It is summed like <see cref="Events"/>.</summary>
     public long DeadLetters { get; init; }
 
-    /// <summary>This lane's share of the blob count of each storage backend. It is summed like <see cref="Events"/>.</summary>
+    /// <summary>This lane's share of each of the <see cref="Records.BackendCounters"/>. It is summed like <see cref="Events"/>.</summary>
     public ImmutableSortedDictionary<string, long> Backends { get; init; } = ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
 
     public Reservation? Reservation { get; init; }

@@ -3,6 +3,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Tiering;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
 
@@ -10,11 +11,12 @@ namespace BleepStore.S3.Content.Writing;
 
 /// <summary>Writes object data before its metadata is committed, and deletes the data if the commit is known to have failed.</summary>
 internal sealed partial class ContentWriter(
-    IObjectStorage storage, BlobIdSource ids, FreeSpaceGuard freeSpace, InlineLimit inline, PendingBlobs pending, ILogger<ContentWriter> logger)
+    IObjectStorage storage, BlobIdSource ids, FreeSpaceGuard freeSpace, InlineLimit inline, PendingBlobs pending, ILogger<ContentWriter> logger,
+    StorageClassRules? classes = null)
 {
     /// <summary>
     /// Consumes <paramref name="content"/>. A small body is buffered so that it can be stored inline, that is, in the metadata store. A
-    /// larger body is written durably to the storage backend as a blob.
+    /// larger body is written durably to primary storage as a blob.
     /// </summary>
     /// <param name="length">The plaintext length in bytes, or null if unknown.</param>
     /// <param name="dataKey">The encryption key, or null to store plaintext.</param>
@@ -23,31 +25,43 @@ internal sealed partial class ContentWriter(
         string bucket, string key, Stream content, long? length, bool isPart, DataKey? dataKey, CancellationToken cancellationToken)
     {
         // Check the free space even if the object is empty or stored inline, because its metadata needs space.
-        RequireSpace(length ?? 0);
-        return length is null ? WriteUnknownLengthAsync(bucket, key, content, isPart, dataKey, cancellationToken)
-            : WriteInlineOrBlobAsync(bucket, key, content, length, isPart, dataKey, cancellationToken);
+        RequireSpace(length ?? 0, tier: null);
+        return WriteAsync(new BlobAddress(bucket, key, default, isPart), content, length, dataKey, cancellationToken);
     }
 
+    /// <summary>Like the overload without a class, but writes a blob to the tier that serves <paramref name="storageClass"/>, if there is one.</summary>
+    /// <exception cref="StorageUnavailableException">The tier is unreachable.</exception>
+    public async ValueTask<WrittenContent> WriteAsync(
+        string bucket, string key, string storageClass, Stream content, long? length, bool isPart, DataKey? dataKey, CancellationToken cancellationToken)
+    {
+        var tier = classes?.FindTier(storageClass) is { } found && await classes.CanWriteAsync(found, cancellationToken) ? found.Name : null;
+        RequireSpace(length ?? 0, tier);
+        return await WriteAsync(new BlobAddress(bucket, key, default, isPart) { Tier = tier }, content, length, dataKey, cancellationToken);
+    }
+
+    private ValueTask<WrittenContent> WriteAsync(BlobAddress place, Stream content, long? length, DataKey? dataKey, CancellationToken cancellationToken)
+        => length is null ? WriteUnknownLengthAsync(place, content, dataKey, cancellationToken)
+            : WriteInlineOrBlobAsync(place, content, length, dataKey, cancellationToken);
+
     // Read one byte past the inline limit to determine whether the body fits inline.
-    private async ValueTask<WrittenContent> WriteUnknownLengthAsync(
-        string bucket, string key, Stream content, bool isPart, DataKey? dataKey, CancellationToken cancellationToken)
+    private async ValueTask<WrittenContent> WriteUnknownLengthAsync(BlobAddress place, Stream content, DataKey? dataKey, CancellationToken cancellationToken)
     {
         var start = await ReadPrefixAsync(content, inline.Bytes + 1, cancellationToken);
         await using var prefixed = new ReadAheadReplayStream(start, content);
-        return await WriteInlineOrBlobAsync(
-            bucket, key, prefixed, start.Length <= inline.Bytes ? start.Length : null, isPart, dataKey, cancellationToken);
+        return await WriteInlineOrBlobAsync(place, prefixed, start.Length <= inline.Bytes ? start.Length : null, dataKey, cancellationToken);
     }
 
     /// <summary>Stores a body inline or as a blob, depending on its length. A body of unknown length is stored as a blob.</summary>
+    /// <param name="place">The blob's address, still without an ID.</param>
     private async ValueTask<WrittenContent> WriteInlineOrBlobAsync(
-        string bucket, string key, Stream content, long? length, bool isPart, DataKey? dataKey, CancellationToken cancellationToken)
+        BlobAddress place, Stream content, long? length, DataKey? dataKey, CancellationToken cancellationToken)
     {
         if (length <= inline.Bytes)
         {
             return await ReadInlineAsync(content, (int)length, dataKey, cancellationToken);
         }
 
-        var address = new BlobAddress(bucket, key, ids.Next(), isPart);
+        var address = place with { Id = ids.Next() };
         if (dataKey is not null)
         {
             return await WriteEncryptedAsync(address, content, length, dataKey, cancellationToken);
@@ -69,19 +83,19 @@ internal sealed partial class ContentWriter(
 
     /// <summary>
     /// Checks whether the storage backend can copy the data directly, with <see cref="CopyAsync"/>. The source must be an unencrypted blob,
-    /// and the copy must be too large to store inline (in the metadata store).
+    /// and the copy must be too large to store inline (in the metadata store). The copy's class must select the storage that holds the source.
     /// </summary>
-    public bool CanCopy(Segment source, long length)
-        => source is { Kind: SegmentKind.Blob, KeySalt.IsEmpty: true } && length > inline.Bytes;
+    public bool CanCopy(Segment source, long length, string storageClass)
+        => source is { Kind: SegmentKind.Blob, KeySalt.IsEmpty: true } && length > inline.Bytes && source.Tier == classes?.FindTier(storageClass)?.Name;
 
-    /// <summary>Verifies a range of a blob and copies it to a new blob.</summary>
+    /// <summary>Verifies a range of a blob and copies it to a new blob in the same storage.</summary>
     public async ValueTask<WrittenContent> CopyAsync(
         string bucket, string key, Segment source, long offset, long length, bool isPart, CancellationToken cancellationToken)
     {
-        RequireSpace(length);
+        RequireSpace(length, source.Tier);
         try
         {
-            var address = new BlobAddress(bucket, key, ids.Next(), isPart);
+            var address = new BlobAddress(bucket, key, ids.Next(), isPart) { Tier = source.Tier };
             pending.Add();
             return new WrittenContent([ToSegment(await storage.CopyAsync(ToBlob(source), offset, length, address, cancellationToken))], default);
         }
@@ -214,9 +228,9 @@ internal sealed partial class ContentWriter(
         return keySalt;
     }
 
-    private void RequireSpace(long length)
+    private void RequireSpace(long length, string? tier)
     {
-        if (!freeSpace.CanAddBytes(length))
+        if (!(tier is null ? freeSpace.CanAddBytes(length) : freeSpace.CanAddMetadata()))
         {
             throw new StorageFullException("Free space is below storage.min_free.");
         }

@@ -51,6 +51,10 @@ internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> 
         return Measure().TryReserve(bytes);
     }
 
+    /// <summary>Checks only the metadata's free space, for a write whose data goes to a tier.</summary>
+    public bool CanAddMetadata()
+        => (_budget is { HasMetadataSpace: true } budget && time.GetElapsedTime(budget.MeasuredAt) < CacheDuration) || Measure().HasMetadataSpace;
+
     private SpaceBudget Measure() => _budget = new SpaceBudget(GetUsableBytes(blobSpace()), GetUsableBytes(metadataSpace()), time.GetTimestamp());
 
     private long GetUsableBytes(DiskSpace space)
@@ -71,9 +75,11 @@ internal sealed class FreeSpaceGuard(Func<DiskSpace> blobSpace, Func<DiskSpace> 
 
         public long MeasuredAt => seenAt;
 
+        public bool HasMetadataSpace => forMetadata >= 0;
+
         public bool TryReserve(long bytes)
         {
-            if (forMetadata < 0 || bytes > Volatile.Read(ref _remaining))
+            if (!HasMetadataSpace || bytes > Volatile.Read(ref _remaining))
             {
                 return false;
             }

@@ -27,13 +27,14 @@ internal sealed class ObjectCopier(ObjectReader reader, ContentWriter blobs)
         long length,
         string bucket,
         string key,
+        string storageClass,
         ChecksumAlgorithm algorithm,
         bool isPart,
         CopyKeys keys,
         CancellationToken cancellationToken)
     {
         if (!isPart && keys.Target is null && length == source.Size && !source.HasForeignETag
-            && FindReusableChecksum(source, algorithm) is { } known && blobs.CanCopy(source.Segments[0], length))
+            && FindReusableChecksum(source, algorithm) is { } known && blobs.CanCopy(source.Segments[0], length, storageClass))
         {
             // The source is a single blob, and the copy can reuse its ETag and checksum. The storage backend can therefore verify and copy
             // the blob directly.
@@ -42,7 +43,7 @@ internal sealed class ObjectCopier(ObjectReader reader, ContentWriter blobs)
         }
 
         await using var content = new DigestingStream(await reader.OpenAsync(source, offset, length, keys.Source, cancellationToken), algorithm);
-        var written = await blobs.WriteAsync(bucket, key, content, length, isPart, keys.Target, cancellationToken);
+        var written = await blobs.WriteAsync(bucket, key, storageClass, content, length, isPart, keys.Target, cancellationToken);
         var checksum = new ChecksumRecord((int)algorithm, (int)ChecksumType.FullObject, content.FinishChecksum());
         var md5 = await content.FinishMd5Async();
         return new CopiedContent(written, keys.Target?.ComputeETag(md5) ?? Convert.ToHexStringLower(md5), checksum);

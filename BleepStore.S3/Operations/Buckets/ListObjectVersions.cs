@@ -9,7 +9,7 @@ using BleepStore.S3.Wire.Xml;
 namespace BleepStore.S3.Operations.Buckets;
 
 /// <summary>ListObjectVersions: https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectVersions.html</summary>
-internal sealed class ListObjectVersions(IMetadataStore metadata, ListingLimiter limiter, IListingExtension? extension = null) : IS3Operation
+internal sealed class ListObjectVersions(IMetadataStore metadata, ListingLimiter limiter, TimeProvider time, IListingExtension? extension = null) : IS3Operation
 {
     private const string VersionIdMarker = "version-id-marker";
 
@@ -26,7 +26,7 @@ internal sealed class ListObjectVersions(IMetadataStore metadata, ListingLimiter
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var listing = ObjectListing.Read(request.Query, "max-keys");
+        var listing = ObjectListing.Read(request, time);
         var keyMarker = request.Query["key-marker"] ?? "";
         var versionIdMarker = request.Query[VersionIdMarker];
         if (await ValidateMarkersAsync(request, keyMarker, versionIdMarker, cancellationToken) is { } rejection)
@@ -84,6 +84,7 @@ internal sealed class ListObjectVersions(IMetadataStore metadata, ListingLimiter
 
         writer.Principal("Owner", version.Acl.OwnerId, ownerName);
         writer.Optional("StorageClass", version.IsDeleteMarker ? null : version.StorageClass);
+        listing.WriteRestoreStatus(writer, version);
         writeExtension?.Invoke(writer, version);
         writer.End();
     }

@@ -6,7 +6,7 @@ using BleepStore.S3.Wire.Protocol;
 namespace BleepStore.S3.Operations.Buckets;
 
 /// <summary>ListObjects: https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjects.html</summary>
-internal sealed class ListObjects(IMetadataStore metadata, ListingLimiter limiter) : IS3Operation
+internal sealed class ListObjects(IMetadataStore metadata, ListingLimiter limiter, TimeProvider time) : IS3Operation
 {
     // The parameters that only ListObjectsV2 supports. ListObjects (V1) rejects them, because ignoring them would give the client the first
     // page forever. As in S3, a request is a V1 request unless it has list-type=2.
@@ -32,7 +32,7 @@ internal sealed class ListObjects(IMetadataStore metadata, ListingLimiter limite
             }
         }
 
-        var listing = ObjectListing.Read(request.Query, "max-keys");
+        var listing = ObjectListing.Read(request, time);
         var marker = request.Query["marker"] ?? "";
         using var lease = await limiter.AcquireAsync(request.Tenant, cancellationToken);
         var page = await listing.ReadPageAsync(metadata, request, marker.Length == 0 ? null : marker, cancellationToken);

@@ -6,7 +6,7 @@ using BleepStore.S3.Wire.Protocol;
 namespace BleepStore.S3.Operations.Buckets;
 
 /// <summary>ListObjectsV2: https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectsV2.html</summary>
-internal sealed class ListObjectsV2(IMetadataStore metadata, ListingLimiter limiter, IListingExtension? extension = null) : IS3Operation
+internal sealed class ListObjectsV2(IMetadataStore metadata, ListingLimiter limiter, TimeProvider time, IListingExtension? extension = null) : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("ListObjectsV2", "GET", S3Resource.Bucket)
     {
@@ -26,7 +26,7 @@ internal sealed class ListObjectsV2(IMetadataStore metadata, ListingLimiter limi
             return S3Errors.InvalidArgument.WithMessage("Marker unsupported with REST.GET.BUCKET in list-type=2").With("ArgumentName", "marker");
         }
 
-        var listing = ObjectListing.Read(request.Query, "max-keys");
+        var listing = ObjectListing.Read(request, time);
         var token = request.Query["continuation-token"];
         var startAfter = request.Query["start-after"];
         var after = token is not null ? ContinuationToken.Decode(token) : string.IsNullOrEmpty(startAfter) ? null : startAfter;

@@ -15,6 +15,7 @@ internal sealed class ObjectListing
 {
     private readonly string? _encoding;
     private readonly bool _hasDelimiter;
+    private DateTimeOffset? _restoredAt;
 
     private ObjectListing(S3Query query, int limit)
     {
@@ -42,6 +43,19 @@ internal sealed class ObjectListing
         }
 
         return new ObjectListing(query, ReadLimit(query, limitParameter));
+    }
+
+    /// <summary>Reads the parameters of a listing of objects or versions.</summary>
+    /// <exception cref="S3Exception">InvalidArgument.</exception>
+    public static ObjectListing Read(S3Request request, TimeProvider time)
+    {
+        var listing = Read(request.Query, "max-keys");
+        if (request.Header("x-amz-optional-object-attributes")?.Contains("RestoreStatus", StringComparison.Ordinal) == true)
+        {
+            listing._restoredAt = time.GetUtcNow();
+        }
+
+        return listing;
     }
 
     /// <summary>Parses a page size. The default and maximum are 1,000. Negative and non-numeric values are rejected.</summary>
@@ -115,7 +129,20 @@ internal sealed class ObjectListing
             }
 
             writer.Element("StorageClass", record.StorageClass);
+            WriteRestoreStatus(writer, record);
             writeExtension?.Invoke(writer, record);
+            writer.End();
+        }
+    }
+
+    /// <summary>Writes the expiry of a restored version, if the request asked for it.</summary>
+    public void WriteRestoreStatus(S3XmlWriter writer, ObjectRecord record)
+    {
+        if (record.RestoreExpiry is { } expiry && expiry > _restoredAt)
+        {
+            writer.Start("RestoreStatus");
+            writer.Element("IsRestoreInProgress", false);
+            writer.Element("RestoreExpiryDate", expiry);
             writer.End();
         }
     }

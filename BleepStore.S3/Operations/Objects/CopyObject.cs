@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Acl;
@@ -10,6 +11,7 @@ using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Rules.Expiration;
 using BleepStore.S3.Rules.Locks;
 using BleepStore.S3.Rules.Quotas;
+using BleepStore.S3.Rules.Tiering;
 using BleepStore.S3.Wire.Checksums;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.S3.Wire.Xml;
@@ -20,7 +22,7 @@ namespace BleepStore.S3.Operations.Objects;
 /// <summary>CopyObject: https://docs.aws.amazon.com/AmazonS3/latest/API/API_CopyObject.html</summary>
 internal sealed class CopyObject(
     IMetadataStore metadata, ObjectCopier copier, WriteQueue writes, QuotaGuard quotas, EncryptionRules encryptions, AclReader acls, TagCopyAuthorizer tags,
-    DeferredResponses deferred, TimeProvider time) : IS3Operation
+    StorageClassRules classes, ArchiveGate archive, DeferredResponses deferred, TimeProvider time) : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("CopyObject", "PUT", S3Resource.Object)
     {
@@ -39,6 +41,7 @@ internal sealed class CopyObject(
         [
             S3Errors.AccessDenied, S3Errors.InvalidArgument, S3Errors.InvalidEncryptionAlgorithmError, S3Errors.InvalidRequest, S3Errors.KMSNotFoundException,
             S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.NoSuchVersion, S3Errors.PreconditionFailed, S3Errors.QuotaExceeded,
+            S3Errors.InvalidObjectState,
         ],
         Validate = CopySource.RejectBody,
         Requirements = request =>
@@ -59,6 +62,11 @@ internal sealed class CopyObject(
         }
 
         var source = request.SourceObject ?? throw new InvalidOperationException("The copy source is missing after validation.");
+        if (await archive.CheckAsync(source, cancellationToken) is { } archived)
+        {
+            return archived.WithMessage(CopySourceRules.ArchivedMessage);
+        }
+
         if (source.Size > S3Limits.MaxCopyBytes)
         {
             return S3Errors.InvalidRequest.WithMessage(
@@ -100,7 +108,7 @@ internal sealed class CopyObject(
             Headers = replacesMetadata ? ObjectHeaders.ReadContent(request) : source.Headers,
             UserMetadata = replacesMetadata ? ObjectHeaders.ReadUserMetadata(request) : source.UserMetadata,
             Tags = replacesTags ? Tags.FromHeader(request.Header("x-amz-tagging")) : source.Tags,
-            StorageClass = ObjectHeaders.ReadStorageClass(request),
+            StorageClass = ObjectHeaders.ReadStorageClass(request, classes),
             WebsiteRedirect = WebsiteRedirectLocation.Read(request),
             Encryption = encryption?.Record,
             Lock = LockHeaders.Read(request, time.GetUtcNow()),
@@ -137,7 +145,8 @@ internal sealed class CopyObject(
         CopyKeys keys,
         CancellationToken cancellationToken)
     {
-        var copied = await copier.CopyAsync(source, 0, source.Size, request.Bucket.Name, request.Key, algorithm, isPart: false, keys, cancellationToken);
+        var copied = await copier.CopyAsync(
+            source, 0, source.Size, request.Bucket.Name, request.Key, draft.StorageClass, algorithm, isPart: false, keys, cancellationToken);
         var (outcome, _) = await writes.CommitAsync(
             new Commands.PutObject
             {

@@ -11,6 +11,8 @@ namespace BleepStore.S3.Operations.Objects;
 /// <summary>Validates the source of CopyObject and UploadPartCopy requests.</summary>
 internal static class CopySourceRules
 {
+    public const string ArchivedMessage = "Operation is not valid for the source object's storage class";
+
     /// <summary>Returns an error if the source version is missing or a precondition fails; otherwise, null.</summary>
     public static S3Error? Validate(S3Request request, CopySource from, TimeProvider time)
         => request.SourceObject is { } source ? ReadConditions.EvaluateCopy(request.Header, source, time)

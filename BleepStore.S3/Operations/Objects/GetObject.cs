@@ -15,8 +15,8 @@ internal sealed class GetObject(ObjectReadHandler read) : IS3Operation
         ResponseBody = S3Body.Bytes,
         Errors =
         [
-            S3Errors.InvalidPartNumber, S3Errors.InvalidRange, S3Errors.MethodNotAllowed, S3Errors.NoSuchBucket, S3Errors.NoSuchKey,
-            S3Errors.NoSuchVersion, S3Errors.NotModified, S3Errors.PreconditionFailed,
+            S3Errors.InvalidObjectState, S3Errors.InvalidPartNumber, S3Errors.InvalidRange, S3Errors.MethodNotAllowed, S3Errors.NoSuchBucket,
+            S3Errors.NoSuchKey, S3Errors.NoSuchVersion, S3Errors.NotModified, S3Errors.PreconditionFailed,
         ],
         Validate = ObjectReadHandler.ValidateOverrides,
         Requirements = request => [AccessRequirement.OnObjectVersion("s3:GetObject", "s3:GetObjectVersion", AclPermission.Read, request)],

@@ -6,6 +6,7 @@ using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Expiration;
 using BleepStore.S3.Rules.Locks;
 using BleepStore.S3.Rules.Replication;
+using BleepStore.S3.Rules.Tiering;
 using BleepStore.S3.Wire.Checksums;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.S3.Wire.Xml;
@@ -32,12 +33,8 @@ internal static class ObjectHeaders
         .. ChecksumAlgorithms.HeaderNames,
     ];
 
-    /// <summary>
-    /// The accepted storage classes, all of which can be read immediately. Archive classes are excluded because RestoreObject is not
-    /// supported.
-    /// </summary>
-    public static readonly ImmutableArray<string> StorageClasses =
-        ["STANDARD", "REDUCED_REDUNDANCY", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "GLACIER_IR"];
+    /// <inheritdoc cref="StorageClassRules.Labels"/>
+    public static readonly ImmutableArray<string> StorageClasses = StorageClassRules.Labels;
 
     /// <summary>Headers for unsupported features. They are rejected because ignoring them would silently change the request's meaning.</summary>
     private static readonly ImmutableArray<string> NotImplemented =
@@ -87,10 +84,11 @@ internal static class ObjectHeaders
     }
 
     /// <summary>Reads the requested storage class, which defaults to STANDARD.</summary>
+    /// <param name="classes">Null to accept only the classes that need no tier.</param>
     /// <exception cref="S3Exception">InvalidStorageClass.</exception>
-    public static string ReadStorageClass(S3Request request)
+    public static string ReadStorageClass(S3Request request, StorageClassRules? classes = null)
         => request.Header("x-amz-storage-class") is not { } name ? "STANDARD"
-            : StorageClasses.Contains(name) ? name
+            : (classes?.IsAccepted(name, request.Incoming.Dialect.IsMinio) ?? StorageClasses.Contains(name)) ? name
             : throw new S3Exception(S3Errors.InvalidStorageClass.With("StorageClassRequested", name));
 
     /// <summary>Adds the object headers for a GET or HEAD response, except the length and range.</summary>

@@ -20,6 +20,7 @@ internal sealed class ObjectReadHandler(
     IMetadataStore metadata,
     ObjectReader reader,
     PartReader parts,
+    ArchiveGate archive,
     EncryptionRules encryptions,
     LockVisibility locks,
     Authorizer authorizer,
@@ -88,6 +89,11 @@ internal sealed class ObjectReadHandler(
             return ObjectVersions.Missing(request);
         }
 
+        if (withContent && await archive.CheckAsync(record, cancellationToken) is { } archived)
+        {
+            return archived;
+        }
+
         var encryption = withContent
             ? await encryptions.ForReadAsync(request, record, cancellationToken)
             : await encryptions.ForHeadAsync(request, record, cancellationToken);
@@ -105,6 +111,11 @@ internal sealed class ObjectReadHandler(
         if (response.Error is not null)
         {
             return response;
+        }
+
+        if (record.RestoreExpiry is { } expiry && expiry > time.GetUtcNow())
+        {
+            response.With("x-amz-restore", $"ongoing-request=\"false\", expiry-date=\"{HttpDate.Format(expiry)}\"");
         }
 
         // Add x-amz-tagging-count only if the caller has permission to read the object's tags.

@@ -8,6 +8,7 @@ using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Rules.Expiration;
 using BleepStore.S3.Rules.Locks;
 using BleepStore.S3.Rules.Quotas;
+using BleepStore.S3.Rules.Tiering;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.S3.Wire.Xml;
@@ -23,6 +24,7 @@ internal sealed class PutObject(
     QuotaGuard quotas,
     EncryptionRules encryptions,
     AclReader acls,
+    StorageClassRules classes,
     UploadLimits limits,
     TimeProvider time)
     : IS3Operation
@@ -60,7 +62,7 @@ internal sealed class PutObject(
             Headers = ObjectHeaders.ReadContent(request),
             UserMetadata = ObjectHeaders.ReadUserMetadata(request),
             Tags = Tags.FromHeader(request.Header("x-amz-tagging")),
-            StorageClass = ObjectHeaders.ReadStorageClass(request),
+            StorageClass = ObjectHeaders.ReadStorageClass(request, classes),
             WebsiteRedirect = WebsiteRedirectLocation.Read(request),
             Lock = LockHeaders.Read(request, time.GetUtcNow()),
             Acl = await acls.ForNewObjectAsync(request, cancellationToken),
@@ -82,7 +84,7 @@ internal sealed class PutObject(
         }
 
         var content = await blobs.WriteAsync(
-            request.Bucket.Name, request.Key, body.Content, body.DeclaredLength, isPart: false, encryption?.Key, cancellationToken);
+            request.Bucket.Name, request.Key, draft.StorageClass, body.Content, body.DeclaredLength, isPart: false, encryption?.Key, cancellationToken);
         var checksum = new ChecksumRecord((int)body.Checksum.Algorithm, (int)Wire.Checksums.ChecksumType.FullObject, body.Checksum.Value);
         var record = draft with
         {

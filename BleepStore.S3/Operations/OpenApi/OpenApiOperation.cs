@@ -191,6 +191,13 @@ internal static class OpenApiOperation
             json.WriteEndObject();
         }
 
+        if (definition.AcceptedSummary is { } accepted)
+        {
+            json.WriteStartObject("202");
+            json.WriteString("description", accepted);
+            json.WriteEndObject();
+        }
+
         if (definition.OptionalHeaders.Contains("Range", StringComparer.OrdinalIgnoreCase))
         {
             json.WriteStartObject("206");

@@ -100,7 +100,7 @@ internal static class ParameterCatalog
         ["x-amz-metadata-directive"] = new("Whether metadata comes from the source or the request.", Values: ["COPY", "REPLACE"]),
         ["x-amz-mp-object-size"] = new("The expected size of the completed object, in bytes.", "integer", "int64"),
         ["x-amz-object-ownership"] = new("The bucket's Object Ownership setting.", Values: ["ObjectWriter", "BucketOwnerPreferred", "BucketOwnerEnforced"]),
-        ["x-amz-optional-object-attributes"] = new("Additional attributes to include in the listing."),
+        ["x-amz-optional-object-attributes"] = new("`RestoreStatus` adds the expiry of each restored object to the listing."),
         ["x-amz-sdk-checksum-algorithm"] = new("The algorithm of the request's checksum.", Values: ChecksumNames),
         ["x-amz-source-expected-bucket-owner"] = new("The canonical ID or account ID of the expected source bucket owner."),
         ["x-amz-storage-class"] = new("The storage class to record in the object's metadata."),

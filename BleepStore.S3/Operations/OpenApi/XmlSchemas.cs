@@ -22,6 +22,7 @@ internal static class XmlSchemas
 
     private static readonly XmlElementSchema Owner = Group("Owner", Text("ID"), Text("DisplayName"));
     private static readonly XmlElementSchema Initiator = Group("Initiator", Text("ID"), Text("DisplayName"));
+    private static readonly XmlElementSchema RestoreStatus = Group("RestoreStatus", Flag("IsRestoreInProgress"), Time("RestoreExpiryDate"));
     private static readonly XmlElementSchema CommonPrefixes = Many("CommonPrefixes", Text("Prefix"));
 
     /// <summary>The root elements for listings, objects and bucket configurations.</summary>
@@ -44,6 +45,7 @@ internal static class XmlSchemas
             Many("Deleted", Text("Key"), Text("VersionId"), Flag("DeleteMarker"), Text("DeleteMarkerVersionId")),
             Many("Error", Text("Key"), Text("VersionId"), Text("Code"), Text("Message"))),
         Group("Error", Text("Code"), Text("Message"), Text("RequestId"), Text("HostId")),
+        Group("RestoreRequest", Number("Days"), Group("GlacierJobParameters", Text("Tier"))),
         Group("InitiateMultipartUploadResult", Text("Bucket"), Text("Key"), Text("UploadId")),
         Group(
             "ListAllMyBucketsResult",
@@ -74,6 +76,7 @@ internal static class XmlSchemas
                 Text("ChecksumType"),
                 Number("Size"),
                 Text("StorageClass"),
+                RestoreStatus,
                 Owner),
             CommonPrefixes),
         Group(
@@ -152,7 +155,8 @@ internal static class XmlSchemas
                 Text("ChecksumType"),
                 Number("Size"),
                 Owner,
-                Text("StorageClass")),
+                Text("StorageClass"),
+                RestoreStatus),
             Many("DeleteMarker", Text("Key"), Text("VersionId"), Flag("IsLatest"), Time("LastModified"), Owner),
             CommonPrefixes),
         Group("LegalHold", Text("Status")),

@@ -9,6 +9,7 @@ using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Rules.Expiration;
 using BleepStore.S3.Rules.Locks;
 using BleepStore.S3.Rules.Quotas;
+using BleepStore.S3.Rules.Tiering;
 using BleepStore.S3.Wire.Checksums;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.S3.Wire.Xml;
@@ -17,8 +18,8 @@ using Commands = BleepStore.Metadata.Commands;
 namespace BleepStore.S3.Operations.Uploads;
 
 /// <summary>CreateMultipartUpload: https://docs.aws.amazon.com/AmazonS3/latest/API/API_CreateMultipartUpload.html</summary>
-internal sealed class CreateMultipartUpload(IMetadataStore metadata, QuotaGuard quotas, EncryptionRules encryptions, AclReader acls, TimeProvider time)
-    : IS3Operation
+internal sealed class CreateMultipartUpload(
+    IMetadataStore metadata, QuotaGuard quotas, EncryptionRules encryptions, AclReader acls, StorageClassRules classes, TimeProvider time) : IS3Operation
 {
     public static S3OperationDefinition Definition { get; } = new("CreateMultipartUpload", "POST", S3Resource.Object)
     {
@@ -70,7 +71,7 @@ internal sealed class CreateMultipartUpload(IMetadataStore metadata, QuotaGuard 
             Headers = ObjectHeaders.ReadContent(request),
             UserMetadata = ObjectHeaders.ReadUserMetadata(request),
             Tags = Tags.FromHeader(request.Header("x-amz-tagging")),
-            StorageClass = ObjectHeaders.ReadStorageClass(request),
+            StorageClass = ObjectHeaders.ReadStorageClass(request, classes),
             WebsiteRedirect = WebsiteRedirectLocation.Read(request),
             Lock = LockHeaders.Read(request, now),
             Acl = await acls.ForNewObjectAsync(request, cancellationToken),

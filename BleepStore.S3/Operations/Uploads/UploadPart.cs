@@ -55,7 +55,7 @@ internal sealed class UploadPart(
         }
 
         var content = await blobs.WriteAsync(
-            request.Bucket.Name, request.Key, body.Content, body.LengthBytes, isPart: true, encryption?.Key, cancellationToken);
+            request.Bucket.Name, request.Key, upload.StorageClass, body.Content, body.LengthBytes, isPart: true, encryption?.Key, cancellationToken);
         var part = new PartRecord
         {
             UploadId = upload.UploadId,

@@ -1,6 +1,7 @@
 using System.Globalization;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Operations.Objects;
 using BleepStore.S3.Requests;
@@ -16,6 +17,7 @@ namespace BleepStore.S3.Operations.Uploads;
 internal sealed class UploadPartCopy(
     IMetadataStore metadata,
     ObjectCopier copier,
+    ArchiveGate archive,
     ContentWriter blobs,
     QuotaGuard quotas,
     EncryptionRules encryptions,
@@ -42,6 +44,7 @@ internal sealed class UploadPartCopy(
         [
             S3Errors.AccessDenied, S3Errors.InvalidArgument, S3Errors.InvalidRequest, S3Errors.NoSuchBucket, S3Errors.NoSuchKey, S3Errors.NoSuchUpload,
             S3Errors.NoSuchVersion, S3Errors.PreconditionFailed, S3Errors.QuotaExceeded,
+            S3Errors.InvalidObjectState,
         ],
         Validate = CopySource.RejectBody,
         Requirements = request => [CopySource.GetRequirement(request), AccessRequirement.OnUpload(request)],
@@ -57,6 +60,11 @@ internal sealed class UploadPartCopy(
         }
 
         var source = request.SourceObject ?? throw new InvalidOperationException("The copy source is missing after validation.");
+        if (await archive.CheckAsync(source, cancellationToken) is { } archived)
+        {
+            return archived.WithMessage(CopySourceRules.ArchivedMessage);
+        }
+
         var range = ReadRange(request, source.Size);
         if (range.Length > S3Limits.MaxCopyBytes)
         {
@@ -127,7 +135,7 @@ internal sealed class UploadPartCopy(
         var algorithm = upload.ChecksumAlgorithm == 0 ? ChecksumAlgorithm.Crc64Nvme : (ChecksumAlgorithm)upload.ChecksumAlgorithm;
         var keys = new CopyKeys(sourceKey, encryption?.Key);
         var copied = await copier.CopyAsync(
-            source, range.Offset, range.Length, request.Bucket.Name, request.Key, algorithm, isPart: true, keys, cancellationToken);
+            source, range.Offset, range.Length, request.Bucket.Name, request.Key, upload.StorageClass, algorithm, isPart: true, keys, cancellationToken);
         var part = new PartRecord
         {
             UploadId = upload.UploadId,

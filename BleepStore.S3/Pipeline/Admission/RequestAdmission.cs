@@ -79,15 +79,20 @@ internal sealed class RequestAdmission(MemoryBudget budget, BufferSizes buffers,
     public ValueTask<S3Error?> AdmitRequestAsync(
         Exchange exchange, S3OperationDefinition definition, AuthorizedRecords records, CancellationToken cancellationToken)
     {
+        // The class of a part or a form upload is not known yet.
+        var sizes = buffers.TierWriteBytes > 0
+            && (definition.IsMultipart || definition.TakesForm || exchange.Incoming?.Header("x-amz-storage-class") is not (null or "STANDARD"))
+                ? buffers.ForTiers()
+                : buffers;
         if (records.SourceObject is { Size: > BufferSizes.ExemptBytes } source)
         {
-            return ReserveAsync(exchange, buffers.ForCopy(source.Size), body: null, cancellationToken);
+            return ReserveAsync(exchange, sizes.ForCopy(source.Size), body: null, cancellationToken);
         }
 
         if (definition.ExpandsBody)
         {
             // Even a small archive can hold a large object. Extracting it reads and writes at the same time.
-            var upload = buffers.ForUpload(long.MaxValue, HttpProtocol.IsHttp2(exchange.Context.Request.Protocol));
+            var upload = sizes.ForUpload(long.MaxValue, HttpProtocol.IsHttp2(exchange.Context.Request.Protocol));
             var extraction = upload with { Bytes = upload.Bytes + buffers.ReadBytes + buffers.ShardReadBytes };
             return ReserveAsync(exchange, extraction, exchange.Incoming?.Body, cancellationToken);
         }
@@ -99,7 +104,7 @@ internal sealed class RequestAdmission(MemoryBudget budget, BufferSizes buffers,
             return default;
         }
 
-        return ReserveAsync(exchange, buffers.ForUpload(length, HttpProtocol.IsHttp2(exchange.Context.Request.Protocol)), incoming.Body, cancellationToken);
+        return ReserveAsync(exchange, sizes.ForUpload(length, HttpProtocol.IsHttp2(exchange.Context.Request.Protocol)), incoming.Body, cancellationToken);
     }
 
     /// <summary>

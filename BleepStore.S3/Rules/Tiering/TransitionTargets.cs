@@ -7,7 +7,7 @@ using BleepStore.Storage.Tiers;
 namespace BleepStore.S3.Rules.Tiering;
 
 /// <summary>Checks that the store can carry out the transitions of a lifecycle configuration, before the configuration is stored.</summary>
-internal sealed class TransitionTargets(IMetadataStore metadata, StorageTiers tiers)
+internal sealed class TransitionTargets(IMetadataStore metadata, StorageClassRules classes)
 {
     private const int FeatureLevel = 3;
 
@@ -31,9 +31,8 @@ internal sealed class TransitionTargets(IMetadataStore metadata, StorageTiers ti
                 ? "A server of this store runs a release without lifecycle transitions. Upgrade every server of the store."
                 : null;
 
-    /// <summary>Finds the tier that serves an AWS storage class, or whose uppercase name is the class.</summary>
-    public StorageTier? FindTier(string storageClass)
-        => tiers.ForClass(storageClass) ?? tiers.All.FirstOrDefault(tier => tier.Name.ToUpperInvariant() == storageClass);
+    /// <inheritdoc cref="StorageClassRules.FindTier"/>
+    public StorageTier? FindTier(string storageClass) => classes.FindTier(storageClass);
 
     /// <summary>Returns the error for a configuration that cannot be stored, or null.</summary>
     public async ValueTask<S3Error?> FindProblemAsync(LifecycleConfiguration configuration, CancellationToken cancellationToken)

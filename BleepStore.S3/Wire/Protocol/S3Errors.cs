@@ -52,6 +52,7 @@ internal static class S3Errors
     public static readonly S3Error InvalidEncryptionAlgorithmError = new(
         400, "InvalidEncryptionAlgorithmError", "The Encryption request you specified is not valid. Supported value: AES256.");
     public static readonly S3Error InvalidLocationConstraint = new(400, "InvalidLocationConstraint", "The specified location-constraint is not valid");
+    public static readonly S3Error InvalidObjectState = new(403, "InvalidObjectState", "The operation is not valid for the object's storage class");
     public static readonly S3Error InvalidPart = new(
         400,
         "InvalidPart",

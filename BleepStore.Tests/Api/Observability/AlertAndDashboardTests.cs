@@ -45,6 +45,7 @@ public sealed class AlertAndDashboardTests
         ("EventBacklog", "bleepstore_queue_pending", "instance='a'", "6000x90", "20000x90"),
         ("EventBacklog", "bleepstore_queue_pending", "instance='b'", "6000x90", "20000x90"),
         ("ReplicationBehind", "bleepstore_replication_recovery_point_timestamp_seconds", "bucket='a'", "0+55x90", "0+60x50 3000x39"),
+        ("TierUnavailable", "bleepstore_tier_available", "tier='cold'", "1x85 0x4", "0x90"),
         ("DeadLetters", "bleepstore_queue_dead_letter", "", "0x90", "1x90"),
         ("FileDescriptorsLow", "process_open_fds", "", "700x90", "900x90"),
         ("FileDescriptorsLow", "process_max_fds", "", "1024x90", "1024x90"),
@@ -115,10 +116,10 @@ public sealed class AlertAndDashboardTests
         var missing = metrics.Concat(labels).ToList();
         missing.ShouldNotBeEmpty();
 
-        // Some series appear only in a cluster, after a backup, with a replication rule, or after an attempt to deliver an event.
+        // Some series appear only in a cluster, after a backup, with a replication rule or a tier, or after an attempt to deliver an event.
         ThreeNodeCluster.RequireEtcd();
         using var backup = new TemporaryDirectory();
-        await using var webhook = await TestServer.StartAsync();
+        await using var webhook = await TestServer.StartAsync(options => options.Set("server.buckets", "tier"));
         var settings = new Dictionary<string, string?>
         {
             ["BLEEPSTORE__METADATA__SQLITE__PATH"] = null,
@@ -129,6 +130,13 @@ public sealed class AlertAndDashboardTests
             ["BLEEPSTORE__CLUSTER__ADVERTISE_ADDR"] = $"127.0.0.1:{TestPorts.Allocate(3)}",
             ["BLEEPSTORE__BACKUP__TARGET"] = backup.Path,
             ["BLEEPSTORE__BACKUP__INTERVAL"] = "1d",
+            ["BLEEPSTORE__STORAGE__TIERS__0__NAME"] = "cold",
+            ["BLEEPSTORE__STORAGE__TIERS__0__CLASSES"] = "GLACIER",
+            ["BLEEPSTORE__STORAGE__TIERS__0__BACKEND"] = "aws",
+            ["BLEEPSTORE__STORAGE__TIERS__0__AWS__BUCKET"] = "tier",
+            ["BLEEPSTORE__STORAGE__TIERS__0__AWS__ENDPOINT_URL"] = webhook.Endpoint.AbsoluteUri,
+            ["BLEEPSTORE__STORAGE__TIERS__0__AWS__ACCESS_KEY_ID"] = webhook.AccessKey,
+            ["BLEEPSTORE__STORAGE__TIERS__0__AWS__SECRET_ACCESS_KEY"] = webhook.SecretKey,
             ["BLEEPSTORE__QUEUE__ENABLED"] = "true",
             ["BLEEPSTORE__QUEUE__BACKEND"] = "webhook",
             ["BLEEPSTORE__QUEUE__WEBHOOK__URL"] = webhook.Endpoint.AbsoluteUri,

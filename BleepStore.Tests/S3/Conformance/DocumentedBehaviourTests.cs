@@ -6,7 +6,7 @@ namespace BleepStore.Tests.S3.Conformance;
 /// Requests and the responses that AWS documents for them, each with its source page (Golden/Aws). A failing case is a
 /// difference from S3.
 /// </summary>
-public sealed class DocumentedBehaviourTests(MemoryApiHost fixture) : IClassFixture<MemoryApiHost>
+public sealed class DocumentedBehaviourTests(ArchiveApiHost fixture) : IClassFixture<ArchiveApiHost>
 {
     private static readonly Lazy<IReadOnlyList<DocumentedCase>> s_cases = new(DocumentedCaseFile.ReadAll);
 

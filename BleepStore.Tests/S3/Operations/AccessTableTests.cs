@@ -30,7 +30,7 @@ public sealed class AccessTableTests : IAsyncLifetime
         "CreateBucket", "ListBuckets", "DeleteBucket", "GetBucketLocation", "CopyObject", "GetObjectTagging", "PutObjectTagging", "DeleteObjectTagging", "UploadPart", "UploadPartCopy",
         "GetBucketPolicy", "PutBucketPolicy", "DeleteBucketPolicy", "GetBucketPolicyStatus", "GetPublicAccessBlock", "PutPublicAccessBlock", "DeletePublicAccessBlock",
         "GetBucketOwnershipControls", "PutBucketOwnershipControls", "DeleteBucketOwnershipControls", "CompleteMultipartUpload", "AbortMultipartUpload", "ListParts", "GetObjectLockConfiguration", "PutObjectLockConfiguration", "GetObjectRetention", "PutObjectRetention",
-        "GetObjectLegalHold", "PutObjectLegalHold", "ListObjectAnnotations",
+        "GetObjectLegalHold", "PutObjectLegalHold", "ListObjectAnnotations", "RestoreObject",
     ];
 
     /// <summary>Only the owner can access a bucket's configuration, unless a policy allows others.</summary>

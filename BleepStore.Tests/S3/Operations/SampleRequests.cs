@@ -17,6 +17,8 @@ internal sealed record SampleRequests(string Bucket, string Key, string UploadId
 {
     public const string Content = "The content of a sample object.";
 
+    private const string RestoreRequest = "<RestoreRequest><Days>1</Days></RestoreRequest>";
+
     /// <summary>Configuration documents that must exist for their GET operations not to return 404.</summary>
     private static readonly string[] AbsentUntilPut =
     [
@@ -48,6 +50,8 @@ internal sealed record SampleRequests(string Bucket, string Key, string UploadId
             ("x-amz-object-lock-retain-until-date", "2098-01-01T00:00:00Z"),
             ("x-amz-object-lock-legal-hold", "OFF"),
             ("Content-MD5", Convert.ToBase64String(MD5.HashData(Encoding.UTF8.GetBytes(Content)))));
+        await attack.MustAsync(owner, "PUT", $"/{bucket}-locked/archived", Content, ("x-amz-storage-class", "GLACIER"));
+        await attack.MustAsync(owner, "POST", $"/{bucket}-locked/archived?restore", RestoreRequest);
         foreach (var put in AbsentUntilPut)
         {
             var answer = await attack.CallAsync(owner, samples.Of(attack, Definition(put)));
@@ -61,7 +65,7 @@ internal sealed record SampleRequests(string Bucket, string Key, string UploadId
     {
         var target = definition.PathTemplate
             .Replace("{bucket}", definition.Name == "CreateBucket" ? Bucket + "-new" : IsOfLock(definition) ? Bucket + "-locked" : Bucket, StringComparison.Ordinal)
-            .Replace("{key}", Key, StringComparison.Ordinal);
+            .Replace("{key}", definition.Name == "RestoreObject" ? "archived" : Key, StringComparison.Ordinal);
         var query = definition.Query.Select(condition => condition switch
         {
             "uploadId" => $"uploadId={UploadId}",
@@ -99,7 +103,7 @@ internal sealed record SampleRequests(string Bucket, string Key, string UploadId
 
     // Replication needs versioning, which the locked bucket has.
     private static bool IsOfLock(S3OperationDefinition definition)
-        => definition.Query is ["object-lock"] or ["retention"] or ["legal-hold"] or ["replication"];
+        => definition.Query is ["object-lock"] or ["retention"] or ["legal-hold"] or ["replication"] or ["restore"];
 
     private string Body(S3OperationDefinition definition) => definition.RequestBody.Kind switch
     {
@@ -112,6 +116,7 @@ internal sealed record SampleRequests(string Bucket, string Key, string UploadId
             "AccessControlPolicy" => $"<AccessControlPolicy><Owner><ID>{OwnerId}</ID></Owner><AccessControlList/></AccessControlPolicy>",
             "ObjectLockConfiguration" => "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled></ObjectLockConfiguration>",
             "Retention" => "<Retention><Mode>GOVERNANCE</Mode><RetainUntilDate>2099-01-01T00:00:00Z</RetainUntilDate></Retention>",
+            "RestoreRequest" => RestoreRequest,
             "LegalHold" => "<LegalHold><Status>OFF</Status></LegalHold>",
             "Delete" => $"<Delete><Object><Key>{Key}</Key></Object></Delete>",
             "OwnershipControls" => "<OwnershipControls><Rule><ObjectOwnership>ObjectWriter</ObjectOwnership></Rule></OwnershipControls>",

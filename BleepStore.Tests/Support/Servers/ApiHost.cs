@@ -20,6 +20,8 @@ public abstract class ApiHost(TestEngines engines) : IAsyncLifetime
             {
                 services.AddSingleton(_storage);
             }
+
+            Configure(services);
         }, domains: []);
     }
 
@@ -34,6 +36,10 @@ public abstract class ApiHost(TestEngines engines) : IAsyncLifetime
         GC.SuppressFinalize(this);
     }
 
+    private protected virtual void Configure(IServiceCollection services)
+    {
+    }
+
     /// <summary>A metadata store that replaces the default one, or null.</summary>
     private protected virtual ValueTask<IMetadataStore?> OpenMetadataAsync() => ValueTask.FromResult<IMetadataStore?>(null);
 
@@ -43,6 +49,12 @@ public abstract class ApiHost(TestEngines engines) : IAsyncLifetime
 
 /// <summary>A server with in-memory engines.</summary>
 public sealed class MemoryApiHost() : ApiHost(TestEngines.Memory);
+
+/// <summary>A server with in-memory engines and a tier for <c>GLACIER</c>.</summary>
+public sealed class ArchiveApiHost() : ApiHost(TestEngines.Memory)
+{
+    private protected override void Configure(IServiceCollection services) => TestTier.AddTo(services, new TestTier("archive", "GLACIER"));
+}
 
 /// <summary>A server over SQLite and local files.</summary>
 public sealed class DurableApiHost() : ApiHost(TestEngines.Durable);

@@ -142,6 +142,7 @@ public sealed class AttackHost : IAsyncLifetime
     {
         services.AddSingleton<ICredentialLookup>(new Credentials());
         services.AddSingleton<IPrincipalPolicies>(Policies);
+        TestTier.AddTo(services, new TestTier("archive", "GLACIER"));
         services.AddLogging(logging => logging.AddProvider(_errors));
     }
 

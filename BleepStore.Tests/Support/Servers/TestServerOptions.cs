@@ -78,6 +78,12 @@ public sealed class TestServerOptions
         return this;
     }
 
+    /// <summary>Adds a first tier in a directory. The server must be durable.</summary>
+    /// <param name="classes">Storage classes, separated by commas.</param>
+    public TestServerOptions AddLocalTier(string name, string classes, string directory)
+        => Set("storage.tiers.0.name", name).Set("storage.tiers.0.classes", classes).Set("storage.tiers.0.backend", "local")
+            .Set("storage.tiers.0.local.root_dir", directory);
+
     internal BleepStoreOptions Load(string? ownedDirectory)
     {
         var settings = new Dictionary<string, string>(StringComparer.Ordinal)

@@ -1,6 +1,6 @@
 // The server's health, capacity, redundancy and backlogs: the same summary as "bleepstore status".
 import { h } from '../lib/dom.js';
-import { count, date, duration, number } from '../lib/format.js';
+import { bytes, count, date, duration, number } from '../lib/format.js';
 import { href } from '../lib/router.js';
 import { facts, group } from '../panels/panels.js';
 import { capacity, figures, live, lookOf, messages, verdict } from './overview.js';
@@ -13,6 +13,13 @@ const HEALTH = {
 
 export const state = ({ admin, signal }) => live(() => admin('GET', '/admin/overview', { signal }), render, signal, 5000);
 
+const tierFigure = tier => [
+  tier.problem ? `${tier.name} (unavailable)` : tier.name,
+  bytes(tier.bytes),
+  count(tier.versions, 'version'),
+  tier.problem ? 'bad' : '',
+];
+
 function render(overview) {
   const { server, redundancy, backlog, disks, cluster } = overview;
   const details = h('a', { href: href('server/*part', { part: 'disks' }), 'data-action': 'disks' }, 'View disks');
@@ -24,6 +31,7 @@ function render(overview) {
     messages('Problems', overview.problems, 'bad'),
     messages('Warnings', overview.warnings, 'warn'),
     capacity(overview),
+    overview.tiers?.length > 0 && group('Tiers', figures(...overview.tiers.map(tierFigure))),
     group('Backlogs', figures(
       disks?.repair && ['Repair queue', count(disks.repair.queued.blobs, 'blob'), disks.repair.is_counting && 'Still counting'],
       ['Pending events', known(backlog.pending_events, number)],

@@ -8,9 +8,11 @@ import { numeral, ticked } from '../panels/fields.js';
 import { badge, entries, line } from '../panels/panels.js';
 import { confirmDeletions, deletes } from './expiry.js';
 import { read, wholeDocument, write } from './place.js';
+import { describeTransition, transitionFields, transitionsOf, writeTransition } from './transitions.js';
 
 const number = value => (value === undefined ? undefined : +value),
-  MEBIBYTE = 1024 * 1024;
+  MEBIBYTE = 1024 * 1024,
+  MINIMUM_SIZE = 'x-amz-transition-default-minimum-object-size';
 
 const ruleOf = node => ({
   id: text(node, 'ID'),
@@ -22,9 +24,10 @@ const ruleOf = node => ({
   days: number(text(all(node, 'Expiration')[0], 'Days')),
   date: text(all(node, 'Expiration')[0], 'Date'),
   markers: text(node, 'ExpiredObjectDeleteMarker') === 'true',
-  oldDays: number(text(node, 'NoncurrentDays')),
-  keep: number(text(node, 'NewerNoncurrentVersions')),
+  oldDays: number(text(all(node, 'NoncurrentVersionExpiration')[0], 'NoncurrentDays')),
+  keep: number(text(all(node, 'NoncurrentVersionExpiration')[0], 'NewerNoncurrentVersions')),
   uploadDays: number(text(node, 'DaysAfterInitiation')),
+  transitions: transitionsOf(node),
 });
 
 function written(rule) {
@@ -45,6 +48,7 @@ function written(rule) {
     element('ID', rule.id || undefined),
     element('Filter', tests.length > 1 ? [element('And', tests)] : tests),
     element('Status', rule.isOn ? 'Enabled' : 'Disabled'),
+    ...rule.transitions.map(writeTransition),
     element('Expiration', expiration && [expiration]),
     element('NoncurrentVersionExpiration', rule.oldDays ? [element('NoncurrentDays', rule.oldDays), element('NewerNoncurrentVersions', rule.keep)] : undefined),
     element('AbortIncompleteMultipartUpload', rule.uploadDays ? [element('DaysAfterInitiation', rule.uploadDays)] : undefined),
@@ -69,6 +73,7 @@ export function sentences(rule) {
     .map(t => ` ${t}`)
     .join('')}`;
   return [
+    ...rule.transitions.map(t => describeTransition(t, which)),
     rule.days && `Deletes ${which} ${count(rule.days, 'day')} after upload.`,
     rule.date && `Deletes ${which} starting ${day(rule.date)}.`,
     rule.oldDays && `Removes noncurrent versions of ${which} after ${count(rule.oldDays, 'day')}${rule.keep ? `, but keeps the newest ${rule.keep}` : ''}.`,
@@ -77,8 +82,9 @@ export function sentences(rule) {
   ].filter(Boolean);
 }
 
-function askRule(rule, save, free) {
-  const old = rule ?? { isOn: true, prefix: '', tags: [] };
+function askRule(rule, classes, save, free) {
+  const old = rule ?? { isOn: true, prefix: '', tags: [], transitions: [] },
+    moves = transitionFields(old.transitions, classes);
   const name = input({ value: old.id, placeholder: 'Old logs', maxlength: 255 }),
     prefix = input({ value: old.prefix, placeholder: 'All files' });
   const tag = input({ value: old.tags[0]?.[0] }),
@@ -100,7 +106,7 @@ function askRule(rule, save, free) {
       title: rule ? 'Edit rule' : 'New rule',
       action: 'Save',
       send: () => {
-        if (![expires, removes, aborts, clears].some(t => t.isOn) && !old.date) throw new Error('Select at least one action.');
+        if (![expires, removes, aborts, clears].some(t => t.isOn) && !old.date && !moves.read().length) throw new Error('Select at least one action.');
         if (expires.isOn && clears.isOn)
           throw new Error('A rule that deletes files already removes expired delete markers. Select only one of these actions.');
         if ((tag.value || larger.value || smaller.value) && (aborts.isOn || clears.isOn))
@@ -119,6 +125,7 @@ function askRule(rule, save, free) {
           oldDays: removes.isOn ? +oldDays.value : undefined,
           keep: (removes.isOn && +keep.value) || undefined,
           uploadDays: aborts.isOn ? +uploadDays.value : undefined,
+          transitions: moves.read(),
         });
       },
     },
@@ -139,7 +146,9 @@ function askRule(rule, save, free) {
       'fieldset',
       {},
       h('legend', {}, 'Actions'),
+      moves.elements,
       [expires, removes, aborts, clears].map(t => t.element),
+      moves.elements.length > 0 && h('p', { class: 'hint' }, 'By default, files under 128 KiB are moved only if the rule has a size filter.'),
     ),
     h('div', { class: 'check' }, isOn, h('label', { for: 'rule-on' }, 'Enable this rule')),
   );
@@ -147,10 +156,11 @@ function askRule(rule, save, free) {
 
 export const rules = place =>
   line('Rules', place.signal, async changed => {
-    const xml = (await read(place, 'lifecycle'))?.xml,
+    const { xml, headers } = (await read(place, 'lifecycle')) ?? {},
+      kept = { ...place, headers: headers?.[MINIMUM_SIZE] && { [MINIMUM_SIZE]: headers[MINIMUM_SIZE] } },
       list = all(xml, 'Rule').map(ruleOf),
       may = place.may('PutBucketLifecycleConfiguration');
-    const save = all => write(place, 'lifecycle', all.length ? element('LifecycleConfiguration', all.map(written)) : undefined);
+    const save = all => write(kept, 'lifecycle', all.length ? element('LifecycleConfiguration', all.map(written)) : undefined);
     const accepts = all => confirmDeletions(place, all.filter(r => deletes(r) && !list.some(old => `${written(old)}` === `${written(r)}`)), sentences);
     const saveConfirmed = async all => (await accepts(all)) && save(all);
     const replaced = (old, made) => saveConfirmed(list.map(r => (r === old ? made : r)));
@@ -167,21 +177,21 @@ export const rules = place =>
             text: sentences(r),
             actions: may
               ? [
-                  ['Change', 'edit', () => askRule(r, made => replaced(r, made))],
+                  ['Change', 'edit', () => askRule(r, place.tier_classes, made => replaced(r, made))],
                   ['Remove', 'trash', () => save(list.filter(x => x !== r))],
                 ]
               : [],
           })),
           changed,
         ),
-      actions: [may && ['Add a rule', () => askRule(undefined, made => saveConfirmed([...list, made]), freeName(list))]],
+      actions: [may && ['Add a rule', () => askRule(undefined, place.tier_classes, made => saveConfirmed([...list, made]), freeName(list))]],
       others: may
         ? [
             wholeDocument(
-              place,
+              kept,
               'lifecycle',
               xml,
-              `<LifecycleConfiguration>\n  ${written({ id: 'Old logs', isOn: false, prefix: 'logs/', tags: [], days: 30 })}\n</LifecycleConfiguration>`,
+              `<LifecycleConfiguration>\n  ${written({ id: 'Old logs', isOn: false, prefix: 'logs/', tags: [], transitions: [], days: 30 })}\n</LifecycleConfiguration>`,
               'Lifecycle rules',
               document => accepts(all(parse(document), 'Rule').map(ruleOf)),
             ),

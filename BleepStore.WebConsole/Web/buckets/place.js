@@ -19,8 +19,8 @@ export async function read({ s3, bucket, signal }, name) {
 }
 
 /** Writes a bucket configuration, or deletes it if `document` is undefined. */
-export async function write({ s3, bucket }, name, document) {
-  await s3.send(document === undefined ? 'DELETE' : 'PUT', { bucket, query: { [name]: '' }, body: document === undefined ? undefined : `${document}` });
+export async function write({ s3, bucket, headers }, name, document) {
+  await s3.send(document === undefined ? 'DELETE' : 'PUT', { bucket, query: { [name]: '' }, headers, body: document === undefined ? undefined : `${document}` });
   return true;
 }
 

@@ -10,6 +10,7 @@ const words = {
   InvalidAccessKeyId: 'Unknown access key. Check it for typos.',
   InvalidBucketName: 'Use 3 to 63 lowercase letters, digits and hyphens, such as holiday-photos.',
   InvalidClientTokenId: 'Unknown access key. Check it for typos.',
+  InvalidObjectState: 'The file is archived. Open it and choose Restore from archive first.',
   InvalidTag: 'A tag is too long or contains an invalid character.',
   KeyTooLongError: 'That name is too long.',
   MetadataTooLarge: 'Metadata must not exceed 2 KiB in total.',

@@ -35,7 +35,7 @@ export async function copyObject(s3, source, target, { isMove, isNew, metadata, 
     else await s3.copy(source, target.bucket, target.key, { ...metadata && { ...metadata, 'x-amz-metadata-directive': 'REPLACE' }, ...attributes, ...sourceCondition, ...targetCondition }, signal);
   } catch (e) {
     if (e.status === 412) throw new Error('The file changed during the copy, or the destination already exists.');
-    if (e.status === 403 && Object.keys(protection).length) throw new Error('Access denied. Keeping this file’s ACL, retention or legal hold requires permission to set them.');
+    if (e.code === 'AccessDenied' && Object.keys(protection).length) throw new Error('Access denied. Keeping this file’s ACL, retention or legal hold requires permission to set them.');
     throw e;
   }
   return current.etag;

@@ -8,13 +8,14 @@ import { check, field, input, select } from '../lib/forms.js';
 import { attempt, fail, say } from '../lib/notices.js';
 import { pairs } from '../panels/fields.js';
 import { copyOrMove, nameOf, remove, rename } from './actions.js';
+import { archivedNotice, isArchived, restoredUntil } from './archived.js';
 import { copyObject, metadataOf } from './copy.js';
 import { preview } from './preview.js';
 import { share } from './share.js';
 
 /** Downloads a file. Sends HEAD first, because errors in the download frame would be invisible. */
 export const save = attempt(async (s3, bucket, item) => {
-  await s3.head(bucket, item.key, item.version);
+  if (isArchived(await s3.head(bucket, item.key, item.version))) throw new Error(explain({ code: 'InvalidObjectState' }));
   download(await s3.link(bucket, item.key, { version: item.version, name: nameOf(item) }));
 });
 
@@ -38,7 +39,7 @@ export function openFile(place, item, step = () => undefined) {
       may('DeleteObject') && ['Move to…', 'move', () => copyOrMove(s3, bucket, place.prefix, [item], true, closing)],
       may('DeleteObject') && ['Delete', 'trash', () => remove(s3, bucket, [item], closing), 'danger'],
     ]), { 'aria-haspopup': 'menu' });
-    fill(body, preview(s3, bucket, full, headers['content-type'], stop.signal),
+    fill(body, isArchived(headers) ? archivedNotice(place, item, reload) : preview(s3, bucket, full, headers['content-type'], stop.signal),
       h('div', { class: 'actions' }, button('Download', () => save(s3, bucket, item), { icon: 'download', look: 'main' }), button('Share', () => share(s3, bucket, item), { icon: 'link' }), !item.version && more),
       properties(full, headers, bucket), metadata(place, full, headers, reload), may('GetObjectTagging') && tags(place, item, stop.signal, reload),
       place.hasLock && protection(place, item, headers, reload), (place.isVersioned || headers['x-amz-version-id']) && !item.version && may('ListObjectVersions') && versions(place, item, stop.signal));
@@ -58,6 +59,7 @@ const properties = (item, headers, bucket) => section('Properties', true, facts(
   ['Size', `${bytes(item.size)} (${number(item.size)} bytes)`], ['Modified', date(item.modified)], ['Type', headers['content-type']],
   ['Address', `s3://${bucket}/${item.key}`], ['Version', headers['x-amz-version-id']], ['Entity tag', headers.etag?.replaceAll('"', '')],
   ['Encryption', { AES256: 'SSE-S3', 'aws:kms': 'SSE-KMS' }[headers['x-amz-server-side-encryption']]],
+  ['Storage class', headers['x-amz-storage-class']], ['Restored until', date(restoredUntil(headers))],
   ['Expires', /expiry-date="([^"]+)"/.exec(headers['x-amz-expiration'])?.[1]],
 ]));
 

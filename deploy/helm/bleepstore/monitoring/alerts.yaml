@@ -139,6 +139,14 @@ groups:
           summary: "Replication of {{ $labels.bucket }} to {{ $labels.destination }} has no recovery point in the last 15 minutes."
           description: bleepstore replication status reports the cause.
 
+      - alert: BleepStoreTierUnavailable
+        expr: min by (namespace, job, tier) (bleepstore_tier_available{job=~"bleepstore.*"}) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The tier {{ $labels.tier }} of {{ $labels.job }} is unavailable."
+          description: Requests for its objects can fail with 503. bleepstore storage status reports the cause.
+
       - alert: BleepStoreDeadLetters
         expr: max by (namespace, job) (bleepstore_queue_dead_letter{job=~"bleepstore.*"}) > 0
         for: 5m

@@ -1,0 +1,42 @@
+using System.Collections.Immutable;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
+using BleepStore.Storage.Tiers;
+
+namespace BleepStore.S3.Rules.Tiering;
+
+/// <summary>Decides which storage classes clients can use, and which tier stores each of them.</summary>
+internal sealed class StorageClassRules(StorageTiers tiers, IMetadataStore metadata)
+{
+    private const int TierFeatureLevel = 3;
+
+    /// <summary>The classes that are accepted without a tier. The class is then only a label.</summary>
+    public static readonly ImmutableArray<string> Labels =
+        ["STANDARD", "REDUCED_REDUNDANCY", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "GLACIER_IR"];
+
+    /// <summary>Returns whether AWS requires RestoreObject before an object of this class can be read.</summary>
+    public static bool IsArchive(string storageClass) => storageClass is "GLACIER" or "DEEP_ARCHIVE";
+
+    /// <summary>Returns the name by which MinIO's clients know a tier. They also use it as a storage class.</summary>
+    public static string MinioNameOf(StorageTier tier) => tier.Name.ToUpperInvariant();
+
+    /// <summary>Finds the tier that serves an AWS class, or that has the class as its <see cref="MinioNameOf"/>.</summary>
+    public StorageTier? FindTier(string storageClass)
+        => tiers.IsEmpty ? null
+            : tiers.ForClass(storageClass) ?? (Labels.Contains(storageClass) ? null : tiers.All.FirstOrDefault(tier => MinioNameOf(tier) == storageClass));
+
+    /// <summary>Lists the classes that a client can use to select a tier.</summary>
+    public IEnumerable<string> ListTierClasses(bool isMinio)
+        => tiers.All.SelectMany(tier => isMinio ? tier.Classes.Add(MinioNameOf(tier)) : tier.Classes).Distinct(StringComparer.Ordinal);
+
+    /// <summary>Returns whether a client can store an object with this class.</summary>
+    public bool IsAccepted(string storageClass, bool isMinio)
+        => Labels.Contains(storageClass) || (FindTier(storageClass) is { } tier && (isMinio || tier.Classes.Contains(storageClass)));
+
+    /// <summary>Returns whether the class is an archive class that a tier serves.</summary>
+    public bool HasArchive(string storageClass) => IsArchive(storageClass) && tiers.ForClass(storageClass) is not null;
+
+    /// <summary>Returns false during a rolling upgrade or a rolling restart that adds the tier, while some server could not read the blob.</summary>
+    public async ValueTask<bool> CanWriteAsync(StorageTier tier, CancellationToken cancellationToken)
+        => !tier.IsMissingOnPeer && await ServerFeatures.FindOldServerAsync(metadata, TierFeatureLevel, cancellationToken) is null;
+}

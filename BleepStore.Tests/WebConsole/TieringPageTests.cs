@@ -1,0 +1,41 @@
+using Amazon.S3;
+using Amazon.S3.Model;
+using BleepStore.Tests.Support.Servers;
+using Microsoft.Playwright;
+
+namespace BleepStore.Tests.WebConsole;
+
+/// <summary>The console of a store with a tier.</summary>
+public sealed class TieringPageTests(ConsoleFixture fixture) : ConsoleTest(fixture)
+{
+    [Fact]
+    public async Task An_archived_file_is_restored_and_counted_in_its_tier()
+    {
+        using var tier = new TemporaryDirectory();
+        await using var server = await StartAsync(tier);
+        await server.Client.PutObjectAsync(
+            new PutObjectRequest { BucketName = "files", Key = "old.txt", ContentBody = "ledger" + new string(' ', 5000), StorageClass = S3StorageClass.Glacier }, Cancelled);
+        await SignInAsync("#/buckets/files/objects/", server.AccessKey, server.SecretKey);
+
+        await Page.GetByText("old.txt").ClickAsync();
+        await Dialog.GetByText("This file is archived.").WaitForAsync();
+        (await FindBarriersAsync("archived")).ShouldBeEmpty();
+        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Download" }).ClickAsync();
+        await Page.GetByText("Open it and choose Restore from archive first.").WaitForAsync();
+        await Button("Restore from archive").ClickAsync();
+        await Button("Restore").ClickAsync();
+
+        await Dialog.GetByText("ledger").WaitForAsync();
+        await Dialog.GetByText("Restored until").WaitForAsync();
+        await Page.GotoAsync($"{Console}console/#/server");
+        await Page.GetByRole(AriaRole.Region, new() { Name = "Tiers" }).GetByText("1 version").WaitForAsync();
+    }
+
+    private async Task<TestServer> StartAsync(TemporaryDirectory tier)
+    {
+        var server = await TestServer.StartAsync(
+            options => options.Set("server.buckets", "files").AddLocalTier("cold", "STANDARD_IA,GLACIER", tier.Path).IsDurable = true);
+        Console = server.AdminEndpoint!;
+        return server;
+    }
+}
