@@ -65,7 +65,8 @@ internal static class StatusScreen
             + string.Join(", ", cluster.Nodes.Select(node => $"{(string.IsNullOrEmpty(node.Id) ? node.Addr : node.Id)} ({node.State})"));
 
     private static string Describe(TierView tier)
-        => $"{tier.Name}{(tier.Problem is null ? "" : " (UNAVAILABLE)")}: {Size(tier.Bytes)} in {Count(tier.Versions, "version")}";
+        => $"{tier.Name}{(tier.Problem is null ? "" : " (UNAVAILABLE)")}: {Size(tier.Bytes)} in {Count(tier.Versions, "version")}, "
+            + (tier.BacklogVersions == 0 ? "no backlog" : $"{Size(tier.BacklogBytes)} in {Count(tier.BacklogVersions, "version")} due to move there");
 
     private static IEnumerable<string> Describe(DisksView pool)
     {

@@ -1,3 +1,4 @@
+using BleepStore.Maintenance.Tiering;
 using BleepStore.Metadata;
 using BleepStore.Storage.Tiers;
 
@@ -7,10 +8,13 @@ namespace BleepStore.Api.Observability;
 /// <param name="Backend"><c>aws</c>, <c>azure</c>, <c>gcp</c> or <c>local</c>.</param>
 /// <param name="Problem">What the latest check found wrong, or null.</param>
 /// <param name="Bytes">The stored size, including open uploads and deleted data that awaits garbage collection.</param>
-internal sealed record TierView(string Name, string Backend, string Location, string[] Classes, string? Problem, long Bytes, long Versions, long Blobs);
+/// <param name="BacklogVersions">The versions that are due for a transition to the tier.</param>
+internal sealed record TierView(
+    string Name, string Backend, string Location, string[] Classes, string? Problem, long Bytes, long Versions, long Blobs, long BacklogVersions,
+    long BacklogBytes);
 
 /// <summary>Describes the tiers for the admin API and the metrics. It reads only the metadata, and never contacts a tier.</summary>
-internal sealed class TierReporter(IMetadataStore metadata, StorageTiers tiers)
+internal sealed class TierReporter(IMetadataStore metadata, StorageTiers tiers, TierBacklog backlog)
 {
     public bool HasTiers => !tiers.IsEmpty;
 
@@ -22,12 +26,14 @@ internal sealed class TierReporter(IMetadataStore metadata, StorageTiers tiers)
         }
 
         var usage = await metadata.ListTierUsageAsync(cancellationToken);
+        var backlogs = await backlog.ReadAsync(cancellationToken);
         return [.. tiers.All.Select(Describe)];
 
         TierView Describe(StorageTier tier)
         {
             var (blobs, versions, bytes) = usage.GetValueOrDefault(tier.Name);
-            return new TierView(tier.Name, tier.Kind, tier.Location, [.. tier.Classes], tier.Problem, bytes, versions, blobs);
+            var due = backlogs.GetValueOrDefault(tier.Name);
+            return new TierView(tier.Name, tier.Kind, tier.Location, [.. tier.Classes], tier.Problem, bytes, versions, blobs, due.Versions, due.Bytes);
         }
     }
 }

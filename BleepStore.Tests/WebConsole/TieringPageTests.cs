@@ -31,6 +31,33 @@ public sealed class TieringPageTests(ConsoleFixture fixture) : ConsoleTest(fixtu
         await Page.GetByRole(AriaRole.Region, new() { Name = "Tiers" }).GetByText("1 version").WaitForAsync();
     }
 
+    [Fact]
+    public async Task Transitions_are_edited_in_the_form_and_survive_other_edits()
+    {
+        using var tier = new TemporaryDirectory();
+        await using var server = await StartAsync(tier);
+        await SignInAsync("#/buckets/files/lifecycle", server.AccessKey, server.SecretKey);
+
+        await Button("Add a rule: Rules").ClickAsync();
+        await Dialog.GetByLabel("Move files", new() { Exact = true }).CheckAsync();
+        await Dialog.GetByLabel("Move noncurrent versions", new() { Exact = true }).CheckAsync();
+        await Dialog.GetByLabel("Storage class for noncurrent versions").SelectOptionAsync("GLACIER");
+        await Dialog.GetByLabel("Days until noncurrent versions are moved").FillAsync("7");
+        (await FindBarriersAsync("transitions")).ShouldBeEmpty();
+        await Button("Save").ClickAsync();
+        await Page.GetByText("Moves noncurrent versions of files to GLACIER after 7 days.").WaitForAsync();
+        await Button("Change", exact: false).ClickAsync();
+        await Dialog.GetByLabel("Move files (step 2)", new() { Exact = true }).CheckAsync();
+        await Dialog.GetByLabel("Days until files (step 2) are moved").FillAsync("90");
+        await Button("Save").ClickAsync();
+        await Page.GetByText("Moves files to GLACIER 90 days after upload.").WaitForAsync();
+
+        var rule = (await server.Client.GetLifecycleConfigurationAsync("files", Cancelled)).Configuration.Rules.ShouldHaveSingleItem();
+        rule.Transitions.Select(step => $"{step.StorageClass} {step.Days}").ShouldBe(["STANDARD_IA 30", "GLACIER 90"]);
+        rule.NoncurrentVersionTransitions.ShouldHaveSingleItem().NoncurrentDays.ShouldBe(7);
+        rule.NoncurrentVersionExpiration.ShouldBeNull();
+    }
+
     private async Task<TestServer> StartAsync(TemporaryDirectory tier)
     {
         var server = await TestServer.StartAsync(

@@ -18,11 +18,12 @@ internal sealed partial class TierGauges
         Add("available", "1 if a tier is reachable and belongs to this store.", tier => tier.Problem is null ? 1 : 0);
         Add("bytes", "Stored size of the data in a tier.", tier => tier.Bytes);
         Add("versions", "Object versions in a tier.", tier => tier.Versions);
+        Add("backlog_bytes", "Size of the versions that are due for a transition to a tier.", tier => tier.BacklogBytes);
+        Add("backlog_versions", "Versions that are due for a transition to a tier.", tier => tier.BacklogVersions);
 
-        void Add(string name, string description, Func<TierView, long?> value) => instruments.Meter.CreateObservableGauge(
+        void Add(string name, string description, Func<TierView, long> value) => instruments.Meter.CreateObservableGauge(
             "bleepstore_tier_" + name,
-            () => (cache.Find() ?? []).Where(tier => value(tier) is not null)
-                .Select(tier => new Measurement<long>(value(tier) ?? 0, new KeyValuePair<string, object?>("tier", tier.Name))),
+            () => (cache.Find() ?? []).Select(tier => new Measurement<long>(value(tier), new KeyValuePair<string, object?>("tier", tier.Name))),
             description: description);
     }
 

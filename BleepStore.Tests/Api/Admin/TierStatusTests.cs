@@ -3,6 +3,7 @@ using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Api.CommandLine;
 using BleepStore.Storage.Tiers;
+using BleepStore.Tests.Minio;
 using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -17,12 +18,15 @@ public sealed class TierStatusTests
 
     [Fact]
     [Slow]
-    public async Task The_usage_of_a_tier_is_reported_also_while_it_is_unavailable()
+    public async Task The_usage_and_backlog_of_a_tier_are_reported_also_while_it_is_unavailable()
     {
         using var directory = new TemporaryDirectory();
         var path = Directory.CreateDirectory(Path.Join(directory.Path, "tier")).FullName;
-        await using var server = await TestServer.StartAsync(
-            options => options.Set("server.buckets", "files").Set("server.admin_token", AdminToken).AddLocalTier("cold", "GLACIER", path).IsDurable = true);
+        await using var server = await TestServer.StartAsync(options =>
+        {
+            options.Set("server.buckets", "files").Set("server.admin_token", AdminToken).Set("lifecycle.day", "1s");
+            options.AddLocalTier("cold", "GLACIER", path).IsDurable = true;
+        });
         await server.Client.PutObjectAsync(
             new PutObjectRequest { BucketName = "files", Key = "a", ContentBody = new string('x', 300 << 10), StorageClass = S3StorageClass.Glacier }, Token);
         using var http = server.CreateHttpClient();
@@ -32,7 +36,7 @@ public sealed class TierStatusTests
         var tier = JsonNode.Parse(await admin.GetStringAsync("/admin/tiers", Token))!["tiers"]![0]!;
         ((string?)tier["name"], (string?)tier["location"], (string?)tier["problem"], (int)tier["versions"]!).ShouldBe(("cold", path, null, 1));
         ((int)tier["bytes"]!).ShouldBeInRange(300 << 10, 301 << 10);
-        (await RunStatusAsync(exitCode: 0)).ShouldMatch(@"Tiers +cold: 300(\.\d)? KiB in 1 version");
+        (await RunStatusAsync(exitCode: 0)).ShouldMatch(@"Tiers +cold: 300(\.\d)? KiB in 1 version, no backlog");
         await WaitForMetricAsync($"bleepstore_tier_bytes{{tier=\"cold\"}} {tier["bytes"]}");
         await WaitForMetricAsync("bleepstore_tier_available{tier=\"cold\"} 1");
 
@@ -41,6 +45,12 @@ public sealed class TierStatusTests
 
         (await RunStatusAsync(exitCode: 1)).ShouldMatch(@"cold \(UNAVAILABLE\): 300");
         await WaitForMetricAsync("bleepstore_tier_available{tier=\"cold\"} 0");
+
+        await server.Client.PutObjectAsync(new PutObjectRequest { BucketName = "files", Key = "b", ContentBody = new string('x', 200 << 10) }, Token);
+        const string rule = "<Rule><Status>Enabled</Status><Filter/><Transition><Days>0</Days><StorageClass>GLACIER</StorageClass></Transition></Rule>";
+        (await server.SendAsync("PUT", "/files?lifecycle", $"<LifecycleConfiguration>{rule}</LifecycleConfiguration>")).Outcome.ShouldBe("200");
+        await WaitForMetricAsync("bleepstore_tier_backlog_bytes{tier=\"cold\"} 204800");
+        (await RunStatusAsync(exitCode: 1)).ShouldMatch(@"200(\.0)? KiB in 1 version due");
 
         Task WaitForMetricAsync(string line)
             => TestTimeout.UntilAsync(async () => (await http.GetStringAsync("/metrics", Token)).Contains($"\n{line}\n", StringComparison.Ordinal), line);

@@ -16,7 +16,7 @@ export const state = ({ admin, signal }) => live(() => admin('GET', '/admin/over
 const tierFigure = tier => [
   tier.problem ? `${tier.name} (unavailable)` : tier.name,
   bytes(tier.bytes),
-  count(tier.versions, 'version'),
+  `${count(tier.versions, 'version')}, ${tier.backlog_versions ? `${number(tier.backlog_versions)} more due (${bytes(tier.backlog_bytes)})` : 'no backlog'}`,
   tier.problem ? 'bad' : '',
 ];
 
