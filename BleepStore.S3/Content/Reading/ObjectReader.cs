@@ -3,6 +3,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.Storage;
+using BleepStore.Storage.Tiers;
 
 namespace BleepStore.S3.Content.Reading;
 
@@ -51,6 +52,11 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
         if (record is { UploadId: null, Segments: [var only] })
         {
             return await OpenSegmentAsync(only, offset, length, dataKey, cancellationToken);
+        }
+
+        if (storage is TieredStorage { Tiers: var tiers } && tiers.All.Any(tier => tier.Problem is not null))
+        {
+            await ProbeTiersAsync(tiers, SegmentsAsync(record, offset, length, cancellationToken), cancellationToken);
         }
 
         return new SegmentedStream(this, SegmentsAsync(record, offset, length, cancellationToken), dataKey);
@@ -127,6 +133,19 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
         return segment.Kind == SegmentKind.Inline
             ? ToStream(InlineBody.Verify(blob.Id, await FindRowAsync(segment, cancellationToken), blob.Length).Slice((int)offset, (int)length))
             : await storage.OpenAsync(blob, offset, length, cancellationToken) ?? throw MissingData(segment);
+    }
+
+    // A version that is being moved has parts in two places. During an outage, fail before the caller sends the first of them.
+    private async ValueTask ProbeTiersAsync(StorageTiers tiers, IAsyncEnumerable<SegmentSlice> slices, CancellationToken cancellationToken)
+    {
+        await foreach (var (segment, _, _) in slices.WithCancellation(cancellationToken))
+        {
+            if (segment.Tier is { } tier && tiers.Require(tier).Problem is not null)
+            {
+                await using var probe = await OpenStoredAsync(segment, offset: 0, length: 1, cancellationToken);
+                return;
+            }
+        }
     }
 
     private async ValueTask<Stream> OpenEncryptedAsync(Segment segment, long offset, long length, DataKey? dataKey, CancellationToken cancellationToken)

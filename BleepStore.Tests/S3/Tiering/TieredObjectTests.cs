@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Integrity;
@@ -115,6 +116,20 @@ public sealed class TieredObjectTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_half_moved_object_fails_before_its_headers_unless_the_range_is_local()
+    {
+        var writer = _host.Services.GetRequiredService<ContentWriter>();
+        await using MemoryStream first = new(Data), second = new(Data);
+        var local = await writer.WriteAsync(_bucket.Name, "key", first, Data.Length, isPart: false, null, Token);
+        var tiered = await writer.WriteAsync(_bucket.Name, "key", "STANDARD_IA", second, Data.Length, isPart: false, null, Token);
+        await CommitAsync("STANDARD", [.. local.Segments, .. tiered.Segments]);
+        await _tier.SetDownAsync(isDown: true);
+
+        (await _bucket.GetAsync("key")).Status.ShouldBe(503);
+        (await _bucket.GetAsync("key", ("Range", "bytes=0-9"))).Body.ShouldBe(Data[..10]);
+    }
+
+    [Fact]
     public async Task A_write_to_a_tier_needs_free_space_only_for_its_metadata()
     {
         _free.Data = 0;
@@ -168,10 +183,7 @@ public sealed class TieredObjectTests : IAsyncLifetime
     {
         await using var body = new MemoryStream(Data);
         var content = await _host.Services.GetRequiredService<ContentWriter>().WriteAsync(_bucket.Name, "key", body, Data.Length, isPart: false, null, Token);
-        var bucket = (await _host.Metadata.FindBucketAsync(_bucket.Name, Token))!;
-        var record = new ObjectRecord { Key = "key", Size = Data.Length, Acl = bucket.Acl, StorageClass = "GLACIER", Segments = content.Segments };
-        await _host.Metadata.ExecuteAsync(
-            new PutObject { Time = TimeProvider.System.GetUtcNow(), Bucket = bucket.Name, BucketId = bucket.BucketId, Object = record }, Token);
+        await CommitAsync("GLACIER", content.Segments);
 
         (await _bucket.GetAsync("key")).Status.ShouldBe(200);
     }
@@ -203,6 +215,14 @@ public sealed class TieredObjectTests : IAsyncLifetime
         await TestTimeout.UntilAsync(async () => await FsckAsync(mayRepair: true) is [FindingKind.CountersWrong], "the finding");
 
         (await _host.Metadata.ListTierUsageAsync(Token))["cold"].ShouldBe(usage);
+    }
+
+    private async Task CommitAsync(string storageClass, ImmutableArray<Segment> segments)
+    {
+        var bucket = (await _host.Metadata.FindBucketAsync(_bucket.Name, Token))!;
+        var record = new ObjectRecord { Key = "key", Size = segments.Sum(segment => segment.Length), Acl = bucket.Acl, StorageClass = storageClass, Segments = segments };
+        await _host.Metadata.ExecuteAsync(
+            new PutObject { Time = TimeProvider.System.GetUtcNow(), Bucket = bucket.Name, BucketId = bucket.BucketId, Object = record }, Token);
     }
 
     private async Task<FindingKind[]> FsckAsync(bool mayRepair)
