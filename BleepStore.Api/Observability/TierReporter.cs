@@ -11,7 +11,11 @@ namespace BleepStore.Api.Observability;
 /// <param name="BacklogVersions">The versions that are due for a transition to the tier.</param>
 internal sealed record TierView(
     string Name, string Backend, string Location, string[] Classes, string? Problem, long Bytes, long Versions, long Blobs, long BacklogVersions,
-    long BacklogBytes);
+    long BacklogBytes)
+{
+    /// <summary>True if the metadata refers to no blob in the tier, so that a server starts without it.</summary>
+    public bool Removable => Blobs == 0;
+}
 
 /// <summary>Describes the tiers for the admin API and the metrics. It reads only the metadata, and never contacts a tier.</summary>
 internal sealed class TierReporter(IMetadataStore metadata, StorageTiers tiers, TierBacklog backlog)

@@ -35,6 +35,7 @@ public sealed class TierStatusTests
 
         var tier = JsonNode.Parse(await admin.GetStringAsync("/admin/tiers", Token))!["tiers"]![0]!;
         ((string?)tier["name"], (string?)tier["location"], (string?)tier["problem"], (int)tier["versions"]!).ShouldBe(("cold", path, null, 1));
+        ((bool)tier["removable"]!).ShouldBeFalse();
         ((int)tier["bytes"]!).ShouldBeInRange(300 << 10, 301 << 10);
         (await RunStatusAsync(exitCode: 0)).ShouldMatch(@"Tiers +cold: 300(\.\d)? KiB in 1 version, no backlog");
         await WaitForMetricAsync($"bleepstore_tier_bytes{{tier=\"cold\"}} {tier["bytes"]}");
