@@ -73,7 +73,8 @@ internal sealed class TierCommands(CommandBuilder cli)
                 : !summary.Complete ? "The recall is incomplete" + (summary.RemainingVersions > 0 ? $", with {remaining} left" : "")
                     + ". To continue, run the same command again."
                 : request.Bucket is not null ? null
-                : summary.Removable ? $"Tier {tier} holds no data. You can remove it from storage.tiers."
+                : summary.Removable ? $"Tier {tier} holds no data. You can remove it from storage.tiers, after "
+                    + $"'bleepstore orphans purge --tier {tier}' has deleted any copies that a crash left there."
                 : $"No object uses tier {tier}, but keep it in storage.tiers until garbage collection has deleted the old copies, which waits for "
                     + "storage.delete_grace_period. 'bleepstore tier list' then shows it as removable.",
         ];

@@ -4,6 +4,7 @@ using BleepStore.Common;
 using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Presence;
+using BleepStore.Metadata;
 using BleepStore.S3.Rules.Expiration;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
@@ -75,7 +76,7 @@ internal sealed partial class TierMover(
     private async IAsyncEnumerable<VersionMove> ReadDueAsync(Pass pass, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var (scans, started) = (new Queue<(string Bucket, IAsyncEnumerator<List<VersionMove>> Pages)>(), new HashSet<string>(StringComparer.Ordinal));
-        for (var turns = 0; heartbeat.IsLeader; turns--)
+        for (var turns = 0; MayContinue(pass); turns--)
         {
             if (turns == 0)
             {
@@ -96,7 +97,7 @@ internal sealed partial class TierMover(
             if (await TryReadPageAsync(pass, scan.Bucket, scan.Pages, cancellationToken))
             {
                 scans.Enqueue(scan);
-                foreach (var move in scan.Pages.Current.Where(move => move.Tier == pass.Tier.Name).TakeWhile(_ => heartbeat.IsLeader))
+                foreach (var move in scan.Pages.Current.Where(move => move.Tier == pass.Tier.Name).TakeWhile(_ => MayContinue(pass)))
                 {
                     // The job retries the pass within seconds. Outdated metadata must not decide which data is released.
                     yield return (pass.Tier.Problem ?? ownership.Mismatch) is { } problem ? throw new StorageUnavailableException(problem) : move;
@@ -104,6 +105,8 @@ internal sealed partial class TierMover(
             }
         }
     }
+
+    private bool MayContinue(Pass pass) => heartbeat.IsLeader && !pass.IsOutOfSpace;
 
     private async ValueTask<bool> TryReadPageAsync(Pass pass, string bucket, IAsyncEnumerator<List<VersionMove>> pages, CancellationToken cancellationToken)
     {
@@ -140,6 +143,11 @@ internal sealed partial class TierMover(
         }
         catch (Exception e) when (!cancellationToken.IsCancellationRequested)
         {
+            if (e is StorageFullException or MetadataFullException)
+            {
+                pass.IsOutOfSpace = true;
+            }
+
             pass.Failed.AddOrUpdate(bucket, new VersionTotal(1, bytes), (_, failed) => failed.Plus(bytes));
             ReportFailure(pass, $"{bucket}/{LogText.EscapeControls(move.Version.Key)} (version {LogText.EscapeControls(move.Version.VersionId)})", e);
             return;
@@ -173,6 +181,9 @@ internal sealed partial class TierMover(
 
         /// <summary>The versions that remain due, by bucket.</summary>
         public ConcurrentDictionary<string, VersionTotal> Failed { get; } = new(StringComparer.Ordinal);
+
+        /// <summary>Ends the pass, because every further version would be copied in vain.</summary>
+        public bool IsOutOfSpace { get; set; }
 
         public VersionTotal Moved => new(_versions, _bytes);
 

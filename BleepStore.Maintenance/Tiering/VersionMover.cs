@@ -7,6 +7,7 @@ using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Rules.Notifications;
 using BleepStore.Storage;
+using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Maintenance.Tiering;
 
@@ -28,7 +29,7 @@ internal sealed record VersionMove(BucketRecord Bucket, ObjectRecord Version, bo
 /// </summary>
 internal sealed class VersionMover(
     IMetadataStore metadata, SegmentCopier copier, ContentWriter writer, PartReader parts, BlobIdSource ids, ReaderRegistry readers, EventIntents events,
-    CorruptionReporter corruption, ICrashPoints crashPoints, TimeProvider time)
+    StorageTiers tiers, CorruptionReporter corruption, ICrashPoints crashPoints, TimeProvider time)
 {
     private const int PartsPerPage = 1000;
 
@@ -52,6 +53,11 @@ internal sealed class VersionMover(
         try
         {
             var steps = await PlanAsync(move, cancellationToken);
+            if (move.Rules is not null)
+            {
+                RequireAvailable(steps);
+            }
+
             return (steps.Count > 0 || move.StorageClass != version.StorageClass)
                 && await MoveAllButFirstAsync(move, steps, budget, cancellationToken)
                 && await FinishAsync(move, steps.FirstOrDefault() ?? new Step(PartNumber: 0, []), budget, cancellationToken);
@@ -106,6 +112,18 @@ internal sealed class VersionMover(
 
         IEnumerable<Step> Split(int partNumber, IEnumerable<Segment> segments)
             => segments.Where(move.Includes).Chunk(BlobsPerCommit).Select(chunk => new Step(partNumber, chunk));
+    }
+
+    // Each read from an unavailable tier can wait for a timeout, which would delay the versions that come from elsewhere.
+    private void RequireAvailable(List<Step> steps)
+    {
+        foreach (var name in steps.SelectMany(step => step.Segments).Select(segment => segment.Tier).OfType<string>().Distinct(StringComparer.Ordinal))
+        {
+            if (tiers.Require(name).Problem is { } problem)
+            {
+                throw new StorageUnavailableException($"Tier {name} is unavailable. {problem}");
+            }
+        }
     }
 
     private async Task<bool> MoveAllButFirstAsync(VersionMove move, List<Step> steps, MoveBudget budget, CancellationToken cancellationToken)

@@ -37,7 +37,7 @@ public sealed class TierKillTests
 
         await site.SetRulesAsync();
         await site.Server.StopAsync(Token);
-        foreach (var step in Steps)
+        foreach (var step in Steps.Where((_, index) => RunLength.IsRelease || index == 2))
         {
             await site.StartAsync(step);
             (await site.TryRunAsync("tier", "recall", "warm")).ExitCode.ShouldNotBe(ExitCodes.Success);

@@ -21,6 +21,7 @@ internal sealed class TieredSite : IAsyncDisposable
         Settings = new(StringComparer.Ordinal)
         {
             ["data"] = PathOf("data"),
+            ["server.port"] = _port.ToString(CultureInfo.InvariantCulture),
             ["server.admin_port"] = TestPorts.Allocate().ToString(CultureInfo.InvariantCulture),
             ["logging.access_log"] = "false",
             ["lifecycle.day"] = "100ms",

@@ -214,6 +214,38 @@ public sealed class TierMoverTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_version_in_an_unavailable_tier_waits_and_blocks_no_other()
+    {
+        await _bucket.PutAsync("a", Body);
+        await SetRulesAsync(Rule(Current(1, "STANDARD_IA")));
+        await UntilClassAsync("a", "STANDARD_IA");
+        await _warm.SetDownAsync(true);
+
+        await SetRulesAsync(Rule(Current(1, "GLACIER_IR")));
+        await _bucket.PutAsync("b", Body);
+
+        await UntilClassAsync("b", "GLACIER_IR");
+        (await UntilFailureAsync()).ShouldContain("Tier warm is unavailable");
+        await _warm.SetDownAsync(false);
+        await UntilClassAsync("a", "GLACIER_IR");
+    }
+
+    [Fact]
+    public async Task A_full_tier_keeps_its_backlog_until_it_has_space()
+    {
+        _gate.Failure = new StorageFullException("The tier is full.");
+        await Task.WhenAll(Enumerable.Range(0, 40).Select(number => _bucket.PutAsync($"key-{number}", Body)));
+
+        await SetRulesAsync(Rule(Current(0, "STANDARD_IA")));
+
+        (await UntilFailureAsync()).ShouldContain("The tier is full.");
+        await UntilBacklogAsync(40);
+        _gate.Failure = null;
+        await UntilBlobsAsync(primary: 0, warm: 40, cold: 0);
+        await UntilBacklogAsync(0);
+    }
+
+    [Fact]
     public async Task An_object_that_is_overwritten_during_its_move_keeps_the_new_content_and_the_copy_is_deleted()
     {
         var open = new TaskCompletionSource();
