@@ -14,9 +14,11 @@ internal static partial class LinuxCalls
     public const int Interrupted = 4;
     public const int WouldBlock = 11;
     public const int AccessDenied = 13;
+    public const int CrossDevice = 18;
     public const int InvalidArgument = 22;
     public const int NoSpace = 28;
     public const int ReadOnlyFileSystem = 30;
+    public const int TooManyLinks = 31;
     public const int NotImplemented = 38;
     public const int NotSupported = 95;
     public const int QuotaExceeded = 122;
@@ -110,10 +112,13 @@ internal static partial class LinuxCalls
     }
 
     /// <summary>Returns a file's inode number and allocated size, or null if they are unavailable.</summary>
-    public static (ulong Inode, long Allocated)? Measure(string path) => Stat(path) is var (_, inode, allocated, _, _) ? (inode, allocated) : null;
+    public static (ulong Inode, long Allocated)? Measure(string path) => Stat(path) is { } file ? (file.Inode, file.Allocated) : null;
 
     /// <summary>Returns the numbers that distinguish a file from its copies, or null if they are unavailable.</summary>
-    public static (ulong Device, ulong Inode)? Identify(string path) => Stat(path) is var (device, inode, _, _, _) ? (device, inode) : null;
+    public static (ulong Device, ulong Inode)? Identify(string path) => Stat(path) is { } file ? (file.Device, file.Inode) : null;
+
+    /// <summary>Returns a file's inode number, its number of hard links and its size, or null if they are unavailable.</summary>
+    public static (ulong Inode, uint Links, long Length)? CountLinks(string path) => Stat(path) is { } file ? (file.Inode, file.Links, file.Length) : null;
 
     /// <summary>Returns a file's creation time in Unix nanoseconds, or null if it is unavailable. No copy can preserve it.</summary>
     public static ulong? FindBirthTime(string path) => Stat(path)?.BirthTime;
@@ -121,15 +126,16 @@ internal static partial class LinuxCalls
     /// <summary>Returns the ID of the user who owns a file, following symbolic links, or null if it is unavailable.</summary>
     public static uint? FindOwner(string path) => Stat(path, flags: 0)?.Owner;
 
-    private static unsafe (ulong Device, ulong Inode, long Allocated, ulong? BirthTime, uint Owner)? Stat(string path, int flags = DoNotFollowLinks)
+    private static unsafe (ulong Device, ulong Inode, long Allocated, ulong? BirthTime, uint Owner, uint Links, long Length)? Stat(
+        string path, int flags = DoNotFollowLinks)
     {
         if (!OperatingSystem.IsLinux())
         {
             return null;
         }
 
-        // struct statx is 256 bytes on every architecture, with stx_mask at offset 0, stx_uid at 20, stx_ino at 32, stx_blocks at 48,
-        // stx_btime at 80 and the device numbers at 136.
+        // struct statx is 256 bytes on every architecture, with stx_mask at offset 0, stx_nlink at 16, stx_uid at 20, stx_ino at 32,
+        // stx_size at 40, stx_blocks at 48, stx_btime at 80 and the device numbers at 136.
         var fields = stackalloc ulong[32];
         try
         {
@@ -140,7 +146,7 @@ internal static partial class LinuxCalls
 
             var words = (uint*)fields;
             ulong? birthTime = (words[0] & BirthTimeField) == 0 ? null : unchecked((fields[10] * 1_000_000_000) + words[22]);
-            return (fields[17], fields[4], (long)fields[6] * BlockSize, birthTime, words[5]);
+            return (fields[17], fields[4], (long)fields[6] * BlockSize, birthTime, words[5], words[4], (long)fields[5]);
         }
         catch (EntryPointNotFoundException)
         {

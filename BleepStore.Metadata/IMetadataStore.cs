@@ -55,6 +55,9 @@ public interface IMetadataStore : IAsyncDisposable
     /// </summary>
     int MaxInlineBytes { get; }
 
+    /// <summary>The number of segments up to which one command can add or replace a version or part.</summary>
+    int MaxSegments => Segment.MaxPerRecord;
+
     /// <summary>Finds a bucket by name.</summary>
     ValueTask<BucketRecord?> FindBucketAsync(string bucket, CancellationToken cancellationToken);
 

@@ -113,6 +113,7 @@ internal static class S3Registration
         services.AddSingleton<ContentWriter>();
         services.AddSingleton<ObjectReader>();
         services.AddSingleton<ArchiveGate>();
+        services.AddSingleton<ContentLinker>();
         services.AddSingleton<ObjectCopier>();
         services.AddSingleton<PartReader>();
         services.AddSingleton<RemoteTargets>();

@@ -10,6 +10,10 @@ namespace BleepStore.Storage;
 /// <param name="Value">The 16 bytes as a big-endian number: node in the top 32 bits, then boot, then sequence.</param>
 public readonly record struct BlobId(UInt128 Value) : IComparable<BlobId>
 {
+    private const int TagShift = 96;
+    private const int ShardShift = 112;
+    private const ushort LinkFlag = 0x8000;
+
     private static readonly SearchValues<char> HexDigits = SearchValues.Create("0123456789abcdef");
 
     /// <summary>Length of the text form in characters.</summary>
@@ -22,15 +26,30 @@ public readonly record struct BlobId(UInt128 Value) : IComparable<BlobId>
 
     /// <summary>
     /// The node number. All servers use 0, so ids from different servers differ in <see cref="Boot"/> instead. A storage pool uses some of
-    /// these bits to give each erasure-coded shard of a blob its own id.
+    /// these bits to give each erasure-coded shard of a blob its own id. The tag of a link (see <see cref="BlobIdSource.NextLink"/>) is
+    /// stored in this field too, but is not part of the number.
     /// </summary>
-    public uint Node => (uint)(Value >> 96);
+    public uint Node => (uint)(Untagged.Value >> TagShift);
 
     /// <summary>The boot number of the server run that created the id. Each server start gets a higher number.</summary>
     public uint Boot => (uint)((Value >> 64) & uint.MaxValue);
 
     /// <summary>The sequence number within the boot.</summary>
     public ulong Sequence => (ulong)(Value & ulong.MaxValue);
+
+    /// <summary>True for an id from <see cref="BlobIdSource.NextLink"/>.</summary>
+    internal bool IsLink => ((ushort)(Value >> TagShift) & LinkFlag) != 0;
+
+    /// <summary>The id without its tag. It is still unique, and is close to the other ids of its boot.</summary>
+    internal BlobId Untagged => IsLink ? new(Value & ~((UInt128)ushort.MaxValue << TagShift)) : this;
+
+    /// <summary>The tag of every link to this blob, and of the links to those. It is a 15-bit hash of the first id, and part of a stored format.</summary>
+    internal ushort LinkTag
+        => IsLink ? (ushort)(Value >> TagShift) : (ushort)(LinkFlag | (unchecked((Sequence ^ ((ulong)Boot << 32)) * 0x9E3779B97F4A7C15) >> 49));
+
+    /// <summary>Returns true if this id may name a hard link to the file of another blob, or of the same shard of another blob.</summary>
+    internal bool MayLinkTo(BlobId other)
+        => IsLink && LinkTag == other.LinkTag && (byte)Sequence == (byte)other.Sequence && Value >> ShardShift == other.Value >> ShardShift;
 
     /// <summary>Parses an id. Returns false unless the text is exactly 32 lowercase hex digits.</summary>
     public static bool TryParse(ReadOnlySpan<char> text, out BlobId id)

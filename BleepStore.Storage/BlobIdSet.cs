@@ -70,6 +70,6 @@ internal sealed class BlobIdSet
     private static (UInt128 Page, int Word, ulong Bit) Locate(BlobId id)
     {
         var within = (int)(ulong)(id.Value & ((1 << PageBits) - 1));
-        return (id.Value >> PageBits, within / 64, 1UL << (within % 64));
+        return (id.Untagged.Value >> PageBits, within / 64, 1UL << (within % 64));
     }
 }

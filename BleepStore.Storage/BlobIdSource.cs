@@ -20,6 +20,16 @@ public sealed class BlobIdSource(uint node, uint boot)
         return new(node, series.Boot, series.Next());
     }
 
+    /// <summary>
+    /// Returns a new id for <see cref="IObjectStorage.TryLinkAsync"/>. A file's header holds the id under which it was written, so the new id
+    /// carries a tag by which a reader recognizes that header. It also ends with the same byte, which keeps both names in one directory.
+    /// </summary>
+    public BlobId NextLink(BlobId source)
+    {
+        var series = _series;
+        return new(source.LinkTag, series.Boot, series.NextEndingWith((byte)source.Sequence));
+    }
+
     /// <summary>Continues with the ids of a new boot, after this server was evicted from a shared store and has rejoined.</summary>
     internal void Restart(uint next, ulong sequenceBase) => _series = new(next, sequenceBase);
 
@@ -32,5 +42,18 @@ public sealed class BlobIdSource(uint node, uint boot)
         public ulong Last => Interlocked.Read(ref _last);
 
         public ulong Next() => Interlocked.Increment(ref _last);
+
+        public ulong NextEndingWith(byte end)
+        {
+            while (true)
+            {
+                var last = Last;
+                var next = last + 1 + unchecked((byte)(end - (last + 1)));
+                if (Interlocked.CompareExchange(ref _last, next, last) == last)
+                {
+                    return next;
+                }
+            }
+        }
     }
 }

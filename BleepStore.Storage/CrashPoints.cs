@@ -34,6 +34,9 @@ public static class BlobCrashPoints
     /// <summary>The file is renamed, but the directory is not synced.</summary>
     public const string Renamed = "blob.renamed";
 
+    /// <summary>A copy is linked to its source's file, but is not verified, and the directory is not synced.</summary>
+    public const string Linked = "blob.linked";
+
     /// <summary>The blob is durable, but the write is not acknowledged.</summary>
     public const string DirectorySynced = "blob.directory-synced";
 

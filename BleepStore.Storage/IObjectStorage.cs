@@ -57,6 +57,16 @@ public interface IObjectStorage : IAsyncDisposable
     /// <exception cref="FileNotFoundException">The source blob does not exist.</exception>
     ValueTask<StoredBlob> CopyAsync(StoredBlob source, long offset, long length, BlobAddress address, CancellationToken cancellationToken);
 
+    /// <summary>Returns true if <see cref="TryLinkAsync"/> is worth trying for a blob. Performs no I/O.</summary>
+    bool CanLink(StoredBlob source) => false;
+
+    /// <summary>
+    /// Verifies a whole blob and durably creates a new blob that shares its stored data. Deleting or repairing either blob does not affect the
+    /// other. Returns null, and creates nothing, if the data cannot be shared or is damaged. The caller then copies it.
+    /// </summary>
+    /// <param name="id">The result of <see cref="BlobIdSource.NextLink"/> for the source.</param>
+    ValueTask<StoredBlob?> TryLinkAsync(StoredBlob source, BlobId id, CancellationToken cancellationToken) => ValueTask.FromResult<StoredBlob?>(null);
+
     /// <summary>Durably deletes a blob. Succeeds if the blob does not exist.</summary>
     ValueTask DeleteAsync(StoredBlob blob, CancellationToken cancellationToken);
 

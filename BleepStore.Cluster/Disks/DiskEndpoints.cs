@@ -27,6 +27,7 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
                 ["", "disks", var disk] => ListAsync(context, GetDisk(disk)),
                 ["", "disks", var disk, DiskProtocol.Repairs] when HttpMethods.IsPost(context.Request.Method) => RepairAsync(context, GetDisk(disk)),
                 ["", "disks", var disk, DiskProtocol.Deletions] when HttpMethods.IsPost(context.Request.Method) => DeleteAsync(context, GetDisk(disk)),
+                ["", "disks", var disk, DiskProtocol.Links] when HttpMethods.IsPost(context.Request.Method) => LinkAsync(context, GetDisk(disk)),
                 ["", "disks", var disk, var shard] when BlobId.TryParse(shard, out var id) => HandleShardAsync(context, GetDisk(disk), id),
                 _ => throw new BadHttpRequestException("The path is unknown.", StatusCodes.Status404NotFound),
             });
@@ -146,6 +147,18 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
         }
 
         await PoolDeleter.DeleteEachAsync(disk, shards, context.RequestAborted);
+    }
+
+    private static async Task LinkAsync(HttpContext context, IDisk disk)
+    {
+        var request = context.Request;
+        if (!BlobId.TryParse(request.Query["source"].ToString(), out var id) || !BlobId.TryParse(request.Query["link"].ToString(), out var link))
+        {
+            throw new BadHttpRequestException("The source or the link is invalid.");
+        }
+
+        var source = new Shard(id, request.Query["locator"].ToString(), GetNumber(request, "total"));
+        SetResult(context, (await disk.TryLinkAsync(source, link, context.RequestAborted)).ToString());
     }
 
     private static long GetNumber(HttpRequest request, string name)

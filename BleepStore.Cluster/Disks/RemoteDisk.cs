@@ -73,6 +73,14 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
             : throw new StorageUnavailableException($"Node {link.Peer.Id} sent an invalid verification result.");
     }
 
+    public async ValueTask<bool> TryLinkAsync(Shard source, BlobId link, CancellationToken cancellationToken)
+    {
+        using var call = await BeginAsync(cancellationToken);
+        var (path, timeout) = (DiskProtocol.PathOf(id, source, link), PeerCall.StallTimeout + TimeSpan.FromSeconds(source.Length / VerifiedBytesPerSecond));
+        var result = GetResult(await call.SendAsync(HttpMethod.Post, path, content: null, timeout, cancellationToken), source.Id);
+        return bool.TryParse(result, out var isLinked) && isLinked;
+    }
+
     public async ValueTask DeleteAsync(Shard shard, CancellationToken cancellationToken)
     {
         using var call = await BeginAsync(cancellationToken);

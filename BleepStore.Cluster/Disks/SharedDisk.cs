@@ -31,6 +31,12 @@ internal sealed class SharedDisk(ILocalDisk disk, ClusterPeer self, RepairCounte
         return state;
     }
 
+    public ValueTask<bool> TryLinkAsync(Shard source, BlobId link, CancellationToken cancellationToken) => disk.TryLinkAsync(source, link, cancellationToken);
+
+    public ValueTask<IReadOnlyList<Shard>> ListLinksAsync(Shard shard, CancellationToken cancellationToken) => disk.ListLinksAsync(shard, cancellationToken);
+
+    public IReadOnlyList<Shard> TakeDamagedLinks() => disk.TakeDamagedLinks();
+
     public ValueTask DeleteAsync(Shard shard, CancellationToken cancellationToken) => disk.DeleteAsync(shard, cancellationToken);
 
     public IAsyncEnumerable<Shard> ListAsync(CancellationToken cancellationToken) => disk.ListAsync(cancellationToken);

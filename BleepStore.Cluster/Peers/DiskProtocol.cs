@@ -27,6 +27,9 @@ internal static class DiskProtocol
     /// <summary>A POST to <c>/disks/{disk}/deletions</c> deletes the shards in its body, which has the format of a shard list.</summary>
     public const string Deletions = "deletions";
 
+    /// <summary>A POST to <c>/disks/{disk}/links</c> links the shard in its query to a new ID. The result is a Boolean.</summary>
+    public const string Links = "links";
+
     /// <summary>
     /// The response header that carries a URL-encoded result. After a write, the result is the shard's locator (its address on the disk).
     /// After a verification, it is the <see cref="ShardState"/>. After a failure, it is the error message.
@@ -47,6 +50,10 @@ internal static class DiskProtocol
 
     public static string PathOf(DiskId disk, Shard shard)
         => string.Create(CultureInfo.InvariantCulture, $"{Root}/{disk}/{shard.Id}?total={shard.Length}&locator={Uri.EscapeDataString(shard.Locator)}");
+
+    public static string PathOf(DiskId disk, Shard source, BlobId link) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"{Root}/{disk}/{Links}?source={source.Id}&total={source.Length}&locator={Uri.EscapeDataString(source.Locator)}&link={link}");
 
     public static string PathOf(RepairJob job) => string.Create(
         CultureInfo.InvariantCulture,

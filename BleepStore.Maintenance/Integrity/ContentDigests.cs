@@ -17,18 +17,15 @@ internal sealed record ContentDigests(string ETag, ChecksumRecord? Checksum)
     /// <summary>The checksum algorithm to compute along with MD5. If no checksum is stored, the computed value is not used.</summary>
     public ChecksumAlgorithm Algorithm => Checksum is null ? ChecksumAlgorithm.Crc32 : (ChecksumAlgorithm)Checksum.Algorithm;
 
-    /// <summary>
-    /// Returns the digests of an object whose data is stored as a single piece (segment). Returns null for a multipart object or any other
-    /// number of segments.
-    /// </summary>
+    /// <summary>Returns the digests of all of an object's segments together, or null for an empty or multipart object.</summary>
     public static ContentDigests? Of(ObjectRecord record)
-        => record is { UploadId: null, Segments.Length: 1 }
+        => record is { UploadId: null, Segments.Length: > 0 }
             ? new ContentDigests(record.HasForeignETag ? "" : Md5Of(record.ETag, record.Encryption), record.Checksum)
             : null;
 
-    /// <summary>Returns the digests of a single-segment part, or null for other parts.</summary>
+    /// <summary>Returns the digests of all of a part's segments together, or null for an empty part.</summary>
     public static ContentDigests? Of(PartRecord part)
-        => part.Segments.Length == 1 ? new ContentDigests(Md5Of(part.ETag, part.Encryption), part.WholeChecksum ?? part.Checksum) : null;
+        => part.Segments.Length > 0 ? new ContentDigests(Md5Of(part.ETag, part.Encryption), part.WholeChecksum ?? part.Checksum) : null;
 
     // With SSE-C and SSE-KMS, the ETag looks like an MD5 but is not one.
     private static string Md5Of(string eTag, EncryptionRecord? encryption) => encryption is null or { Mode: EncryptionMode.SseS3 } ? eTag : "";

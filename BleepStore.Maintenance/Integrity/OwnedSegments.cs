@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 
@@ -10,7 +11,13 @@ internal sealed record OwnedSegment(Segment Segment, ObjectRecord? Object, PartR
     public EncryptionRecord? Encryption => Object is not null ? Object.Encryption : Part?.Encryption;
 
     /// <summary>The expected digests, or null if the segment is not the entire object or part.</summary>
-    public ContentDigests? Digests => Object is { } record ? ContentDigests.Of(record) : Part is { } part ? ContentDigests.Of(part) : null;
+    public ContentDigests? Digests => AllSegments.Length == 1 ? AllDigests : null;
+
+    /// <summary>All segments of the object or part.</summary>
+    public ImmutableArray<Segment> AllSegments => Object?.Segments ?? Part?.Segments ?? [];
+
+    /// <summary>The expected digests of <see cref="AllSegments"/> together.</summary>
+    public ContentDigests? AllDigests => Object is { } record ? ContentDigests.Of(record) : Part is { } part ? ContentDigests.Of(part) : null;
 }
 
 /// <summary>

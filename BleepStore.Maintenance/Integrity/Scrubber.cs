@@ -57,12 +57,14 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
                     // If verification fails, confirm that the blob is still in use, because a client may have just deleted or replaced it.
                     // For a part of a multipart upload, check the garbage collection queue first and the part's record second. Garbage
                     // collection removes the record before the queue entry, so at least one of the two checks sees the deletion.
-                    if (await VerifyAsync(owned, settings, probe, throttle, run, cancellationToken) is { } fault
+                    if ((await VerifyAsync(owned, settings, probe, throttle, run, cancellationToken)
+                            ?? (settings.WithChecksums ? await JoinedDigests.FindErrorAsync(reader, owned, throttle, cancellationToken) : null)) is { } fault
                         && (owner.UploadId is null || !await garbage.ContainsAsync(owner, cancellationToken))
                         && await segments.FindAsync(owner, cancellationToken) is not null)
                     {
                         var location = await owners.LocateAsync(owner, owned, cancellationToken);
                         run.Report(new Finding(fault.Kind, location, fault.Detail, new BlobId(owner.BlobId), fault.IsRepaired));
+                        await ReportLinksAsync(fault, segments, owners, run, cancellationToken);
                     }
                 }
 
@@ -95,6 +97,18 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
             foreach (var blob in found)
             {
                 yield return blob;
+            }
+        }
+    }
+
+    private async ValueTask ReportLinksAsync(SegmentError fault, OwnedSegments segments, OwnerIndex owners, CheckRun run, CancellationToken cancellationToken)
+    {
+        foreach (var link in fault.RepairedLinks ?? [])
+        {
+            if (await metadata.FindBlobOwnerAsync(link.Value, cancellationToken) is { } owner
+                && await segments.FindAsync(owner, cancellationToken) is { } owned)
+            {
+                run.Report(new Finding(fault.Kind, await owners.LocateAsync(owner, owned, cancellationToken), fault.Detail, link, IsRepaired: true));
             }
         }
     }

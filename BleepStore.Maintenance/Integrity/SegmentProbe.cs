@@ -11,7 +11,11 @@ using BleepStore.Storage.Pool.Streaming;
 namespace BleepStore.Maintenance.Integrity;
 
 /// <summary>An error found in a segment (one stored piece of object data).</summary>
-internal readonly record struct SegmentError(FindingKind Kind, string Detail, bool IsRepaired = false);
+internal readonly record struct SegmentError(FindingKind Kind, string Detail, bool IsRepaired = false)
+{
+    /// <summary>The other blobs that shared the damaged data, and were repaired too.</summary>
+    public IReadOnlyList<BlobId>? RepairedLinks { get; init; }
+}
 
 /// <summary>
 /// Reads segments the same way as GetObject, which verifies the storage checksums, but returns errors instead of throwing. If the server

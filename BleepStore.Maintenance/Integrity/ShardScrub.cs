@@ -70,8 +70,10 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
             return new SegmentError(FindingKind.ShardDamaged, detail + ReadOnlyAdvice);
         }
 
+        // The repair separates the blob from its links. The queue would repair those before the scrub reaches them, and hide them from its report.
+        var links = await ListDamagedLinksAsync(id, cancellationToken);
         return await TryRepairAsync(id, cancellationToken)
-            ? new SegmentError(FindingKind.BlobDamaged, detail, IsRepaired: true)
+            ? new SegmentError(FindingKind.BlobDamaged, detail, IsRepaired: true) { RepairedLinks = await RepairLinksAsync(links, cancellationToken) }
             : new SegmentError(FindingKind.ShardDamaged, $"{detail}; the object is readable and is queued for repair");
     }
 
@@ -93,6 +95,53 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
         {
             return false;
         }
+    }
+
+    private async ValueTask<List<(DiskId Disk, Shard Shard)>> ListDamagedLinksAsync(BlobId id, CancellationToken cancellationToken)
+    {
+        var (layout, links) = (pool.Context.Layout, new List<(DiskId, Shard)>());
+        if ((await pool.Context.Catalog.FindAsync(id, cancellationToken)).Blob is not { } blob || blob.Backend != pool.Name)
+        {
+            return links;
+        }
+
+        var placement = layout.PlacementOf(blob);
+        foreach (var (index, slot) in placement.Slots.Index().Where(slot => slot.Item.IsSuspect))
+        {
+            try
+            {
+                var others = layout.Find(slot.Disk) is ILocalDisk disk
+                    ? await disk.ListLinksAsync(placement.ShardAt(index, id, blob.Length), cancellationToken)
+                    : [];
+                links.AddRange(others.Take(CheckRun.MaxRetainedFindings).Select(shard => (slot.Disk, shard)));
+            }
+            catch (StorageUnavailableException)
+            {
+                // The links are on the same disk, which is now offline for all of them.
+            }
+        }
+
+        return links;
+    }
+
+    private async ValueTask<List<BlobId>> RepairLinksAsync(List<(DiskId Disk, Shard Shard)> links, CancellationToken cancellationToken)
+    {
+        var repaired = new List<BlobId>();
+        foreach (var shards in links.GroupBy(link => link.Shard.Blob))
+        {
+            var isInUse = false;
+            foreach (var (disk, shard) in shards)
+            {
+                isInUse |= await pool.Damage.RecordAsync(disk, shard, cancellationToken);
+            }
+
+            if (isInUse && await TryRepairAsync(shards.Key, cancellationToken))
+            {
+                repaired.Add(shards.Key);
+            }
+        }
+
+        return repaired;
     }
 
     private async ValueTask<bool> TryRepairAsync(BlobId id, CancellationToken cancellationToken)

@@ -21,7 +21,7 @@ internal static class CommandParts
     /// <summary>
     /// Splits a command that publishes events. Each smaller command gets its own <see cref="EventIntent.Id"/>. An event's id consists of
     /// that id and the event's index within its command. If the commands shared an id, their event ids would repeat, and consumers would
-    /// drop events as duplicates.
+    /// drop events as duplicates. The suffix is the position of the command's first item, so it stays unique if that command is split again.
     /// </summary>
     public static CommandParts<TResult>? Of<TItem, TResult>(
         ImmutableArray<TItem> items,
@@ -31,7 +31,9 @@ internal static class CommandParts
         Func<IReadOnlyList<TResult>, TResult> join)
         => items.Length <= Math.Max(1, itemsPerPart)
             ? null
-            : new CommandParts<TResult>([.. items.Chunk(Math.Max(1, itemsPerPart)).Select((chunk, index) => part([.. chunk], ForPart(intent, index)))], join);
+            : new CommandParts<TResult>(
+                [.. items.Chunk(Math.Max(1, itemsPerPart)).Select((chunk, index) => part([.. chunk], ForPart(intent, index * Math.Max(1, itemsPerPart))))],
+                join);
 
     public static ImmutableArray<T> Concat<T>(IReadOnlyList<ImmutableArray<T>> outcomes) => [.. outcomes.SelectMany(outcome => outcome)];
 

@@ -9,11 +9,14 @@ namespace BleepStore.Metadata.Listing;
 /// </summary>
 internal static class PrefixListing
 {
+    // A linked copy has a segment for each part of its source. A page ends early at this number, which bounds its memory.
+    private const int MaxSegmentsPerPage = 32 * Segment.MaxPerRecord;
+
     /// <summary>One page of current objects.</summary>
     public static ObjectPage ListObjects(IKeyCursor<ObjectRecord> cursor, ListQuery query)
     {
         var page = Fill(cursor, query.Prefix, query.Delimiter, Start(query.Prefix, query.Delimiter, query.After, within: null),
-            query.Limit);
+            query.Limit, static row => row);
         return new ObjectPage(page.Rows, page.CommonPrefixes, page.IsTruncated ? page.Last : null);
     }
 
@@ -22,7 +25,7 @@ internal static class PrefixListing
     {
         KeyBound? within = string.IsNullOrEmpty(query.UploadIdMarker) ? null : new KeyBound(KeyBoundKind.At, query.KeyMarker ?? "", query.UploadIdMarker);
         var start = Start(query.Prefix, query.Delimiter, query.KeyMarker, within);
-        var page = Fill(cursor, query.Prefix, query.Delimiter, start, query.Limit);
+        var page = Fill(cursor, query.Prefix, query.Delimiter, start, query.Limit, static _ => null);
         var nextUploadId = page.IsTruncated && !page.EndsInPrefix ? page.Rows[^1].UploadId : null;
         return new UploadPage(page.Rows, page.CommonPrefixes, page.IsTruncated, page.IsTruncated ? page.Last : null, nextUploadId);
     }
@@ -45,7 +48,7 @@ internal static class PrefixListing
         }
 
         var start = Start(query.Prefix, query.Delimiter, query.KeyMarker, within);
-        var page = Fill(cursor, query.Prefix, query.Delimiter, start, query.Limit);
+        var page = Fill(cursor, query.Prefix, query.Delimiter, start, query.Limit, static row => row.Version);
         var nextVersionId = page.IsTruncated && !page.EndsInPrefix ? page.Rows[^1].Version.VersionId : null;
         return new VersionPage(page.Rows, page.CommonPrefixes, page.IsTruncated, page.IsTruncated ? page.Last : null, nextVersionId);
     }
@@ -69,7 +72,7 @@ internal static class PrefixListing
         return within ?? KeyBound.After(after);
     }
 
-    private static Page<T> Fill<T>(IKeyCursor<T> cursor, string prefix, string delimiter, KeyBound start, int limit)
+    private static Page<T> Fill<T>(IKeyCursor<T> cursor, string prefix, string delimiter, KeyBound start, int limit, Func<T, ObjectRecord?> versionOf)
     {
         if (limit <= 0)
         {
@@ -80,10 +83,11 @@ internal static class PrefixListing
         var prefixes = ImmutableArray.CreateBuilder<string>();
         var last = "";
         var endsInPrefix = false;
+        var extraSegments = 0;
         var found = cursor.Seek(start);
         while (found && cursor.Key is var key && key.StartsWith(prefix, StringComparison.Ordinal))
         {
-            if (rows.Count + prefixes.Count == limit)
+            if (rows.Count + prefixes.Count == limit || extraSegments >= MaxSegmentsPerPage)
             {
                 return new Page<T>(rows.DrainToImmutable(), prefixes.DrainToImmutable(), last, endsInPrefix, IsTruncated: true);
             }
@@ -97,6 +101,7 @@ internal static class PrefixListing
             else
             {
                 rows.Add(cursor.Current);
+                extraSegments += versionOf(rows[^1]) is { Segments.Length: > 1 and var count } ? count - 1 : 0;
                 (last, endsInPrefix) = (key, false);
                 found = cursor.MoveNext();
             }

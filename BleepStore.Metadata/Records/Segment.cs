@@ -22,6 +22,9 @@ public sealed record Segment(SegmentKind Kind, UInt128 BlobId, string Backend, s
     /// <summary>Precedes the name of a tier in <see cref="Backend"/>.</summary>
     internal const string TierPrefix = "tier:";
 
+    /// <summary>The most segments that a version or part has. The largest CopyObject of the smallest parts needs this many.</summary>
+    internal const int MaxPerRecord = 1024;
+
     /// <summary>
     /// The salt used to derive the segment's encryption key, followed by a check value that detects a wrong key. Empty if the segment is
     /// unencrypted. When a bucket is restored from a backup, encrypted data is copied to a new blob. The original blob ID is then appended

@@ -39,6 +39,15 @@ public interface IFileSystem
     /// <remarks>On Windows, throws <see cref="IOException"/> if the destination stays open for about a second.</remarks>
     void Replace(string from, string to);
 
+    /// <summary>
+    /// Creates a hard link, which is durable after a directory sync. Returns false if the source does not exist, has too many links, or is on
+    /// a file system without hard links. Throws <see cref="IOException"/> if <paramref name="link"/> exists.
+    /// </summary>
+    bool TryLink(string source, string link) => false;
+
+    /// <summary>Returns the identity of a file, or null if the file does not exist or its identity is unavailable.</summary>
+    FileIdentity? Identify(string path) => null;
+
     /// <summary>Unlinks a file. Returns false if it did not exist. Durable after a directory sync.</summary>
     bool Delete(string path);
 
@@ -115,6 +124,12 @@ public enum FileKind
 /// <param name="Kind">The entry type. Symbolic links are not followed.</param>
 /// <param name="Length">The size of a regular file in bytes; otherwise 0.</param>
 public readonly record struct FileEntry(string Name, FileKind Kind, long Length);
+
+/// <summary>The properties that all hard links to a file have in common.</summary>
+/// <param name="Inode">The file's number within its file system.</param>
+/// <param name="Links">The number of names that the file has.</param>
+/// <param name="Length">The size in bytes.</param>
+public readonly record struct FileIdentity(ulong Inode, long Links, long Length);
 
 /// <summary>Thrown when a directory is already locked by this or another process.</summary>
 /// <param name="path">The lock file.</param>

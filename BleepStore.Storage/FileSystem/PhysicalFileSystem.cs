@@ -149,6 +149,23 @@ public sealed class PhysicalFileSystem(IFatalErrors? fatalErrors = null) : IFile
     public void Replace(string from, string to) => DurableFile.Rename(from, to, overwrite: true);
 
     /// <inheritdoc/>
+    public bool TryLink(string source, string link)
+    {
+        // Links are used only where they can be counted. FAT and many FUSE file systems reject them with EPERM.
+        int error = Identify(source) is null ? LinuxCalls.NotSupported : LinuxCalls.Link(source, link);
+        return error switch
+        {
+            0 => true,
+            LinuxCalls.NotFound or LinuxCalls.TooManyLinks or LinuxCalls.NotPermitted or LinuxCalls.AccessDenied or LinuxCalls.CrossDevice
+                or LinuxCalls.NotSupported or LinuxCalls.NotImplemented or LinuxCalls.InvalidArgument => false,
+            _ => throw FileErrors.FromError(error, "link to", link),
+        };
+    }
+
+    /// <inheritdoc/>
+    public FileIdentity? Identify(string path) => LinuxCalls.CountLinks(path) is var (inode, links, length) ? new FileIdentity(inode, links, length) : null;
+
+    /// <inheritdoc/>
     public bool Delete(string path)
     {
         if (!OperatingSystem.IsLinux())

@@ -7,7 +7,7 @@ namespace BleepStore.Storage.Local;
 /// <summary>Manages the 256 blob directories. Each is created on first use and kept open, so syncing it never needs a new file descriptor.</summary>
 internal sealed class BlobDirectories : IDisposable
 {
-    private const int Count = 256;
+    public const int Count = 256;
 
     private readonly StorageRoot _root;
     private readonly ICrashPoints _crashPoints;
@@ -21,6 +21,7 @@ internal sealed class BlobDirectories : IDisposable
     {
         _root = root;
         _crashPoints = crashPoints;
+        Shared = new SharedFiles(root.FileSystem, this);
         for (int i = 0; i < Count; i++)
         {
             int index = i;
@@ -36,6 +37,8 @@ internal sealed class BlobDirectories : IDisposable
             }
         }
     }
+
+    public SharedFiles Shared { get; }
 
     /// <summary>Returns a blob's path. The last two hex digits of the id select the directory, which spreads consecutive blobs evenly.</summary>
     public string PathOf(BlobId id) => $"{_paths[(byte)id.Sequence]}{Path.DirectorySeparatorChar}{id}";
@@ -102,7 +105,7 @@ internal sealed class BlobDirectories : IDisposable
         {
             try
             {
-                _root.FileSystem.Delete(PathOf(deletion.Id));
+                Shared.Delete(deletion.Id);
             }
             catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {

@@ -22,7 +22,8 @@ namespace BleepStore.Storage.Local;
 /// </code>
 /// A frame checksum covers only the frame's data, so it stays valid when the whole blob is copied. A page checksum covers the blob id (16
 /// bytes), the page number (u64) and the page's entries (its frame checksums). It therefore detects a page that is misplaced or belongs to
-/// another blob. The header comes last because the length is not always known in advance.
+/// another blob. The header comes last because the length is not always known in advance. A file is never changed, so a hard link under
+/// another id keeps the header and checksums of the id under which the file was written (ADR 54).
 /// </remarks>
 internal static class BlobLayout
 {
@@ -130,9 +131,9 @@ internal static class BlobLayout
         BinaryPrimitives.WriteUInt32LittleEndian(header[ChecksumOffset..], Crc32C.Append(0, header[..ChecksumOffset]));
     }
 
-    /// <summary>Validates a header against the expected blob id and length.</summary>
+    /// <summary>Validates a header against the expected blob id and length. Returns the id under which the file was written.</summary>
     /// <exception cref="BlobCorruptException">The header is corrupt, belongs to another blob, or has an unsupported format.</exception>
-    public static void CheckHeader(ReadOnlySpan<byte> header, BlobId id, long length)
+    public static BlobId CheckHeader(ReadOnlySpan<byte> header, BlobId id, long length)
     {
         if (!header[..Magic.Length].SequenceEqual(Magic))
         {
@@ -155,7 +156,7 @@ internal static class BlobLayout
         }
 
         var storedId = new BlobId(BinaryPrimitives.ReadUInt128BigEndian(header[IdOffset..]));
-        if (storedId != id)
+        if (storedId != id && !id.MayLinkTo(storedId))
         {
             throw new BlobCorruptException(id, $"the file contains blob {storedId}");
         }
@@ -165,5 +166,7 @@ internal static class BlobLayout
         {
             throw new BlobCorruptException(id, $"the length is {storedLength} bytes in the file header but {length} in the metadata");
         }
+
+        return storedId;
     }
 }

@@ -22,6 +22,7 @@ internal sealed class BlobReadStream : ReadOnlyStream
     private readonly long _length;
     private readonly long _end;
     private IStorageFile? _file;
+    private BlobId _writtenAs;
     private long _position;
 
     private byte[]? _frame;
@@ -148,7 +149,7 @@ internal sealed class BlobReadStream : ReadOnlyStream
         int expected = (int)(stored - start);
         _page = ArrayPool<byte>.Shared.Rent(BlobLayout.PageSize + BlobLayout.HeaderSize + 1);
         CheckEnd(_file!.Read(_page.AsSpan(0, expected + 1), start), expected, start);
-        BlobLayout.CheckHeader(_page.AsSpan(expected - BlobLayout.HeaderSize, BlobLayout.HeaderSize), _id, _length);
+        _writtenAs = BlobLayout.CheckHeader(_page.AsSpan(expected - BlobLayout.HeaderSize, BlobLayout.HeaderSize), _id, _length);
         if (wantsLastPage)
         {
             CheckPage(lastPage);
@@ -161,7 +162,7 @@ internal sealed class BlobReadStream : ReadOnlyStream
         CheckEnd(_file!.Read(_frame.AsSpan(0, stored + 1), 0), stored, 0);
         _file.Dispose();
         _file = null;
-        BlobLayout.CheckHeader(_frame.AsSpan(stored - BlobLayout.HeaderSize, BlobLayout.HeaderSize), _id, _length);
+        _writtenAs = BlobLayout.CheckHeader(_frame.AsSpan(stored - BlobLayout.HeaderSize, BlobLayout.HeaderSize), _id, _length);
         if (_length > 0)
         {
             _page = _frame;
@@ -247,7 +248,7 @@ internal sealed class BlobReadStream : ReadOnlyStream
     private void CheckPage(long page, int offset = 0)
     {
         int length = BlobLayout.EntriesInPage(_length, page) * BlobLayout.EntrySize;
-        if (BlobLayout.PageChecksum(_id, page, _page.AsSpan(offset, length)) != EntryAt(offset + length))
+        if (BlobLayout.PageChecksum(_writtenAs, page, _page.AsSpan(offset, length)) != EntryAt(offset + length))
         {
             throw new BlobCorruptException(_id, $"checksum page {page} is invalid");
         }

@@ -51,6 +51,8 @@ public sealed class LocalObjectStorage : IObjectStorage
 
     internal PackStore Packs { get; }
 
+    internal SharedFiles Shared => _directories.Shared;
+
     /// <inheritdoc/>
     public string Name => BackendName;
 
@@ -63,11 +65,7 @@ public sealed class LocalObjectStorage : IObjectStorage
     /// <inheritdoc/>
     public async ValueTask<StoredBlob> WriteAsync(BlobAddress address, Stream content, long? length, CancellationToken cancellationToken)
     {
-        if (_root.Boot is null)
-        {
-            throw new InvalidOperationException("The storage root must be claimed before anything is written to it.");
-        }
-
+        RequireClaimed();
         cancellationToken.ThrowIfCancellationRequested();
         return await Packs.TryWriteAsync(address.Id, content, length, cancellationToken)
             ?? await WriteFileAsync(address, content, length, mayReplace: false, cancellationToken);
@@ -103,8 +101,14 @@ public sealed class LocalObjectStorage : IObjectStorage
     internal BlobReadStream? Open(StoredBlob blob, long offset, long length)
         => blob.Locator.Length > 0 ? Packs.Open(blob, offset, length) : OpenFile(blob, offset, length);
 
-    /// <summary>Lists the blob files in one of the 256 directories.</summary>
-    internal IEnumerable<StoredBlob> ListFiles(int directory) => _directories.List(directory);
+    /// <summary>Lists the blob files in one of the 256 directories, and counts the shared ones again.</summary>
+    internal IEnumerable<StoredBlob> ListFiles(int directory)
+    {
+        foreach (var blob in Shared.ListAndCount(directory))
+        {
+            yield return blob;
+        }
+    }
 
     /// <summary>Syncs a complete temporary file and durably renames it into place.</summary>
     internal Task PublishAsync(IStorageFile file, string temporary, BlobId id, bool mayReplace, CancellationToken cancellationToken)
@@ -118,6 +122,46 @@ public sealed class LocalObjectStorage : IObjectStorage
             ?? throw new FileNotFoundException($"Blob {source.Id} does not exist.");
         return await WriteAsync(address, content, length, cancellationToken);
     }
+
+    /// <inheritdoc/>
+    public bool CanLink(StoredBlob source) => source is { Backend: BackendName, Locator: "" };
+
+    /// <inheritdoc/>
+    public async ValueTask<StoredBlob?> TryLinkAsync(StoredBlob source, BlobId id, CancellationToken cancellationToken)
+    {
+        RequireClaimed();
+        cancellationToken.ThrowIfCancellationRequested();
+        if (!CanLink(source) || !Shared.TryLink(source.Id, id))
+        {
+            return null;
+        }
+
+        var link = source with { Id = id };
+        try
+        {
+            _crashPoints.Hit(BlobCrashPoints.Linked);
+            await VerifyAsync(link, cancellationToken);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or OperationCanceledException)
+        {
+            // The caller's own read of the source reports the error under the source's id.
+            await _directories.DeleteAsync(id);
+            cancellationToken.ThrowIfCancellationRequested();
+            return null;
+        }
+
+        await SyncLinkAsync(id);
+        return link;
+    }
+
+    /// <summary>Makes a link durable. Its data was synced before the source became visible.</summary>
+    internal Task SyncLinkAsync(BlobId id) => _syncThreads.RunAsync(
+        static job =>
+        {
+            job.Storage._directories.OpenFor(job.Id).Sync();
+            job.Storage._crashPoints.Hit(BlobCrashPoints.DirectorySynced);
+        },
+        (Storage: this, Id: id));
 
     /// <inheritdoc/>
     public ValueTask DeleteAsync(StoredBlob blob, CancellationToken cancellationToken)
@@ -198,6 +242,20 @@ public sealed class LocalObjectStorage : IObjectStorage
         return stored > BlobWriter.BufferSize ? stored : 0;
     }
 
+    private void RequireClaimed()
+    {
+        if (_root.Boot is null)
+        {
+            throw new InvalidOperationException("The storage root must be claimed before anything is written to it.");
+        }
+    }
+
+    private async Task VerifyAsync(StoredBlob blob, CancellationToken cancellationToken)
+    {
+        await using var content = OpenFile(blob, 0, blob.Length) ?? throw new FileNotFoundException($"Blob {blob.Id} does not exist.");
+        await content.CopyToAsync(Stream.Null, BlobLayout.FrameSize, cancellationToken);
+    }
+
     private BlobReadStream? OpenFile(StoredBlob blob, long offset, long length) =>
         _fileSystem.OpenFile(_directories.PathOf(blob.Id), writable: false) is { } file
             ? BlobReadStream.Open(file, blob.Id, blob.Length, offset, length)
@@ -253,7 +311,7 @@ public sealed class LocalObjectStorage : IObjectStorage
             CancellationToken.ThrowIfCancellationRequested();
             if (MayReplace)
             {
-                Storage._fileSystem.Replace(Temporary, Storage._directories.PathOf(Id));
+                Storage.Shared.Replace(Temporary, Id);
             }
             else
             {

@@ -20,6 +20,7 @@ internal sealed class PoolObjectStorage : IObjectStorage
 
     private readonly PoolWriter _writer;
     private readonly PoolReader _reader;
+    private readonly PoolLinker _linker;
 
     private PoolObjectStorage(PoolContext context)
     {
@@ -34,6 +35,7 @@ internal sealed class PoolObjectStorage : IObjectStorage
         Census = new PoolCensus(context, Supervisor, Repairer, Inventory);
         Admin = new PoolAdministration(context);
         (_writer, _reader) = (new PoolWriter(context), new PoolReader(context, Damage));
+        _linker = new PoolLinker(context, Deleter);
     }
 
     public string Name => Placement.BackendName;
@@ -155,6 +157,11 @@ internal sealed class PoolObjectStorage : IObjectStorage
             ?? throw new FileNotFoundException($"Blob {source.Id} does not exist.");
         return await WriteAsync(address, content, length, cancellationToken);
     }
+
+    public bool CanLink(StoredBlob source) => _linker.CanLink(source);
+
+    public ValueTask<StoredBlob?> TryLinkAsync(StoredBlob source, BlobId id, CancellationToken cancellationToken)
+        => _linker.TryLinkAsync(source, id, cancellationToken);
 
     /// <inheritdoc/>
     /// <remarks>If a shard's disk is offline, the deletion is queued in the metadata and runs when the disk returns.</remarks>

@@ -35,6 +35,11 @@ internal sealed class TieredStorage(IObjectStorage primary, StorageTiers tiers) 
         return await to.WriteAsync(address, content, length, cancellationToken);
     }
 
+    public bool CanLink(StoredBlob source) => StorageTier.NameIn(source.Backend) is null && primary.CanLink(source);
+
+    public ValueTask<StoredBlob?> TryLinkAsync(StoredBlob source, BlobId id, CancellationToken cancellationToken)
+        => CanLink(source) ? primary.TryLinkAsync(source, id, cancellationToken) : ValueTask.FromResult<StoredBlob?>(null);
+
     public ValueTask DeleteAsync(StoredBlob blob, CancellationToken cancellationToken)
         => Select(StorageTier.NameIn(blob.Backend)).DeleteAsync(blob, cancellationToken);
 

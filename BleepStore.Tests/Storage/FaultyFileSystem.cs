@@ -34,6 +34,7 @@ internal enum FileOperation
     Delete,
     PunchHole,
     SetLength,
+    Link,
 }
 
 /// <summary>Passes everything on to real files, counts it, and fails the chosen call as a full or dying disk does.</summary>
@@ -46,6 +47,9 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
 
     /// <summary>True to simulate a file system without sparse files.</summary>
     public bool CannotPunch { get; set; }
+
+    /// <summary>True to simulate a file system without hard links.</summary>
+    public bool CannotLink { get; set; }
 
     /// <summary>True to fail the replacement of a file that is open, as Windows does.</summary>
     public bool CannotReplaceOpenFiles { get; set; }
@@ -129,6 +133,14 @@ internal sealed class FaultyFileSystem(IFileSystem inner, IFatalErrors fatalErro
             _open.Keys.Where(file => _open[file] == from).ToList().ForEach(file => _open[file] = to);
         }
     }
+
+    public bool TryLink(string source, string link)
+    {
+        Throw(Next(FileOperation.Link));
+        return !CannotLink && inner.TryLink(source, link);
+    }
+
+    public FileIdentity? Identify(string path) => inner.Identify(path);
 
     public bool Delete(string path)
     {

@@ -296,6 +296,27 @@ public abstract class ObjectStorageContract : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_link_outlives_its_source_and_exists_only_if_the_storage_offers_it()
+    {
+        const int Length = (17 * Frame) + 5;
+        var blob = await Storage.WriteAsync(Address(), new TestSource(Length), Length, Token);
+        for (var rename = 0; rename < 2; rename++)
+        {
+            var link = await Storage.TryLinkAsync(blob, _ids.NextLink(blob.Id), Token);
+            link.HasValue.ShouldBe(Storage.CanLink(blob));
+            if (link is { } renamed)
+            {
+                await Storage.DeleteAsync(blob, Token);
+                (await Storage.TryLinkAsync(blob, _ids.NextLink(blob.Id), Token)).ShouldBeNull();
+                blob = renamed;
+            }
+        }
+
+        await ShouldReadAsync(blob, 0, Length, 30_000);
+        (await ListAsync()).ShouldHaveSingleItem().Id.ShouldBe(blob.Id);
+    }
+
+    [Fact]
     public async Task Copying_an_absent_blob_leaves_nothing()
     {
         var source = await Storage.WriteAsync(Address(), new TestSource(10), 10, Token);

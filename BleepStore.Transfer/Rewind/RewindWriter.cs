@@ -19,7 +19,7 @@ namespace BleepStore.Transfer.Rewind;
 /// </summary>
 internal sealed class RewindWriter(
     IMetadataStore metadata, ReaderRegistry readers, ObjectReader reader, ContentWriter blobs, ObjectKeys keys, EventIntents events, TimeProvider time,
-    IDeletionObserver? deletions = null)
+    ContentLinker linker, IDeletionObserver? deletions = null)
 {
     private const string CopyEvent = "s3:ObjectCreated:Copy";
 
@@ -167,7 +167,13 @@ internal sealed class RewindWriter(
     {
         var (bucket, key, isPart) = (copy.Bucket.Name, copy.Source.Key, copy.Source.UploadId is not null);
         WrittenContent written;
-        if (copy.Key is null && segments is [var only] && blobs.CanCopy(only, length, copy.Source.StorageClass))
+        var slices = segments.Select(SegmentSlice.Whole).ToList();
+        if (copy.Key is null && await linker.CanLinkAsync(slices, copy.Source.StorageClass, cancellationToken)
+            && await linker.TryLinkAsync(bucket, key, slices, cancellationToken) is { } linked)
+        {
+            written = linked;
+        }
+        else if (copy.Key is null && segments is [var only] && blobs.CanCopy(only, length, copy.Source.StorageClass))
         {
             written = await blobs.CopyAsync(bucket, key, only, offset: 0, length, isPart, cancellationToken);
         }

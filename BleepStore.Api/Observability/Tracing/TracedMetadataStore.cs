@@ -34,6 +34,8 @@ internal sealed class TracedMetadataStore(IMetadataStore inner, ReadOnlyMode? re
 
     public int MaxInlineBytes => inner.MaxInlineBytes;
 
+    public int MaxSegments => inner.MaxSegments;
+
     public ValueTask<(long AsOf, ImmutableArray<ServerRecord> Servers)> ListServersAsync(CancellationToken cancellationToken)
         => inner.ListServersAsync(cancellationToken);
 

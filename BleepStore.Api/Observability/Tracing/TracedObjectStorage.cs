@@ -25,6 +25,11 @@ internal sealed class TracedObjectStorage(IObjectStorage inner) : IObjectStorage
     public ValueTask<StoredBlob> CopyAsync(StoredBlob source, long offset, long length, BlobAddress address, CancellationToken cancellationToken)
         => Span.EndAsync(Start("Copy"), inner.CopyAsync(source, offset, length, address, cancellationToken));
 
+    public bool CanLink(StoredBlob source) => inner.CanLink(source);
+
+    public ValueTask<StoredBlob?> TryLinkAsync(StoredBlob source, BlobId id, CancellationToken cancellationToken)
+        => Span.EndAsync(Start("Copy"), inner.TryLinkAsync(source, id, cancellationToken));
+
     public ValueTask DeleteAsync(StoredBlob blob, CancellationToken cancellationToken)
         => Span.EndAsync(Start("Delete"), inner.DeleteAsync(blob, cancellationToken));
 

@@ -62,6 +62,13 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
         return new SegmentedStream(this, SegmentsAsync(record, offset, length, cancellationToken), dataKey);
     }
 
+    /// <summary>Opens the result of <see cref="SegmentsAsync"/>, or a part of it, as one stream.</summary>
+    /// <param name="dataKey">The decryption key, or null if the object is unencrypted.</param>
+    public async ValueTask<Stream> OpenAsync(IReadOnlyList<SegmentSlice> slices, DataKey? dataKey, CancellationToken cancellationToken)
+        => slices is [var only]
+            ? await OpenSegmentAsync(only.Segment, only.Offset, only.Length, dataKey, cancellationToken)
+            : new SegmentedStream(this, slices.ToAsyncEnumerable(), dataKey);
+
     /// <summary>Enumerates, in order, the segment slices that cover a range.</summary>
     public async IAsyncEnumerable<SegmentSlice> SegmentsAsync(
         ObjectRecord record, long offset, long length, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)
@@ -93,7 +100,7 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
                 {
                     if (Slice(segment, position, offset, end) is { } slice)
                     {
-                        yield return slice;
+                        yield return slice with { Part = part };
                     }
 
                     position += segment.Length;
@@ -244,4 +251,10 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
 }
 
 /// <summary>A range of one segment.</summary>
-internal readonly record struct SegmentSlice(Segment Segment, long Offset, long Length);
+internal readonly record struct SegmentSlice(Segment Segment, long Offset, long Length)
+{
+    /// <summary>The part that the segment belongs to, or null if the object has no parts.</summary>
+    public PartRecord? Part { get; init; }
+
+    public static SegmentSlice Whole(Segment segment) => new(segment, 0, segment.Length);
+}

@@ -105,6 +105,34 @@ internal sealed partial class ContentWriter(
         }
     }
 
+    /// <summary>Returns true if no tier serves a storage class.</summary>
+    public bool IsPrimary(string storageClass) => classes?.FindTier(storageClass) is null;
+
+    /// <summary>Returns true if <see cref="TryLinkAsync"/> is worth trying for a segment.</summary>
+    public bool CanLink(Segment source)
+        => source is { Kind: SegmentKind.Blob, KeySalt.IsEmpty: true } && source.Length > inline.Bytes && storage.CanLink(ToBlob(source));
+
+    /// <summary>Verifies a blob in primary storage, and links it to a new blob there. Returns null if it has to be copied instead.</summary>
+    public async ValueTask<Segment?> TryLinkAsync(Segment source, CancellationToken cancellationToken)
+    {
+        RequireSpace(0, tier: null);
+        var blob = ToBlob(source);
+        if (await storage.TryLinkAsync(blob, ids.NextLink(blob.Id), cancellationToken) is not { } link)
+        {
+            return null;
+        }
+
+        pending.Add();
+        return ToSegment(link);
+    }
+
+    /// <summary>Writes one of several unencrypted segments to primary storage. Only the sole segment of a record can be inline.</summary>
+    public async ValueTask<Segment> WriteSegmentAsync(string bucket, string key, Stream content, long length, CancellationToken cancellationToken)
+    {
+        RequireSpace(length, tier: null);
+        return ToSegment(await pending.WriteAsync(storage, new BlobAddress(bucket, key, ids.Next(), IsPart: true), content, length, cancellationToken));
+    }
+
     /// <summary>
     /// Runs the metadata command that references <paramref name="content"/>. If the command was definitely not applied, deletes the
     /// content's blobs.

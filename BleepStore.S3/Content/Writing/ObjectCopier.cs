@@ -17,7 +17,7 @@ internal readonly record struct CopyKeys(DataKey? Source, DataKey? Target);
 /// Copies a range of an object. The source data is always verified against its stored checksums. Otherwise, a copy of corrupt data would
 /// get a new checksum and appear intact.
 /// </summary>
-internal sealed class ObjectCopier(ObjectReader reader, ContentWriter blobs)
+internal sealed class ObjectCopier(ObjectReader reader, ContentWriter blobs, ContentLinker linker)
 {
     /// <summary>Copies <paramref name="length"/> bytes from <paramref name="offset"/>.</summary>
     /// <param name="algorithm">The checksum algorithm for the copy.</param>
@@ -33,6 +33,14 @@ internal sealed class ObjectCopier(ObjectReader reader, ContentWriter blobs)
         CopyKeys keys,
         CancellationToken cancellationToken)
     {
+        var slices = await reader.SegmentsAsync(source, offset, length, cancellationToken).ToListAsync(cancellationToken);
+        if (keys is { Source: null, Target: null } && slices.Sum(slice => slice.Length) == length
+            && await linker.CanLinkAsync(slices, storageClass, cancellationToken)
+            && await TryLinkAsync(source, slices, bucket, key, algorithm, cancellationToken) is { } linked)
+        {
+            return linked;
+        }
+
         if (!isPart && keys.Target is null && length == source.Size && !source.HasForeignETag
             && FindReusableChecksum(source, algorithm) is { } known && blobs.CanCopy(source.Segments[0], length, storageClass))
         {
@@ -42,11 +50,42 @@ internal sealed class ObjectCopier(ObjectReader reader, ContentWriter blobs)
             return new CopiedContent(copied, source.ETag, known);
         }
 
-        await using var content = new DigestingStream(await reader.OpenAsync(source, offset, length, keys.Source, cancellationToken), algorithm);
+        await using var content = new DigestingStream(await reader.OpenAsync(slices, keys.Source, cancellationToken), algorithm);
         var written = await blobs.WriteAsync(bucket, key, storageClass, content, length, isPart, keys.Target, cancellationToken);
         var checksum = new ChecksumRecord((int)algorithm, (int)ChecksumType.FullObject, content.FinishChecksum());
         var md5 = await content.FinishMd5Async();
         return new CopiedContent(written, keys.Target?.ComputeETag(md5) ?? Convert.ToHexStringLower(md5), checksum);
+    }
+
+    private async ValueTask<CopiedContent?> TryLinkAsync(
+        ObjectRecord source, List<SegmentSlice> slices, string bucket, string key, ChecksumAlgorithm algorithm, CancellationToken cancellationToken)
+    {
+        // Hashing takes longer than linking, so it starts at once. It gets its own thread, because local reads complete synchronously.
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var known = CopyDigests.Find(source, slices, algorithm);
+        var hashing = Task.Run(() => known.CompleteAsync(reader, slices, algorithm, stop.Token), stop.Token);
+        var content = WrittenContent.Empty;
+        try
+        {
+            if (await linker.TryLinkAsync(bucket, key, slices, cancellationToken) is not { } linked)
+            {
+                return null;
+            }
+
+            content = linked;
+            var (eTag, checksum) = await hashing;
+            return new CopiedContent(content, eTag, checksum);
+        }
+        catch
+        {
+            await blobs.DiscardAsync(content);
+            throw;
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await ((Task)hashing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     private static ChecksumRecord? FindReusableChecksum(ObjectRecord source, ChecksumAlgorithm algorithm)

@@ -247,6 +247,7 @@ internal sealed class DiskSession
         finally
         {
             Health.Fail("The disk was closed.");
+            Space.RecordShared(Root.Path, bytes: 0);
             _threads.Dispose();
             Root.Dispose();
         }
@@ -277,7 +278,10 @@ internal sealed class DiskSession
     private void Measure()
     {
         TotalBytes = Files.Watch(() => Volume.GetTotalBytes(Root.Path));
-        Space.Measure(() => Files.FreeBytes(Root.Path), TotalBytes);
+
+        // A rebuild or move writes each link as a file of its own, so the space that links save is not available. The constructor measures
+        // before it sets Storage.
+        Space.Measure(() => Files.FreeBytes(Root.Path) - Space.RecordShared(Root.Path, Storage?.Shared.SavedBytes ?? 0), TotalBytes);
     }
 
     private void TestWrite()

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace BleepStore.Storage.Pool.Disks;
 
 /// <summary>
@@ -27,6 +29,13 @@ internal sealed class DiskSpaceBudget(DiskSpaceBudget.Counters device, long? min
         Volatile.Write(ref _limit, settled + freeBytes() - ReserveOf(totalBytes, minFree));
     }
 
+    /// <summary>Records the space that hard links save in one directory. Returns the total for all directories on the device.</summary>
+    public long RecordShared(string directory, long bytes)
+    {
+        device.Shared[directory] = bytes;
+        return device.Shared.Sum(entry => entry.Value);
+    }
+
     /// <summary>Admits a write. The caller must pass the same number of bytes to <see cref="Settle"/>, at once or in parts.</summary>
     public bool TryAdmit(long bytes)
     {
@@ -53,5 +62,7 @@ internal sealed class DiskSpaceBudget(DiskSpaceBudget.Counters device, long? min
     {
         internal long Admitted;
         internal long Settled;
+
+        public ConcurrentDictionary<string, long> Shared { get; } = new(StringComparer.Ordinal);
     }
 }

@@ -97,6 +97,14 @@ internal interface IDisk
     /// <summary>Reads a whole shard and verifies its checksums. The check runs on the node that has the disk.</summary>
     ValueTask<ShardState> VerifyAsync(Shard shard, CancellationToken cancellationToken);
 
+    /// <summary>
+    /// Verifies a shard and durably stores it under a second ID, without copying it. The link takes up as much of
+    /// <see cref="DiskStatus.AvailableBytes"/> as a copy. Returns false if the shard is packed, missing or corrupt, or if the disk cannot link it.
+    /// Unless the result is true, the caller must delete the link, which may exist.
+    /// </summary>
+    /// <exception cref="StorageFullException">A copy of the shard would use the reserved space.</exception>
+    ValueTask<bool> TryLinkAsync(Shard source, BlobId link, CancellationToken cancellationToken) => ValueTask.FromResult(false);
+
     /// <summary>Durably deletes a shard. Succeeds if the disk does not hold it.</summary>
     ValueTask DeleteAsync(Shard shard, CancellationToken cancellationToken);
 
@@ -120,6 +128,12 @@ internal interface ILocalDisk : IDisk
     /// on the shard between these two steps.
     /// </summary>
     ValueTask<IDisposable> LockAsync(BlobId shard, CancellationToken cancellationToken);
+
+    /// <summary>Lists the other shards that share a shard's file, and therefore any corruption in it.</summary>
+    ValueTask<IReadOnlyList<Shard>> ListLinksAsync(Shard shard, CancellationToken cancellationToken) => ValueTask.FromResult<IReadOnlyList<Shard>>([]);
+
+    /// <summary>Returns the shards that share their file with a shard that <see cref="IDisk.VerifyAsync"/> has found corrupt since the last call.</summary>
+    IReadOnlyList<Shard> TakeDamagedLinks() => [];
 }
 
 /// <summary>The disks that this process can reach now or has reached before. The set owns and disposes them.</summary>

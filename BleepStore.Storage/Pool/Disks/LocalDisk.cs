@@ -12,6 +12,7 @@ namespace BleepStore.Storage.Pool.Disks;
 internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : ILocalDisk
 {
     private readonly ConcurrentDictionary<BlobId, ShardLock> _locks = new();
+    private readonly DamagedLinks _damagedLinks = new();
     private volatile State _state = new(known, Replaces: default, Session: null, "The disk has not responded yet.");
 
     public DiskId Id { get; } = known.Id;
@@ -96,12 +97,7 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
             await WaitForLockAsync(shard, cancellationToken);
         }
 
-        var session = GetWritableSession();
-        if (session.Root.Boot is null)
-        {
-            throw new StorageUnavailableException($"Disk {Known.Path} is not open for writing.");
-        }
-
+        var session = GetClaimedSession();
         var locator = length <= settings.Packs.Threshold ? await TryAppendAsync(session, shard, content, length.Value, isRepair, cancellationToken) : null;
         if (locator is null)
         {
@@ -148,9 +144,57 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
         }
         catch (BlobCorruptException)
         {
+            await _damagedLinks.AddAsync(session, shard, cancellationToken);
             return ShardState.Corrupt;
         }
     }
+
+    public async ValueTask<bool> TryLinkAsync(Shard source, BlobId link, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        var (session, size, isLinked) = (GetClaimedSession(), BlobLayout.StoredLength(source.Length), false);
+        await session.AdmitAsync(size, cancellationToken);
+        try
+        {
+            // A canceled wait would let the caller's deletion overtake the link.
+            await session.RunAsync(Link, CancellationToken.None);
+        }
+        finally
+        {
+            session.Space.Settle(size);
+        }
+
+        // Verify the link, because a repair can replace the source at any time.
+        if (!isLinked || await VerifyAsync(source with { Id = link }, cancellationToken) != ShardState.Intact)
+        {
+            return false;
+        }
+
+        await session.WaitAsync(SyncAsync(), cancellationToken);
+        session.Generation.OnWritten();
+        return true;
+
+        void Link()
+        {
+            session.Files.RequireMounted();
+            isLinked = source.Locator.Length == 0 && session.Storage.Shared.TryLink(source.Id, link);
+            if (isLinked)
+            {
+                settings.CrashPoints.Hit(BlobCrashPoints.Linked);
+            }
+        }
+
+        async Task SyncAsync() => await session.Storage.SyncLinkAsync(link);
+    }
+
+    public async ValueTask<IReadOnlyList<Shard>> ListLinksAsync(Shard shard, CancellationToken cancellationToken)
+    {
+        var (session, links) = (GetSession(), new List<BlobId>());
+        await session.RunAsync(() => links.AddRange(session.Storage.Shared.ListLinks(shard.Id)), cancellationToken);
+        return [.. links.Select(id => new Shard(id, "", shard.Length))];
+    }
+
+    public IReadOnlyList<Shard> TakeDamagedLinks() => _damagedLinks.Take();
 
     public async ValueTask DeleteAsync(Shard shard, CancellationToken cancellationToken)
     {
@@ -280,6 +324,10 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
     private DiskSession GetWritableSession() => GetSession() is var session && session.Health.WriteProblem is { } problem
         ? throw new StorageUnavailableException($"Disk {Known.Path} is read-only. {problem}")
         : session;
+
+    private DiskSession GetClaimedSession() => GetWritableSession() is { Root.Boot: not null } session
+        ? session
+        : throw new StorageUnavailableException($"Disk {Known.Path} is not open for writing.");
 
     private Task WaitForLockAsync(BlobId shard, CancellationToken cancellationToken)
         => _locks.TryGetValue(shard, out var held) ? held.Task.WaitAsync(cancellationToken) : Task.CompletedTask;

@@ -70,6 +70,10 @@ internal sealed class WatchedFileSystem(IFileSystem inner, DiskHealth health, st
 
     public void Replace(string from, string to) => Change(health, () => inner.Replace(from, to));
 
+    public bool TryLink(string source, string link) => Change(health, () => inner.TryLink(source, link));
+
+    public FileIdentity? Identify(string path) => Watch(() => inner.Identify(path));
+
     public bool Delete(string path) => Change(health, () => inner.Delete(path));
 
     public IEnumerable<FileEntry> List(string directory)

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
 using Microsoft.Extensions.Logging;
 
@@ -11,7 +12,7 @@ namespace BleepStore.Storage.Pool.Repair;
 internal sealed partial class DamageReports(PoolContext pool)
 {
     // Reports beyond this limit are dropped. A later read or scrub (a background check of all stored data) finds the damage again.
-    private const int MaxPending = 10_000;
+    public const int MaxPending = 10_000;
 
     private readonly ConcurrentDictionary<(DiskId Disk, Shard Shard), bool> _pending = new();
 
@@ -24,14 +25,21 @@ internal sealed partial class DamageReports(PoolContext pool)
         }
     }
 
-    /// <summary>Writes the reports queued by <see cref="Add"/> to the metadata.</summary>
+    /// <summary>Writes the reports queued by <see cref="Add"/> to the metadata, and those for the links to a corrupt shard.</summary>
     public Task FlushAsync(CancellationToken cancellationToken)
-        => Parallel.ForEachAsync(ListPending(), BlobRepairer.Concurrency(cancellationToken), async (report, token) =>
+    {
+        foreach (var (disk, shard) in pool.DiskSet.Disks.OfType<ILocalDisk>().SelectMany(disk => disk.TakeDamagedLinks(), (disk, shard) => (disk.Id, shard)))
+        {
+            Add(disk, shard);
+        }
+
+        return Parallel.ForEachAsync(ListPending(), BlobRepairer.Concurrency(cancellationToken), async (report, token) =>
         {
             await RecordAsync(report.Disk, report.Shard, token);
             _pending.TryRemove(report, out _);
             JobState.Current?.ReportProgress();
         });
+    }
 
     /// <summary>
     /// Marks a shard as suspect in the metadata. Returns false if the shard is no longer needed, for example because its blob was moved or

@@ -176,6 +176,59 @@ public abstract class DiskContract : IAsyncLifetime
         (await Disk.VerifyAsync(shard, Token)).ShouldBe(ShardState.Missing);
     }
 
+    [Fact]
+    public async Task A_link_is_synced_writes_nothing_and_outlives_the_repair_and_deletion_of_its_source()
+    {
+        var (source, files) = (await WriteAsync(Separate), Rig.FilesOf("d"));
+        var link = LinkOf(source);
+        files.ResetCounts();
+
+        (await Disk.TryLinkAsync(source, link.Id, Token)).ShouldBeTrue();
+
+        (files.Count(FileOperation.Write), files.Count(FileOperation.SyncDirectory)).ShouldBe((0, 1));
+        await Disk.WriteAsync(source.Id, new TestSource(Separate, startAt: 7), Separate, isRepair: true, Token);
+        await Disk.DeleteAsync(source, Token);
+        (await ReadAsync(link, 0, Separate)).ShouldBe(TestBytes.Make(Separate));
+        (await Disk.ListAsync(Token).ToListAsync(Token)).ShouldBe([link]);
+    }
+
+    [Fact]
+    public async Task A_packed_missing_or_corrupt_shard_is_not_linked()
+    {
+        var (packed, missing, corrupt) = (await WriteAsync(Packed), new Shard(NextId(), "", Separate), await WriteAsync(Separate));
+        using (var file = File.OpenHandle(FileOf(corrupt), FileMode.Open, FileAccess.Write))
+        {
+            await RandomAccess.WriteAsync(file, "damage"u8.ToArray(), 8 * Frame, Token);
+        }
+
+        foreach (var source in new[] { packed, missing, corrupt })
+        {
+            (await Disk.TryLinkAsync(source, LinkOf(source).Id, Token)).ShouldBeFalse();
+        }
+
+        Rig["d"].TakeDamagedLinks().ShouldBe([corrupt]);
+    }
+
+    [Fact]
+    public async Task A_link_takes_up_the_space_of_a_copy_until_its_file_has_one_name()
+    {
+        const long Free = 1_500_000;
+        var source = await WriteAsync(Separate);
+        var (size, first, second) = (new FileInfo(FileOf(source)).Length, LinkOf(source), LinkOf(source));
+        Rig.FilesOf("d").FreeSpace = () => Free;
+        await Rig.ProbeUntilAsync(() => Rig["d"].Status.AvailableBytes == Free);
+
+        (await Disk.TryLinkAsync(source, first.Id, Token)).ShouldBeTrue();
+        (await Disk.TryLinkAsync(first, second.Id, Token)).ShouldBeTrue();
+        await Should.ThrowAsync<StorageFullException>(async () => await Disk.TryLinkAsync(source, LinkOf(source).Id, Token));
+        await Rig.ProbeUntilAsync(() => Rig["d"].Status.AvailableBytes == Free - (2 * size));
+
+        await Disk.DeleteAsync(source, Token);
+        await Rig.ProbeUntilAsync(() => Rig["d"].Status.AvailableBytes == Free - size);
+        await Disk.WriteAsync(first.Id, new TestSource(Separate), Separate, isRepair: true, Token);
+        await Rig.ProbeUntilAsync(() => Rig["d"].Status.AvailableBytes == Free);
+    }
+
     /// <summary>Returns the disk under test, which must store its shards on the disk of <see cref="Rig"/>.</summary>
     private protected abstract ValueTask<IDisk> ConnectAsync();
 
@@ -194,6 +247,8 @@ public abstract class DiskContract : IAsyncLifetime
         await content.CopyToAsync(bytes, Token);
         return bytes.ToArray();
     }
+
+    private Shard LinkOf(Shard source) => source with { Id = Shard.IdOf(_ids.NextLink(source.Blob), new ErasureCode(4, 2), 5) };
 
     private string FileOf(Shard shard) => Directory.GetFiles(Rig.PathOf("d"), shard.Id.ToString(), SearchOption.AllDirectories).Single();
 }

@@ -27,7 +27,7 @@ internal sealed class CrashPlan
         var answers = history.Answers().ToHashSet();
         _answers = [.. _all.Where(index => answers.Contains(trace[index].End))];
         _syncs = [.. _all.Where(index => trace[index].Operation is TraceOperation.SyncBegin or TraceOperation.SyncEnd)];
-        _names = [.. _all.Where(index => trace[index].Operation is TraceOperation.Rename or TraceOperation.Unlink or TraceOperation.MakeDirectory)];
+        _names = [.. _all.Where(index => trace[index].Operation is TraceOperation.Rename or TraceOperation.Link or TraceOperation.Unlink or TraceOperation.MakeDirectory)];
         _starts = [.. _all.Where(index => trace[index].Operation == TraceOperation.Start).Prepend(first).Distinct()];
     }
 

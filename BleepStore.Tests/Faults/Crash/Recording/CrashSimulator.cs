@@ -64,6 +64,13 @@ internal sealed class CrashSimulator : IDisposable
         return new CrashSimulator(directory, await PoolRecording.MakeAsync(directory, seed, cancellationToken), seed);
     }
 
+    /// <summary>Records copies that are hard links: see <see cref="LinkRecording"/>.</summary>
+    public static async Task<CrashSimulator> RecordLinksAsync(int seed, bool hasPool, CancellationToken cancellationToken)
+    {
+        var directory = Directory.CreateTempSubdirectory("bleepstore-crash-").FullName;
+        return new CrashSimulator(directory, await LinkRecording.MakeAsync(directory, seed, hasPool, cancellationToken), seed);
+    }
+
     public string Describe()
     {
         var trace = Recording.Trace;

@@ -98,7 +98,7 @@ internal static class PoolRecording
     private static string DiskOf(string data, int number)
         => Path.Join(Path.GetDirectoryName(CrashDisk.MetadataPath(data)), string.Create(CultureInfo.InvariantCulture, $"disk{number}"));
 
-    private static ServerProcessOptions OptionsOf(FileRecorder recorder, string data, string code)
+    public static ServerProcessOptions OptionsOf(FileRecorder recorder, string data, string code)
     {
         var options = ServerRecording.OptionsOf(recorder, data, killAfter: null);
         return options with

@@ -46,6 +46,18 @@ internal sealed class RecordedWorker(int number, CrashClient client, FileRecorde
         }
     }
 
+    /// <summary>Uploads an object, and renames it several times with a copy and a deletion.</summary>
+    public async Task RenameAsync(int length, int times, CancellationToken cancellationToken)
+    {
+        var body = NewBody(length);
+        await ChangeAsync([(KeyOf(0), body)], HttpStatusCode.OK, () => client.PutAsync(KeyOf(0), body, cancellationToken));
+        foreach (var (source, key) in Enumerable.Range(0, times).Select(index => (KeyOf(index), KeyOf(index + 1))))
+        {
+            await ChangeAsync([(key, body)], HttpStatusCode.OK, () => client.CopyAsync(key, source, cancellationToken));
+            await ChangeAsync([(source, null)], HttpStatusCode.NoContent, () => client.DeleteAsync(source, cancellationToken));
+        }
+    }
+
     private Task RequestAsync(CancellationToken cancellationToken)
     {
         var key = KeyOf(_random.Next(KeyCount));

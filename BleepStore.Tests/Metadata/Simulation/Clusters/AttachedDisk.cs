@@ -59,6 +59,21 @@ internal sealed class AttachedDisk(Drive drive, ProcessClock clock, Scheduler di
         return await drive.Contents.VerifyAsync(shard, cancellationToken);
     }
 
+    public async ValueTask<bool> TryLinkAsync(Shard source, BlobId link, CancellationToken cancellationToken)
+    {
+        var outages = drive.Outages;
+        await AccessAsync(outages);
+        if (drive.StampOf(source.Id) == 0)
+        {
+            return false;
+        }
+
+        await using var content = new MemoryStream(drive.Contents.BytesOf(source.Id));
+        await drive.StoreAsync(link, content, isRepair: false);
+        await AccessAsync(outages);
+        return await drive.Contents.VerifyAsync(source with { Id = link }, cancellationToken) == ShardState.Intact;
+    }
+
     public async ValueTask DeleteAsync(Shard shard, CancellationToken cancellationToken)
     {
         var outages = drive.Outages;

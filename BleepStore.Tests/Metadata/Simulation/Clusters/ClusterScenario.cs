@@ -74,6 +74,9 @@ internal sealed record ClusterScenario(int Seed)
     /// <summary>The share of uploads and downloads that take seconds.</summary>
     public double SlowRate { get; init; } = 0.2;
 
+    /// <summary>The share of requests that copy an object by linking its shards.</summary>
+    public double CopyRate { get; init; }
+
     /// <summary>The share of database requests that fail, and of those that are delayed.</summary>
     public double FaultRate { get; init; }
 
@@ -98,6 +101,7 @@ internal sealed record ClusterScenario(int Seed)
             FaultRate = dice.Pick(0, 0.02, 0.05),
             FailAfter = TimeSpan.FromSeconds(dice.Pick(5, 5, 900)),
             GracePeriod = TimeSpan.FromSeconds(dice.Pick(0, 0, 4)),
+            CopyRate = dice.Pick(0.1, 0.3),
         };
     }
 

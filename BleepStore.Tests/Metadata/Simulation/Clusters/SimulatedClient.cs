@@ -3,6 +3,7 @@ using System.Globalization;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool.Coding;
@@ -28,7 +29,7 @@ internal sealed class SimulatedClient(ClusterSimulation run, SimulatedNode node)
 
     private DateTimeOffset Now => node.Clock.GetUtcNow();
 
-    public Task RunAsync() => _dice.Random.Next(10) switch
+    public Task RunAsync() => run.Scenario.CopyRate > 0 && _dice.Chance(run.Scenario.CopyRate) ? CopyAsync() : _dice.Random.Next(10) switch
     {
         < 4 => PutAsync(),
         < 6 => UploadPartsAsync(),
@@ -52,6 +53,43 @@ internal sealed class SimulatedClient(ClusterSimulation run, SimulatedNode node)
         var record = new ObjectRecord { Key = _key, Size = change.Parts[0].Length, ETag = _id, Acl = Acl, Segments = content.Segments };
         var command = new PutObject { Time = Now, Bucket = Bucket, BucketId = _history.BucketId, Object = record };
         await SettleAsync(change, () => CommitAsync(command, content));
+    }
+
+    // A copy that cannot be linked ends here, because the handler would continue as in PutAsync.
+    private async Task CopyAsync()
+    {
+        using var pin = node.Readers.Enter(node.Metadata.PublishedSequence);
+        if (await node.Metadata.FindObjectAsync(_history.BucketId, _dice.Pick(ObjectHistory.Keys), CancellationToken.None) is not { } source)
+        {
+            return;
+        }
+
+        pin.KeepOnly(HeldContent.Of(source));
+        List<SegmentSlice> slices = source.UploadId is { } upload
+            ? [.. (await node.Metadata.ListPartsAsync(upload, after: 0, limit: 10, CancellationToken.None)).SelectMany(part => part.Segments).Select(SegmentSlice.Whole)]
+            : [.. source.Segments.Select(SegmentSlice.Whole)];
+
+        // The source can be moved, repaired or deleted before it is linked, and its disks can be drained before the commit.
+        await DawdleAsync(seconds: 12);
+        var (linker, parts) = (new ContentLinker(node.Metadata, new ObjectReader(node.Metadata, node.Pool), node.Writer), _history.Find(source.ETag).Parts);
+        if (slices.Count != parts.Count || !await linker.CanLinkAsync(slices, "STANDARD", CancellationToken.None)
+            || await linker.TryLinkAsync(Bucket, _key, slices, CancellationToken.None) is not { } content)
+        {
+            return;
+        }
+
+        // The source has at most two parts, and one was linked, so the copy has a segment for each.
+        foreach (var (segment, bytes) in content.Segments.Zip(parts))
+        {
+            _history.Blobs[new BlobId(segment.BlobId)] = bytes;
+        }
+
+        run.Count("Link");
+        await DawdleAsync(seconds: 6);
+        var change = _history.Begin(_key, _id, _dice.Now);
+        change.Parts.AddRange(parts);
+        var record = new ObjectRecord { Key = _key, Size = source.Size, ETag = _id, Acl = Acl, Segments = content.Segments };
+        await SettleAsync(change, () => CommitAsync(new PutObject { Time = Now, Bucket = Bucket, BucketId = _history.BucketId, Object = record }, content));
     }
 
     private async Task UploadPartsAsync()
@@ -117,7 +155,7 @@ internal sealed class SimulatedClient(ClusterSimulation run, SimulatedNode node)
         {
             var segments = record.UploadId is { } upload
                 ? (await node.Metadata.ListPartsAsync(upload, after: index, limit: 1, CancellationToken.None)).SelectMany(part => part.Segments)
-                : record.Segments;
+                : record.Segments.Skip(index);
 
             // An eviction ends a server's pins, and nothing repairs a deleted object after the loss of a disk.
             if (!await TryReadAsync(segments.FirstOrDefault(), expected) && run.LastLoss < started && await run.Oracle.IsRunningAsync(boot))
@@ -173,7 +211,11 @@ internal sealed class SimulatedClient(ClusterSimulation run, SimulatedNode node)
     private async Task<WriteOutcome> CommitAsync(MetadataCommand<WriteOutcome> command, WrittenContent content)
     {
         var outcome = await node.Writer.CommitAsync(node.Metadata, command, content, CancellationToken.None);
-        await (outcome.IsDone ? run.Oracle.CheckNewBlobAsync(new BlobId(content.Segments[0].BlobId)) : Task.CompletedTask);
+        foreach (var segment in outcome.IsDone ? content.Segments : [])
+        {
+            await run.Oracle.CheckNewBlobAsync(new BlobId(segment.BlobId));
+        }
+
         return outcome;
     }
 

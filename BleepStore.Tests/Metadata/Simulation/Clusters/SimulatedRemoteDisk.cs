@@ -32,6 +32,9 @@ internal sealed class SimulatedRemoteDisk(DiskId id, SimulatedLink link) : IRemo
     public async ValueTask<ShardState> VerifyAsync(Shard shard, CancellationToken cancellationToken)
         => await CallAsync(peer => peer.Disks.Find(id).VerifyAsync(shard, CancellationToken.None).AsTask(), cancellationToken);
 
+    public async ValueTask<bool> TryLinkAsync(Shard source, BlobId link, CancellationToken cancellationToken)
+        => await CallAsync(peer => peer.Disks.Find(id).TryLinkAsync(source, link, CancellationToken.None).AsTask(), cancellationToken);
+
     public ValueTask DeleteAsync(Shard shard, CancellationToken cancellationToken) => DeleteManyAsync([shard], cancellationToken);
 
     public async ValueTask DeleteManyAsync(IReadOnlyList<Shard> shards, CancellationToken cancellationToken)
