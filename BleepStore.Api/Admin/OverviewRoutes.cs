@@ -55,6 +55,7 @@ internal sealed class OverviewRoutes(
         [
             drain.IsDraining ? "The server is stopping." : null,
             .. DescribeChecks(report, space?.Disks, cluster),
+            .. DescribeTiers(report, counts?.Tiers),
             .. expired,
             .. cluster?.Problems ?? [],
             .. space?.Disks.Problems ?? [],
@@ -98,6 +99,12 @@ internal sealed class OverviewRoutes(
         => destinations?.Count(status => status.State is "paused" or "outage" or "failing") is > 0 and var count
             ? [$"Replication to {RedundancyText.Count(count, "destination")} is paused or failing. Run 'bleepstore replication status' for details."]
             : [];
+
+    // The health report is cached, so it can be older than a tier's latest check.
+    private static IEnumerable<string> DescribeTiers(HealthReport report, TierView[]? tiers)
+        => tiers is null || report.Entries.Any(check => check is { Key: "tiers", Value.Status: not HealthStatus.Healthy })
+            ? []
+            : tiers.Where(tier => tier.Problem is not null).Select(tier => $"Tier {tier.Name} is unavailable. {tier.Problem}");
 
     private static string[] DescribeDeadLetters(long? count)
         => count > 0 ? [$"{RedundancyText.Count(count.Value, "event")} could not be delivered. Run 'bleepstore events dead-letters' for details."] : [];

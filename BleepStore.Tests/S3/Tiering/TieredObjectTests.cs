@@ -6,6 +6,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
+using BleepStore.Storage.Tiers;
 using BleepStore.Tests.S3.Encryption;
 using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Servers;
@@ -85,6 +86,27 @@ public sealed class TieredObjectTests : IAsyncLifetime
         (await _bucket.CopyAsync("cold", "back")).Status.ShouldBe(200);
         (await _bucket.CopyAsync("cold", "label", ("x-amz-storage-class", "ONEZONE_IA"))).Status.ShouldBe(200);
         (await CountAsync()).ShouldBe((3, 1));
+    }
+
+    [Fact]
+    public async Task A_form_upload_is_stored_in_the_tier()
+    {
+        (await _bucket.SendAsync("PUT", null, "acl", null, ("x-amz-acl", "public-read-write"))).Status.ShouldBe(200);
+        var request = _bucket.Request("POST");
+        new TestForm().With("key", "form").With("x-amz-storage-class", "STANDARD_IA").WithFile(new string('x', 10_000)).WriteTo(request);
+
+        (await _bucket.SendAsItIsAsync(request)).Status.ShouldBe(204);
+        (await CountAsync()).ShouldBe((0, 1));
+    }
+
+    [Fact]
+    public async Task A_class_is_only_a_label_while_another_server_lacks_its_tier()
+    {
+        _tier.Verdict = new TierVerdict("Another server lacks it.", IsOwned: true) { IsMissingOnPeer = true };
+        await _tier.Tier.CheckAsync(Token);
+
+        (await _bucket.PutAsync("key", Data, Cold)).Status.ShouldBe(200);
+        (await CountAsync()).ShouldBe((1, 0));
     }
 
     [Theory]

@@ -20,6 +20,9 @@ internal sealed class TestTier : ITierGuard
 
     public IObjectStorage? Storage => _isDown ? null : Blobs;
 
+    /// <summary>What a check finds outside an outage.</summary>
+    public TierVerdict Verdict { get; set; } = TierVerdict.Usable;
+
     public bool IsReadOnly => false;
 
     /// <summary>Adds tiers to an <see cref="S3TestHost"/>. Call it in the host's <c>configure</c> callback.</summary>
@@ -39,7 +42,7 @@ internal sealed class TestTier : ITierGuard
     }
 
     public ValueTask<TierVerdict> CheckAsync(CancellationToken cancellationToken)
-        => _isDown ? throw new StorageUnavailableException($"{Tier.Location} cannot be reached.") : ValueTask.FromResult(TierVerdict.Usable);
+        => _isDown ? throw new StorageUnavailableException($"{Tier.Location} cannot be reached.") : ValueTask.FromResult(Verdict);
 
     public ValueTask PrepareWriteAsync(BlobId blob, CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
