@@ -48,14 +48,12 @@ internal static class ObjectRecordEncoding
     public static ObjectRecord Decode(ReadOnlySpan<byte> bytes, string? key = null)
     {
         var reader = RecordReader.Open(bytes);
-        var (order, version, isNull, marker, size, etag, modified) = (0L, ObjectRecord.NullVersion, true, false, 0L, "",
-            default(DateTimeOffset));
-        var (headers, acl, storageClass) = (ContentEncoding.NoHeaders, AclEncoding.Empty, "STANDARD");
+        var (order, version, isNull, marker, size, etag, modified) = (0L, ObjectRecord.NullVersion, true, false, 0L, "", default(DateTimeOffset));
+        var (headers, acl, storageClass, restoreExpiry) = (ContentEncoding.NoHeaders, AclEncoding.Empty, "STANDARD", default(DateTimeOffset?));
         var (checksum, uploadId, parts, encryption, redirect) = (default(ChecksumRecord), default(string), 0, default(EncryptionRecord), default(string));
         var (locked, importMark, hasForeignETag, replication, rank) = (ObjectLock.None, default(string), false, default(ReplicationState), 0L);
         ImmutableArray<KeyValuePair<string, string>>.Builder? metadata = null, tags = null;
         ImmutableArray<Segment>.Builder? segments = null;
-        DateTimeOffset? restoreExpiry = null;
         while (reader.Next(out var field))
         {
             switch (field)
