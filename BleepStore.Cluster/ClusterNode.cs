@@ -166,9 +166,15 @@ internal sealed class ClusterNode : IAsyncDisposable
     }
 
     /// <summary>Queries the status of every node.</summary>
-    public async Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken)
+    public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken) => GetStatusAsync(isPoll: false, cancellationToken);
+
+    /// <summary>Queries the status of every node.</summary>
+    /// <param name="isPoll">True to use the background count of a long repair queue, which proves no node safe to stop.</param>
+    public async Task<ClusterStatus> GetStatusAsync(bool isPoll, CancellationToken cancellationToken)
     {
-        var pool = Pool?.GetCurrentStatusAsync(cancellationToken);
+        var pool = isPoll && Pool is { Census.IsQueueLong: true } counted
+            ? Task.FromResult(counted.Status with { Nodes = [] })
+            : Pool?.GetCurrentStatusAsync(cancellationToken);
         var members = await _coordinator.FindMembersAsync(cancellationToken)
             ?? [.. _coordinator.KnownPeers.Prepend(_settings.Self).Select(peer => new ClusterMember(MemberId: 0, peer, HasStarted: true))];
         var reports = Task.WhenAll(members.Select(member => Health.FindAsync(member.Peer, cancellationToken)));

@@ -269,6 +269,9 @@ public interface IMetadataTransaction
     /// <summary>Sets the <see cref="PoolRows.OpenDisks"/> row. After this change commits, a command that read the old row can no longer commit.</summary>
     internal void SetOpenDisks(string? value) => PutProperty(PoolRows.OpenDisks, value);
 
+    /// <summary>Returns the shard index's mark for a blob, or null. After a change of the mark, a command that read the old one cannot commit.</summary>
+    internal string? FindIndexMark(UInt128 blobId) => FindProperty(PoolIndexRows.MarkName(blobId));
+
     /// <summary>Changes the store id. <see cref="IMetadataStore.StoreId"/> returns the new id after the store is reopened.</summary>
     internal void SetStoreId(string storeId) => throw new NotSupportedException("This metadata engine cannot change its store id.");
 

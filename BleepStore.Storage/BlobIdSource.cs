@@ -13,6 +13,16 @@ public sealed class BlobIdSource(uint node, uint boot)
 
     internal ulong LastSequence => _series.Last;
 
+    /// <summary>The id before the current boot's first one, and the latest id. They are equal until an id has been returned.</summary>
+    internal (BlobId Origin, BlobId Last) Issued
+    {
+        get
+        {
+            var series = _series;
+            return (new BlobId(node, series.Boot, series.Base), new BlobId(node, series.Boot, series.Last));
+        }
+    }
+
     /// <summary>Returns an id that this source has not returned before.</summary>
     public BlobId Next()
     {
@@ -38,6 +48,8 @@ public sealed class BlobIdSource(uint node, uint boot)
         private ulong _last = sequenceBase;
 
         public uint Boot => boot;
+
+        public ulong Base { get; } = sequenceBase;
 
         public ulong Last => Interlocked.Read(ref _last);
 

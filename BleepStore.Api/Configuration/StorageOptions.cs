@@ -124,6 +124,10 @@ internal sealed record StorageOptions
         var isSnapshot = isPersistent && backend == StorageBackend.Memory;
         var blobsPath = folder.ReadBlobsPath(isUsed: backend == StorageBackend.Sqlite);
         var disks = DiskOptions.ReadDisks(settings, backend);
+
+        // The log protects every change, so a snapshot only has to replace rows that were deleted long ago, and copies that may have decayed.
+        var hasLog = settings.Read("storage.metadata_log", true, SettingTypes.Flag);
+        var snapshotInterval = hasLog ? TimeSpan.FromDays(30) : TimeSpan.FromMinutes(5);
         return new StorageOptions
         {
             Backend = isSnapshot ? StorageBackend.Sqlite : backend,
@@ -131,8 +135,8 @@ internal sealed record StorageOptions
             LocalRoot = folder.ReadObjectsPath(isUsed: backend == StorageBackend.Local),
             Disks = disks,
             Pool = DiskOptions.ReadPool(settings, backend),
-            MetadataSnapshotInterval = settings.Read("storage.metadata_snapshot_interval", TimeSpan.FromMinutes(5), SettingTypes.Duration),
-            HasMetadataLog = settings.Read("storage.metadata_log", true, SettingTypes.Flag),
+            MetadataSnapshotInterval = settings.Read("storage.metadata_snapshot_interval", snapshotInterval, SettingTypes.Duration),
+            HasMetadataLog = hasLog,
             MetadataLogDisks = DiskOptions.ReadLogDisks(settings, disks),
             LocalPackThreshold = settings.Read(
                 "storage.local.pack_threshold", PackOptions.DefaultThreshold, SettingTypes.Size(0, PackOptions.MaximumThreshold)),

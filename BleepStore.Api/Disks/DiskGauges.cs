@@ -49,7 +49,7 @@ internal sealed class DiskGauges : IGaugeSet
                 () => snapshots.Latest is not null
                     ? [new Measurement<double>((time.GetUtcNow() - snapshots.CurrentAt).TotalSeconds)]
                     : Array.Empty<Measurement<double>>(),
-                description: "Time since the metadata snapshot was last known to contain all changes.");
+                description: "Time since the metadata snapshot and log were last known to contain all changes.");
             _meter.CreateObservableGauge(
                 "bleepstore_metadata_log_copies", () => snapshots.Tolerance.Disks, description: "Disks from which every acknowledged change can be restored.");
         }

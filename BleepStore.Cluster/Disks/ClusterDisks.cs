@@ -55,6 +55,11 @@ internal sealed class ClusterDisks(
     /// <summary>The handler from <see cref="AcceptRepairs"/>, or null.</summary>
     public Func<RepairJob, CancellationToken, ValueTask<bool>>? RunRepair { get; private set; }
 
+    /// <summary>The handler from <see cref="AcceptSearches"/>, or null.</summary>
+    public Func<IReadOnlyList<DiskId>, CancellationToken, Task>? RunSearch { get; private set; }
+
+    public TimeProvider Time => time;
+
     /// <summary>A hash of the parts of this node's <see cref="Report"/> that its peers need to learn promptly.</summary>
     public int Fingerprint => Current.Local.Aggregate(
         HashCode.Combine(RunRepair is null),
@@ -125,6 +130,7 @@ internal sealed class ClusterDisks(
     public NodeDisks Report() => new(self.Id, StoreId, [.. Current.Local.Select(static disk => new ReportedDisk(disk.Id, disk.Status))])
     {
         RunsRepairs = RunRepair is not null,
+        RunsSearches = RunSearch is not null,
         DeletesMany = true,
         Writes = _reportWrites(),
     };
@@ -134,6 +140,8 @@ internal sealed class ClusterDisks(
     public bool IsReachable(string node) => node == self.Id || _links.Any(link => link.Peer.Id == node && link.IsOnline);
 
     public void AcceptRepairs(Func<RepairJob, CancellationToken, ValueTask<bool>>? run) => RunRepair = run;
+
+    public void AcceptSearches(Func<IReadOnlyList<DiskId>, CancellationToken, Task>? run) => RunSearch = run;
 
     /// <summary>
     /// Returns true if a disk report comes from the expected peer. The peer's address might instead be in use by a different node, or by a

@@ -17,6 +17,8 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
 {
     private const int ListingFlushInterval = 256;
 
+    private static readonly TimeSpan KeepAliveInterval = PeerCall.StallTimeout / 6;
+
     public async Task HandleAsync(HttpContext context)
     {
         try
@@ -25,6 +27,7 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
             {
                 ["", "disks"] => ReportAsync(context),
                 ["", "disks", var disk] => ListAsync(context, GetDisk(disk)),
+                ["", "disks", _, DiskProtocol.Searches] when HttpMethods.IsPost(context.Request.Method) => SearchAsync(context),
                 ["", "disks", var disk, DiskProtocol.Repairs] when HttpMethods.IsPost(context.Request.Method) => RepairAsync(context, GetDisk(disk)),
                 ["", "disks", var disk, DiskProtocol.Deletions] when HttpMethods.IsPost(context.Request.Method) => DeleteAsync(context, GetDisk(disk)),
                 ["", "disks", var disk, DiskProtocol.Links] when HttpMethods.IsPost(context.Request.Method) => LinkAsync(context, GetDisk(disk)),
@@ -123,9 +126,14 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
     private static async Task ListAsync(HttpContext context, IDisk disk)
     {
         var (lines, count) = (new StringBuilder(), 0L);
+        var boots = context.Request.Query[DiskProtocol.Boots].ToString().Split(',', StringSplitOptions.RemoveEmptyEntries)
+            .Select(text => uint.TryParse(text, CultureInfo.InvariantCulture, out var boot) ? boot : throw new BadHttpRequestException("A boot is invalid."))
+            .ToHashSet();
         await foreach (var shard in disk.ListAsync(context.RequestAborted))
         {
-            lines.Append(DiskProtocol.Write(shard));
+            // In a filtered list, empty lines show that the node is still listing.
+            var isListed = boots.Count == 0 || boots.Contains(shard.Blob.Boot);
+            lines.Append(isListed ? DiskProtocol.Write(shard) : count % ListingFlushInterval == 0 ? "\n" : "");
             if (++count % ListingFlushInterval == 0)
             {
                 await context.Response.WriteAsync(lines.ToString(), context.RequestAborted);
@@ -194,6 +202,28 @@ internal sealed class DiskEndpoints(ClusterDisks disks)
             Seed = seed,
         };
         SetResult(context, (await run(job, context.RequestAborted)).ToString());
+    }
+
+    private async Task SearchAsync(HttpContext context)
+    {
+        var (response, cancellationToken) = (context.Response, context.RequestAborted);
+        var run = disks.RunSearch ?? throw new StorageUnavailableException("The node is not running its background work.");
+        var search = run([.. context.Request.Query["disks"].ToString().Split(',').Select(name => GetDisk(name).Id)], cancellationToken);
+        while (!search.IsCompleted && !cancellationToken.IsCancellationRequested)
+        {
+            await response.WriteAsync("\n", CancellationToken.None);
+            await search.WaitAsync(KeepAliveInterval, disks.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        try
+        {
+            await search;
+            await response.WriteAsync(DiskProtocol.SearchDone, cancellationToken);
+        }
+        catch (IOException e)
+        {
+            await response.WriteAsync(e.Message.ReplaceLineEndings(" "), cancellationToken);
+        }
     }
 
     private async Task ReportAsync(HttpContext context)

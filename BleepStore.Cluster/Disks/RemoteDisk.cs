@@ -17,6 +17,9 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
     // The timeout for a repair assumes that the peer rebuilds each of its concurrent jobs at least this fast.
     private const long RepairedBytesPerSecond = 256 << 10;
 
+    // More boots would make the URL too long.
+    private const int MaxBootsPerQuery = 100;
+
     private readonly WriteWindow _window = new();
     private volatile DiskStatus _status = status;
 
@@ -25,6 +28,8 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
     public DiskStatus Status { get => _status; set => _status = value; }
 
     public bool RunsRepairs => link.Report?.RunsRepairs == true;
+
+    public bool RunsSearches => link.Report?.RunsSearches == true;
 
     public bool DeletesMany => link.Report?.DeletesMany == true;
 
@@ -103,14 +108,37 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
         return bool.TryParse(result, out var isDone) ? isDone : throw new StorageUnavailableException($"Node {link.Peer.Id} sent an invalid repair result.");
     }
 
-    public async IAsyncEnumerable<Shard> ListAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    public async Task SearchAsync(IReadOnlyList<DiskId> disks, CancellationToken cancellationToken)
+    {
+        var lines = ReadLinesAsync(HttpMethod.Post, $"/{DiskProtocol.Searches}?disks={string.Join(',', disks)}", cancellationToken);
+        var result = await lines.LastOrDefaultAsync(cancellationToken);
+        if (result != DiskProtocol.SearchDone)
+        {
+            throw new StorageUnavailableException($"Node {link.Peer.Id} failed to check its disks: {result ?? "The response is incomplete."}");
+        }
+    }
+
+    public IAsyncEnumerable<Shard> ListAsync(CancellationToken cancellationToken)
+        => ReadLinesAsync(HttpMethod.Get, "", cancellationToken).Select(line => DiskProtocol.Read(line));
+
+    public IAsyncEnumerable<Shard> ListBootsAsync(IReadOnlySet<uint> boots, CancellationToken cancellationToken)
+        => ReadLinesAsync(HttpMethod.Get, boots.Count > MaxBootsPerQuery ? "" : $"?{DiskProtocol.Boots}={string.Join(',', boots)}", cancellationToken)
+            .Select(line => DiskProtocol.Read(line))
+            .Where(shard => boots.Contains(shard.Blob.Boot));
+
+    /// <summary>Sends a request about this disk, and returns the lines of the response that are not empty.</summary>
+    private async IAsyncEnumerable<string> ReadLinesAsync(HttpMethod method, string suffix, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var call = await BeginAsync(cancellationToken);
-        GetResult(await call.SendAsync(HttpMethod.Get, $"{DiskProtocol.Root}/{id}", content: null, PeerCall.StallTimeout, cancellationToken), default);
+        GetResult(await call.SendAsync(method, $"{DiskProtocol.Root}/{id}{suffix}", content: null, PeerCall.StallTimeout, cancellationToken), default);
         using var reader = new StreamReader(new BodyStream(call));
         while (await reader.ReadLineAsync(cancellationToken) is { } line)
         {
-            yield return DiskProtocol.Read(line);
+            JobState.Current?.ReportProgress();
+            if (line.Length > 0)
+            {
+                yield return line;
+            }
         }
     }
 

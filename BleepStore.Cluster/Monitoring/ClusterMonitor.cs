@@ -18,15 +18,7 @@ internal sealed partial class ClusterMonitor(ClusterNode node, JobRunner jobs, I
     public ClusterStatus? Latest => _latest;
 
     /// <summary>Queries every node for its status, and stores the result in <see cref="Latest"/>.</summary>
-    public async Task<ClusterStatus> RefreshAsync(CancellationToken cancellationToken)
-    {
-        var status = await node.GetStatusAsync(cancellationToken);
-        lock (_lock)
-        {
-            ReportChanges(_latest, status);
-            return _latest = status;
-        }
-    }
+    public async Task<ClusterStatus> RefreshAsync(CancellationToken cancellationToken) => Store(await node.GetStatusAsync(cancellationToken));
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -40,13 +32,22 @@ internal sealed partial class ClusterMonitor(ClusterNode node, JobRunner jobs, I
         {
             if (_schedule.NextRound(_latest?.Nodes.Length ?? 0, node.Pool?.Context.Layout.Fingerprint ?? 0))
             {
-                await RefreshAsync(cancellationToken);
+                Store(await node.GetStatusAsync(isPoll: true, cancellationToken));
             }
         }
         catch
         {
             _latest = null;
             throw;
+        }
+    }
+
+    private ClusterStatus Store(ClusterStatus status)
+    {
+        lock (_lock)
+        {
+            ReportChanges(_latest, status);
+            return _latest = status;
         }
     }
 

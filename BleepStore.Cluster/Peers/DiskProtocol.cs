@@ -31,6 +31,17 @@ internal static class DiskProtocol
     public const string Links = "links";
 
     /// <summary>
+    /// A POST to <c>/disks/{disk}/searches?disks=A,B</c> searches those disks for lost shards. The response body has an empty line every few
+    /// seconds, and ends with <see cref="SearchDone"/> or an error message.
+    /// </summary>
+    public const string Searches = "searches";
+
+    public const string SearchDone = "done";
+
+    /// <summary>The query parameter that limits a shard list to the blobs of some boots. An earlier release ignores it.</summary>
+    public const string Boots = "boots";
+
+    /// <summary>
     /// The response header that carries a URL-encoded result. After a write, the result is the shard's locator (its address on the disk).
     /// After a verification, it is the <see cref="ShardState"/>. After a failure, it is the error message.
     /// </summary>
@@ -81,6 +92,9 @@ internal sealed record NodeDisks(string Node, string? StoreId, ImmutableArray<Re
 {
     /// <inheritdoc cref="IRemoteDisk.RunsRepairs"/>
     public bool RunsRepairs { get; init; }
+
+    /// <inheritdoc cref="IRemoteDisk.RunsSearches"/>
+    public bool RunsSearches { get; init; }
 
     /// <inheritdoc cref="IRemoteDisk.DeletesMany"/>
     public bool DeletesMany { get; init; }

@@ -92,7 +92,8 @@ internal sealed partial class BlobSweeper(
         // treat the boot as having orphans, so that a later pass checks its blobs again.
         var unlisted = due.Where(entry => entry.Value.QuarantinedAt is null).Select(entry => entry.Key).ToHashSet();
         var bootsWithOrphans = pool is null ? [] : await PoolListing.FindBootsWithSurplusAsync(pool.Context, unlisted, cancellationToken);
-        await foreach (var orphans in new OrphanScanner(metadata, storage, Current, ownership, time).ScanAsync(IsDue, cancellationToken))
+        var listing = pool is null ? storage.ListAsync(cancellationToken) : PoolListing.ListAsync(pool.Context, due.Keys.ToHashSet(), cancellationToken);
+        await foreach (var orphans in new OrphanScanner(metadata, storage, Current, ownership, time).ScanAsync(listing, IsDue, cancellationToken))
         {
             if (orphans.Count > 0 && !await ownership.VerifyAsync(cancellationToken))
             {

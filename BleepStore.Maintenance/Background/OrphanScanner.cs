@@ -21,10 +21,15 @@ internal sealed class OrphanScanner(IMetadataStore metadata, IObjectStorage stor
     private const int BatchSize = 256;
 
     /// <summary>Returns the orphans among the blobs that <paramref name="filter"/> selects, in batches that may be empty.</summary>
-    public async IAsyncEnumerable<List<Orphan>> ScanAsync(Func<BlobId, bool> filter, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public IAsyncEnumerable<List<Orphan>> ScanAsync(Func<BlobId, bool> filter, CancellationToken cancellationToken)
+        => ScanAsync(storage.ListAsync(cancellationToken), filter, cancellationToken);
+
+    /// <summary>Like <see cref="ScanAsync(Func{BlobId, bool}, CancellationToken)"/>, but for a part of the storage's listing.</summary>
+    public async IAsyncEnumerable<List<Orphan>> ScanAsync(
+        IAsyncEnumerable<StoredBlob> listing, Func<BlobId, bool> filter, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var batch = new List<StoredBlob>();
-        await foreach (var blob in storage.ListAsync(cancellationToken))
+        await foreach (var blob in listing.WithCancellation(cancellationToken))
         {
             if (filter(blob.Id))
             {

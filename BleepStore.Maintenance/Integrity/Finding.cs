@@ -58,6 +58,9 @@ internal enum FindingKind
     /// A blob is readable, but some of its shards (erasure-coded pieces) are corrupt or missing and have not been repaired yet.
     /// </summary>
     ShardDamaged,
+
+    /// <summary>The index of a disk lacks a shard that the disk should hold. Repairable.</summary>
+    IndexMissing,
 }
 
 /// <summary>The finding codes used in CLI and API output.</summary>
@@ -79,6 +82,7 @@ internal static class FindingCodes
         FindingKind.CountersWrong => "counters-wrong",
         FindingKind.BlobOrphan => "blob-orphan",
         FindingKind.ShardDamaged => "shard-damaged",
+        FindingKind.IndexMissing => "index-missing",
         _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "Unknown finding kind."),
     };
 }

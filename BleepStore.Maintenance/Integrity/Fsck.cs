@@ -27,6 +27,7 @@ internal sealed class Fsck(IMetadataStore metadata, IObjectStorage storage, Obje
         var scope = new FsckScope(metadata, new MetadataReadAhead(metadata, isFsck: true), storage, reader, readers, time, settings, run);
         await new RecordCheck(scope).RunAsync(cancellationToken);
         await new OwnerCheck(scope).RunAsync(cancellationToken);
+        await new ShardIndexCheck(scope).RunAsync(cancellationToken);
         await new OrphanCheck(scope).RunAsync(cancellationToken);
 
         // Verify the database as a whole, because the phases above skip some tables, such as those for users and events.

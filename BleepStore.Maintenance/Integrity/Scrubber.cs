@@ -44,9 +44,8 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
         var expected = (await metadata.CountAllAsync(cancellationToken)).Bytes;
         run.AddLimitation(_shards?.FindLimitation());
         run.Begin("bytes", settings.After is null ? expected : 0);
-        for (var after = settings.After; ;)
+        await foreach (var page in ListOwnersAsync(settings.After, cancellationToken))
         {
-            var page = await metadata.ListBlobOwnersAsync(after, OwnersPerPage, cancellationToken);
             await foreach (var (owner, owned) in PinAsync(page, segments, cancellationToken))
             {
                 cancellationToken.ThrowIfCancellationRequested();
@@ -70,16 +69,29 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
 
                 onCheckpoint(owner.BlobId);
             }
-
-            if (page.Length < OwnersPerPage)
-            {
-                break;
-            }
-
-            after = page[^1].BlobId;
         }
 
         await new InlineScrub(metadata, new StoreScanner(metadata, readers, readAhead), probe, settings.WithChecksums, run).RunAsync(cancellationToken);
+    }
+
+    private async IAsyncEnumerable<IEnumerable<BlobOwner>> ListOwnersAsync(UInt128? after, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        if (_shards?.ListOwnAsync(await metadata.ListBackendsAsync(cancellationToken), after is { } id ? new BlobId(id) : null, cancellationToken) is { } own)
+        {
+            await foreach (var ids in own.Chunk(OwnersPerPage))
+            {
+                yield return (await Task.WhenAll(ids.Select(blob => metadata.FindBlobOwnerAsync(blob.Value, cancellationToken).AsTask()))).OfType<BlobOwner>();
+            }
+
+            yield break;
+        }
+
+        for (var count = OwnersPerPage; count == OwnersPerPage;)
+        {
+            var page = await metadata.ListBlobOwnersAsync(after, OwnersPerPage, cancellationToken);
+            yield return page;
+            (after, count) = (page.IsEmpty ? after : page[^1].BlobId, page.Length);
+        }
     }
 
     /// <summary>

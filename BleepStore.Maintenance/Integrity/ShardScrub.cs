@@ -1,6 +1,7 @@
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Indexing;
 
 namespace BleepStore.Maintenance.Integrity;
 
@@ -15,6 +16,16 @@ internal sealed class ShardScrub(PoolObjectStorage pool)
 
     /// <summary>Returns false for a blob that only other cluster nodes can verify.</summary>
     public bool Covers(StoredBlob blob) => pool.Context.DiskSet.Nodes.Length == 1 || pool.HasLocalShard(blob);
+
+    /// <summary>
+    /// Lists the IDs of the blobs that may have a shard on this node, in order. Returns null if every node holds a shard of every blob, or
+    /// if the store has blobs that the shard index does not list.
+    /// </summary>
+    /// <param name="backends">The backends that hold blobs.</param>
+    public IAsyncEnumerable<BlobId>? ListOwnAsync(IEnumerable<string> backends, BlobId? after, CancellationToken cancellationToken)
+        => pool.Context.Layout is var layout && layout.Nodes.Length > layout.Code.Width && backends.All(backend => backend == pool.Name)
+            ? pool.Context.ListIdsOnAsync(layout.Disks.OfType<ILocalDisk>().Select(disk => disk.Id).ToHashSet(), after, cancellationToken)
+            : null;
 
     /// <summary>Returns a message that lists this node's offline disks, or null if all its disks are online.</summary>
     public string? FindLimitation()

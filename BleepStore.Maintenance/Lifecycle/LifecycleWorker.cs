@@ -31,6 +31,7 @@ internal sealed partial class LifecycleWorker(
 
     private readonly LifecycleCalendar _calendar = new(settings.Day);
     private readonly Queue<string> _buckets = [];
+    private LifecycleRest? _rest;
     private string? _lastListed;
     private LifecycleScan? _scan;
     private long? _checkpointedAt;
@@ -75,6 +76,9 @@ internal sealed partial class LifecycleWorker(
         return true;
     }
 
+    private static bool NeedsNoAge(LifecycleRule rule, DateTimeOffset now)
+        => rule.ExpiredObjectDeleteMarker == true || rule.NoncurrentDays == 0 || rule.NewerNoncurrentVersions is not null || rule.ExpirationDate <= now;
+
     /// <summary>Processes one batch of a bucket. Returns false when this pass has finished with the bucket.</summary>
     private async ValueTask<bool> StepAsync(LifecycleScan scan, CancellationToken cancellationToken)
     {
@@ -82,6 +86,12 @@ internal sealed partial class LifecycleWorker(
         {
             var hasMore = await scan.StepAsync(cancellationToken);
             _failures = 0;
+            _rest?.OnPage();
+            if (!hasMore)
+            {
+                _rest?.OnEnd(hasActions: scan.ActionCount > 0);
+            }
+
             return hasMore;
         }
         catch (S3Exception e) when (e.Error.Code == S3Errors.SlowDown.Code)
@@ -158,11 +168,17 @@ internal sealed partial class LifecycleWorker(
 
     /// <summary>
     /// Creates a scan with the bucket's current rules, resuming from the checkpoint if it is still valid. Returns null if the bucket or its rules no
-    /// longer exist.
+    /// longer exist, or if nothing in the bucket can be due.
     /// </summary>
     private async ValueTask<LifecycleScan?> CreateScanAsync(string name, LifecyclePlace? checkpoint, CancellationToken cancellationToken)
     {
         if (await metadata.FindBucketAsync(name, cancellationToken) is not { } bucket || FindRules(bucket) is not { } rules)
+        {
+            return null;
+        }
+
+        _rest ??= new LifecycleRest(metadata, _calendar, time, NeedsNoAge);
+        if (checkpoint is null && !await _rest.TryBeginAsync(bucket, rules, cancellationToken))
         {
             return null;
         }

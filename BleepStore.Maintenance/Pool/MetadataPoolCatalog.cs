@@ -1,11 +1,13 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
+using BleepStore.Common;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Indexing;
 using BleepStore.Storage.Pool.Layout;
 
 namespace BleepStore.Maintenance.Pool;
@@ -19,6 +21,15 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
 {
     private const int ConcurrentLookups = 64;
     private const int MaxGenerationRows = 1000;
+
+    public IIndexCatalog Index { get; } = new MetadataIndexCatalog(metadata, time);
+
+    // If the database is shared between servers, lookups run concurrently, so that they are batched into one request.
+    private int LookupsPerBatch => metadata.IsShared ? ConcurrentLookups : 1;
+
+    // Every deleted version is a miss until its garbage is collected. Confirming a miss conflicts with writes to the same key, so a scan
+    // does that only where the query is unreliable.
+    private bool ScansConfirmMisses => metadata.IsShared && !metadata.FindsVersionsAtomically;
 
     public async ValueTask<string?> ReadMapAsync(CancellationToken cancellationToken)
     {
@@ -89,6 +100,21 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
         }
     }
 
+    public async ValueTask<string?> ReadStatisticAsync(string name, CancellationToken cancellationToken)
+    {
+        ReadConsistency.IsLocal = false;
+        return await metadata.FindPropertyAsync(PoolRows.StatisticsPrefix + name, cancellationToken);
+    }
+
+    public async ValueTask WriteStatisticAsync(string name, string value, CancellationToken cancellationToken)
+    {
+        if (await ReadStatisticAsync(name, cancellationToken) is var stored && stored != value)
+        {
+            await metadata.ExecuteAsync(
+                new UpdateProperty { Time = time.GetUtcNow(), Name = PoolRows.StatisticsPrefix + name, Expected = stored, Value = value }, cancellationToken);
+        }
+    }
+
     public async ValueTask<long> EstimateBytesAsync(CancellationToken cancellationToken)
     {
         var tiered = (await metadata.ListTierUsageAsync(cancellationToken)).Values.Sum(tier => tier.Bytes);
@@ -129,24 +155,39 @@ internal sealed class MetadataPoolCatalog(IMetadataStore metadata, TimeProvider 
         };
     }
 
-    public async ValueTask<(ImmutableArray<StoredBlob> Blobs, BlobId? Cursor)> ListBlobsAsync(BlobId? after, int limit, CancellationToken cancellationToken)
+    public ValueTask<(ImmutableArray<StoredBlob> Blobs, BlobId? Cursor)> ListBlobsAsync(BlobId? after, int limit, CancellationToken cancellationToken)
+        => ListRangeAsync(BlobRange.All.After(after), limit, cancellationToken);
+
+    public async ValueTask<(ImmutableArray<StoredBlob> Blobs, BlobId? Cursor)> ListRangeAsync(BlobRange range, int limit, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
         ReadConsistency.IsLocal = false;
-        var owners = await metadata.ListBlobOwnersAsync(after?.Value, limit, cancellationToken);
+        var owners = (await metadata.ListBlobOwnersAsync(range.Before?.Value, limit, cancellationToken)).RemoveAll(owner => owner.BlobId > range.Last);
         var blobs = ImmutableArray.CreateBuilder<StoredBlob>(owners.Length);
-
-        // Every deleted version is a miss until its garbage is collected. Confirming a miss conflicts with writes to the same key, so a scan
-        // does that only where the query is unreliable.
-        var confirmMiss = metadata.IsShared && !metadata.FindsVersionsAtomically;
-
-        // If the database is shared between servers, run the lookups concurrently, so that they are batched into one request.
-        foreach (var chunk in owners.Chunk(metadata.IsShared ? ConcurrentLookups : 1))
+        foreach (var chunk in owners.Chunk(LookupsPerBatch))
         {
-            blobs.AddRange((await Task.WhenAll(chunk.Select(owner => FindBlobAsync(owner, confirmMiss, cancellationToken)))).OfType<StoredBlob>());
+            blobs.AddRange((await Task.WhenAll(chunk.Select(owner => FindBlobAsync(owner, ScansConfirmMisses, cancellationToken)))).OfType<StoredBlob>());
         }
 
         return (blobs.DrainToImmutable(), owners.Length < limit ? null : new BlobId(owners[^1].BlobId));
+    }
+
+    public async ValueTask<ImmutableArray<StoredBlob>> FindBlobsAsync(IEnumerable<BlobId> ids, CancellationToken cancellationToken)
+    {
+        ReadConsistency.IsLocal = false;
+        var blobs = ImmutableArray.CreateBuilder<StoredBlob>();
+        foreach (var chunk in ids.Chunk(LookupsPerBatch))
+        {
+            blobs.AddRange((await Task.WhenAll(chunk.Select(LookUpAsync))).OfType<StoredBlob>());
+            JobState.Current?.ReportProgress();
+        }
+
+        return blobs.DrainToImmutable();
+
+        async Task<StoredBlob?> LookUpAsync(BlobId id)
+            => await metadata.FindBlobOwnerAsync(id.Value, cancellationToken) is { } owner
+                ? await FindBlobAsync(owner, ScansConfirmMisses, cancellationToken)
+                : null;
     }
 
     public ValueTask<bool> RelocateAsync(StoredBlob expected, string locator, ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken)

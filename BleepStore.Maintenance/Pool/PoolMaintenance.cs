@@ -2,6 +2,7 @@ using BleepStore.Common;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Presence;
 using BleepStore.S3.Requests;
+using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Repair;
@@ -13,7 +14,7 @@ namespace BleepStore.Maintenance.Pool;
 /// </summary>
 internal sealed partial class PoolMaintenance(
     PoolObjectStorage pool, LocalDiskSet disks, Heartbeat heartbeat, StorageOwnership ownership, ReadOnlyMode readOnly, JobRunner jobs,
-    ILogger<PoolMaintenance> logger) : BackgroundService
+    BlobIdSource ids, ILogger<PoolMaintenance> logger) : BackgroundService
 {
     private static readonly TimeSpan StartupCheckLimit = TimeSpan.FromSeconds(2);
 
@@ -35,7 +36,8 @@ internal sealed partial class PoolMaintenance(
     }
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken)
-        => new PoolWorker(pool, () => heartbeat.IsLeader, ownership.VerifyAsync) { Hold = readOnly.Hold }.RunAsync(jobs, heartbeat, stoppingToken);
+        => new PoolWorker(pool, () => heartbeat.IsLeader, ownership.VerifyAsync) { Hold = readOnly.Hold, Ids = ids }
+            .RunAsync(jobs, heartbeat, stoppingToken);
 
     // A small pool is checked before the server accepts requests, so that a restart does not make it degraded for a moment. The worker
     // repeats a check that fails or takes too long.

@@ -75,7 +75,7 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
 
     public SavedSnapshot? Latest => _protection.Latest;
 
-    /// <summary>The latest time at which <see cref="Latest"/> was known to contain all changes.</summary>
+    /// <summary>The latest time at which <see cref="Latest"/> and the log were known to contain all changes.</summary>
     public DateTimeOffset CurrentAt => new(Volatile.Read(ref _currentAtTicks), TimeSpan.Zero);
 
     /// <summary>The reason why the last attempt failed, or null.</summary>
@@ -195,12 +195,8 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         }
     }
 
-    protected override Task ExecuteAsync(CancellationToken stoppingToken)
-        => _jobs.RunAsync(Job.Every("metadata_snapshot", Tick, StepAsync) with { StallLimit = TimeSpan.FromHours(1) }, stoppingToken);
-
-    private static TimeSpan Max(TimeSpan first, TimeSpan second) => first > second ? first : second;
-
-    private async Task StepAsync(CancellationToken cancellationToken)
+    /// <summary>Takes a snapshot if one is due. The job calls this every second.</summary>
+    public async Task StepAsync(CancellationToken cancellationToken)
     {
         if (++_ticks % TicksPerInspection == 0)
         {
@@ -216,7 +212,16 @@ internal sealed partial class MetadataSnapshots : BackgroundService, IHealthCond
         {
             JobState.Current?.ReportPendingRetry();
         }
+        else if (HasLog && Latest is not null && Tolerance.Disks >= _protection.Disks.Parity)
+        {
+            Volatile.Write(ref _currentAtTicks, _time.GetUtcNow().UtcTicks);
+        }
     }
+
+    protected override Task ExecuteAsync(CancellationToken stoppingToken)
+        => _jobs.RunAsync(Job.Every("metadata_snapshot", Tick, StepAsync) with { StallLimit = TimeSpan.FromHours(1) }, stoppingToken);
+
+    private static TimeSpan Max(TimeSpan first, TimeSpan second) => first > second ? first : second;
 
     private Task RefreshLogAsync(CancellationToken cancellationToken)
         => _protection.Log is { } log ? Task.Run(log.Refresh, cancellationToken).WaitAsync(cancellationToken) : Task.CompletedTask;

@@ -1,7 +1,10 @@
 using BleepStore.Common;
+using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
+using BleepStore.Metadata.Records;
 using BleepStore.S3.Rules.Configurations;
+using BleepStore.S3.Rules.Expiration;
 using BleepStore.S3.Rules.Tiering;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage.Tiers;
@@ -11,11 +14,12 @@ namespace BleepStore.Maintenance.Tiering;
 /// <summary>Counts the versions that are due for a transition, so that the backlog is known while a tier is slow or unavailable.</summary>
 internal sealed partial class TransitionSurvey(
     IMetadataStore metadata, DueTransitions due, TierBacklog backlog, StorageTiers tiers, TransitionTargets targets, TimeProvider time,
-    ILogger<TransitionSurvey> logger)
+    LifecycleSettings settings, ILogger<TransitionSurvey> logger)
 {
     // After each such period of work, the survey leaves the database to the clients for as long.
     private static readonly TimeSpan WorkPeriod = TimeSpan.FromMilliseconds(250);
 
+    private readonly LifecycleRest _rest = new(metadata, new LifecycleCalendar(settings.Day), time, NeedsNoAge);
     private readonly HashSet<string> _warned = new(StringComparer.Ordinal);
 
     /// <summary>Scans every bucket with transitions, and publishes the backlog. A bucket that fails keeps its last count.</summary>
@@ -30,7 +34,7 @@ internal sealed partial class TransitionSurvey(
                 {
                     buckets.Add(bucket.Name);
                     WarnOfMissingTier(bucket.Name, rules);
-                    await CountAsync(bucket.Name, cancellationToken);
+                    await CountAsync(bucket, rules, cancellationToken);
                 }
             }
             catch (Exception e) when (!cancellationToken.IsCancellationRequested)
@@ -47,12 +51,17 @@ internal sealed partial class TransitionSurvey(
         await backlog.PublishAsync(cancellationToken);
     }
 
-    private async Task CountAsync(string bucket, CancellationToken cancellationToken)
+    private static bool NeedsNoAge(LifecycleRule rule, DateTimeOffset now) => rule.Transitions.Concat(rule.NoncurrentTransitions)
+        .Any(transition => transition.Days == 0 || transition.NewerNoncurrentVersions is not null || transition.Date <= now);
+
+    private async Task CountAsync(BucketRecord bucket, LifecycleConfiguration rules, CancellationToken cancellationToken)
     {
         var totals = new Dictionary<string, VersionTotal>(StringComparer.Ordinal);
         var started = time.GetTimestamp();
-        await foreach (var page in due.ScanAsync(bucket, cancellationToken))
+        var mayBeDue = await _rest.TryBeginAsync(bucket, rules, cancellationToken);
+        await foreach (var page in mayBeDue ? due.ScanAsync(bucket.Name, cancellationToken) : AsyncEnumerable.Empty<List<VersionMove>>())
         {
+            _rest.OnPage();
             foreach (var move in page)
             {
                 totals[move.Tier!] = totals.GetValueOrDefault(move.Tier!).Plus(move.Version.Size);
@@ -65,9 +74,10 @@ internal sealed partial class TransitionSurvey(
             }
         }
 
+        _rest.OnEnd(hasActions: totals.Count > 0);
         foreach (var tier in tiers.All)
         {
-            backlog.Set(tier.Name, bucket, totals.GetValueOrDefault(tier.Name));
+            backlog.Set(tier.Name, bucket.Name, totals.GetValueOrDefault(tier.Name));
         }
     }
 

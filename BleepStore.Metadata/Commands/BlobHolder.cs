@@ -42,10 +42,15 @@ internal sealed record BlobHolder(BlobOwner Owner, ObjectRecord? Version, bool I
         return transaction.FindVersion(owner.BucketId, key, owner.Order) is { } version ? new BlobHolder(owner, version, IsCurrent: false, Part: null) : null;
     }
 
-    /// <summary>Records the blob's new location in the version or part, the owner row and the repair queue. Nothing else changes.</summary>
+    /// <summary>Records the blob's new location in the version or part, the owner row, the shard index and the repair queue.</summary>
     public void Move(IMetadataTransaction transaction, BlobPlace place)
     {
         var moved = Segment is { } before ? before with { Backend = place.Backend, Locator = place.Locator, StoredLength = place.StoredLength } : null;
+        if (moved is not null)
+        {
+            transaction.IndexChange(Segment, moved);
+        }
+
         ImmutableArray<Segment> segments = [.. Segments.Select(segment => segment.BlobId == Owner.BlobId ? moved! : segment)];
         if (Version is null)
         {

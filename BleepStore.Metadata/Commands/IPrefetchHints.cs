@@ -36,6 +36,7 @@ internal interface IPrefetchHints
             }
 
             PoolEpoch();
+            IndexMark(segment.BlobId);
             if (PoolRows.EpochOf(segment.Locator) == 0)
             {
                 Property(PoolRows.RepairName(segment.BlobId));
@@ -47,6 +48,9 @@ internal interface IPrefetchHints
 
     /// <summary>The disk pool's epoch and its open disks.</summary>
     void PoolEpoch();
+
+    /// <summary>The shard index's mark for a blob.</summary>
+    void IndexMark(UInt128 blobId);
 
     /// <summary>The record of a running server, which the command is about to replace.</summary>
     void Server(uint boot);

@@ -84,6 +84,10 @@ internal sealed record RelocateBlob : MetadataCommand<bool>
     {
         rows.BlobOwner(BlobId);
         rows.PoolEpoch();
+        if (!WrittenDisks.IsEmpty)
+        {
+            rows.Property(PoolIndexRows.LooseName(BlobId));
+        }
     }
 
     public override bool Apply(IMetadataTransaction transaction)

@@ -108,6 +108,9 @@ internal sealed record PromoteReplica(string Bucket, long BucketId, string Key, 
             if (transaction.FindBlobOwner(segment.BlobId) is { } owner)
             {
                 transaction.PutBlobOwner(owner with { Order = moved.Order });
+
+                // A scan that has read the old owner row takes the blob for deleted.
+                transaction.IndexChange(before: null, segment);
             }
         }
 

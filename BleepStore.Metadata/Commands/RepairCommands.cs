@@ -63,6 +63,7 @@ public sealed record RestoreBlobOwner : MetadataCommand<bool>
             transaction.QueueRepair(named);
         }
 
+        transaction.IndexChange(before: null, named);
         return true;
     }
 }

@@ -112,7 +112,7 @@ public sealed record MoveBlobs : MetadataCommand<int>
     internal override CommandParts<int>? Split(int rows)
         => CommandParts.Of<BlobPlace, int>(
             Places,
-            rows / (Places.Any(place => place.Backend == PoolRows.Backend) ? 5 : 3),
+            rows / (Places.Any(place => place.Backend == PoolRows.Backend) ? 7 : 3),
             locations => this with { Places = locations },
             counts => counts.Sum());
 

@@ -252,8 +252,14 @@ public sealed record StartBoot : MetadataCommand<uint>
     /// <inheritdoc/>
     public override uint Apply(IMetadataTransaction transaction)
     {
-        var boot = Math.Max(transaction.HighestBoot(Node), RootHighestBoot) + 1;
+        var previous = transaction.HighestBoot(Node);
+        var boot = Math.Max(previous, RootHighestBoot) + 1;
         transaction.PutBoot(new BootRecord(Node, boot, Swept: false));
+        if (Node == 0)
+        {
+            transaction.ContinueIndexTerm(previous, boot);
+        }
+
         if (Server is not null)
         {
             // An earlier server of the same cluster node has stopped, so its leadership and its readers need not be waited for.

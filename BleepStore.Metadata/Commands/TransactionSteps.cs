@@ -38,6 +38,8 @@ internal static class TransactionSteps
                 {
                     transaction.QueueRepair(segment);
                 }
+
+                transaction.IndexIfLate(segment);
             }
         }
     }

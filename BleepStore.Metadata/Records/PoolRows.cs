@@ -40,6 +40,9 @@ internal static class PoolRows
     /// </summary>
     public const string GenerationsPrefix = "pool/generations/";
 
+    /// <summary>The prefix of the rows that hold figures for the status, which are safe to lose.</summary>
+    public const string StatisticsPrefix = "pool/statistics/";
+
     public static string RepairName(UInt128 blobId) => string.Create(CultureInfo.InvariantCulture, $"{RepairPrefix}{blobId:x32}");
 
     public static string EncodeRepair(Segment segment) => string.Create(CultureInfo.InvariantCulture, $"{segment.Length} {segment.Locator}");

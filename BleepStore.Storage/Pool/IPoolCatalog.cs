@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Indexing;
 using BleepStore.Storage.Pool.Layout;
 
 namespace BleepStore.Storage.Pool;
@@ -19,6 +20,8 @@ internal readonly record struct ShardRelease(DiskId Disk, Shard Shard, DateTimeO
 /// <summary>The pool's view of the metadata. Every read sees all acknowledged changes, and listings are ordered and paged.</summary>
 internal interface IPoolCatalog
 {
+    IIndexCatalog Index { get; }
+
     /// <summary>Returns the serialized pool map, or null if there is none.</summary>
     ValueTask<string?> ReadMapAsync(CancellationToken cancellationToken);
 
@@ -50,6 +53,12 @@ internal interface IPoolCatalog
     /// <summary>Records the generations that a node has seen. A recorded generation never decreases.</summary>
     ValueTask RecordGenerationsAsync(string node, IReadOnlyDictionary<DiskId, long> generations, CancellationToken cancellationToken);
 
+    /// <summary>Returns a figure for the status that a node has stored with <see cref="WriteStatisticAsync"/>, or null.</summary>
+    ValueTask<string?> ReadStatisticAsync(string name, CancellationToken cancellationToken);
+
+    /// <summary>Stores a figure for the status. Of two concurrent writes, either one takes effect.</summary>
+    ValueTask WriteStatisticAsync(string name, string value, CancellationToken cancellationToken);
+
     /// <summary>Returns the approximate total length of all blobs, without listing them.</summary>
     ValueTask<long> EstimateBytesAsync(CancellationToken cancellationToken);
 
@@ -66,6 +75,12 @@ internal interface IPoolCatalog
     /// after the last page.
     /// </summary>
     ValueTask<(ImmutableArray<StoredBlob> Blobs, BlobId? Cursor)> ListBlobsAsync(BlobId? after, int limit, CancellationToken cancellationToken);
+
+    /// <summary>Like <see cref="ListBlobsAsync"/>, but ends with the range.</summary>
+    ValueTask<(ImmutableArray<StoredBlob> Blobs, BlobId? Cursor)> ListRangeAsync(BlobRange range, int limit, CancellationToken cancellationToken);
+
+    /// <summary>Returns those of the blobs that <see cref="ListBlobsAsync"/> would list, in the given order.</summary>
+    ValueTask<ImmutableArray<StoredBlob>> FindBlobsAsync(IEnumerable<BlobId> ids, CancellationToken cancellationToken);
 
     /// <summary>
     /// Replaces a blob's locator (its stored <see cref="Placement"/>) and sets its backend to the pool. The same transaction queues the

@@ -84,6 +84,7 @@ internal sealed partial class PoolContext(IDiskSet disks, IPoolCatalog catalog, 
             }
 
             changed = changed.Succeed(map, disks.Nodes);
+            changed = changed.Epoch == map.Epoch ? changed : changed with { IsSurveyLimited = SurveyScope.IsLimited(map, changed, disks.Nodes) };
             ImmutableArray<DiskId> open = [.. changed.Disks.Where(entry => entry.IsOpen).Select(entry => entry.Id)];
             if (await catalog.UpdateMapAsync(text, changed.ToString(), changed.Epoch, open, cancellationToken))
             {

@@ -13,10 +13,12 @@ internal static class PoolListing
 
     /// <summary>Lists the blobs on the online disks, one disk at a time.</summary>
     /// <remarks>A blob that is not in use has no locator in the metadata. It is listed last, with a placement built from the shards that were found.</remarks>
+    /// <param name="boots">The boots whose blobs to list, or null for all. The other blobs are not looked up.</param>
     /// <exception cref="StorageUnavailableException">
     /// Some disks are offline. The exception is thrown after the blobs on the online disks have been listed.
     /// </exception>
-    public static async IAsyncEnumerable<StoredBlob> ListAsync(PoolContext pool, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public static async IAsyncEnumerable<StoredBlob> ListAsync(
+        PoolContext pool, IReadOnlySet<uint>? boots, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var (layout, listed) = (pool.Layout, new BlobIdSet());
         var unused = new Dictionary<(BlobId Blob, int DataShards), List<(DiskId Disk, Shard Shard)>>();
@@ -27,7 +29,7 @@ internal static class PoolListing
             .ToList();
         foreach (var disk in layout.Disks.Where(disk => disk.Status.IsOnline))
         {
-            await using var batches = disk.ListAsync(cancellationToken)
+            await using var batches = (boots is null ? disk.ListAsync(cancellationToken) : disk.ListBootsAsync(boots, cancellationToken))
                 .Where(shard => !listed.Contains(shard.Blob))
                 .Chunk(BatchSize)
                 .GetAsyncEnumerator(cancellationToken);
@@ -86,7 +88,7 @@ internal static class PoolListing
         var (layout, found) = (pool.Layout, new HashSet<uint>());
         foreach (var disk in layout.Disks.Where(disk => disk.Status.IsOnline && found.Count < boots.Count))
         {
-            var candidates = disk.ListAsync(cancellationToken).Where(shard => boots.Contains(shard.Blob.Boot) && !found.Contains(shard.Blob.Boot));
+            var candidates = disk.ListBootsAsync(boots, cancellationToken).Where(shard => !found.Contains(shard.Blob.Boot));
             await foreach (var batch in candidates.Chunk(BatchSize))
             {
                 JobState.Current?.ReportProgress();

@@ -173,7 +173,7 @@ internal sealed class PoolObjectStorage : IObjectStorage
         }
     }
 
-    public IAsyncEnumerable<StoredBlob> ListAsync(CancellationToken cancellationToken) => PoolListing.ListAsync(Context, cancellationToken);
+    public IAsyncEnumerable<StoredBlob> ListAsync(CancellationToken cancellationToken) => PoolListing.ListAsync(Context, boots: null, cancellationToken);
 
     /// <inheritdoc/>
     /// <remarks>Succeeds while enough disks are online to read blobs. <see cref="Status"/> reports lesser problems.</remarks>
@@ -206,6 +206,11 @@ internal sealed class PoolObjectStorage : IObjectStorage
                 bytes += state == ShardState.Missing ? 0 : shard.Length;
                 damaged += isDamaged && await Damage.RecordAsync(id, shard, cancellationToken) ? 1 : 0;
             }
+        }
+
+        if (layout.Map is { IsSurveyed: true, IsSurveyLimited: true } && blob.Backend == Name && !Context.Options.IsReadOnly)
+        {
+            await PoolSurvey.QueueIfMissedAsync(Context, layout, blob, cancellationToken);
         }
 
         return (bytes, damaged);

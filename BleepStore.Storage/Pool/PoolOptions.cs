@@ -30,4 +30,16 @@ internal sealed record PoolOptions
 
     /// <summary>The number of blobs from which the plan for a new disk is extrapolated.</summary>
     public int PlanSampleSize { get; init; } = 10_000;
+
+    /// <summary>The number of blobs from which the effect of an outage is extrapolated, as long as every blob stays readable.</summary>
+    public int OutageSampleSize { get; init; } = 1000;
+
+    /// <summary>The length of the repair queue above which only the leader counts it in the background.</summary>
+    public int LongQueue { get; init; } = 5000;
+
+    /// <summary>How often the shard index is brought up to date.</summary>
+    public TimeSpan IndexInterval { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>The number of new blob IDs at which a server indexes them, or null to choose it so that the index costs few writes.</summary>
+    public int? IndexBatch { get; init; }
 }

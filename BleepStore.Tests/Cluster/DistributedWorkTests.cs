@@ -54,6 +54,42 @@ public sealed class DistributedWorkTests : IAsyncDisposable
         _requests.ShouldBe(isEarlierRelease ? Enumerable.Repeat("DELETE", Objects) : ["POST"]);
     }
 
+    [Theory]
+    [InlineData(false, "POST")]
+    [InlineData(true, "GET")]
+    public async Task A_requested_search_runs_on_the_node_that_has_the_disk(bool isEarlierRelease, string method)
+    {
+        await StartAsync(isEarlierRelease);
+        await PutAsync(3, length: 1000);
+        File.Delete(_nodes.FileOf(2, _blobs[1].Id));
+        _requests.Clear();
+
+        await _nodes[0].Pool.Inventory.RecheckAsync(Token);
+
+        _nodes[0].Pool.Status.UnderReplicated.Blobs.ShouldBe(1);
+        _requests.Distinct().ShouldBe([method]);
+    }
+
+    [Fact]
+    public async Task A_search_that_fails_on_another_node_fails_the_request()
+    {
+        await StartAsync(isEarlierRelease: false);
+        _nodes[2].Disks.AcceptSearches(static (_, _) => Task.FromException(new IOException("The disk\nhangs.")));
+
+        (await Should.ThrowAsync<StorageUnavailableException>(_nodes[0].Pool.Inventory.RecheckAsync(Token))).Message.ShouldEndWith("The disk hangs.");
+    }
+
+    [Fact]
+    public async Task A_node_lists_only_the_shards_of_the_requested_boots()
+    {
+        await StartAsync(isEarlierRelease: false);
+        await PutAsync(2, length: 1000);
+        IDisk disk = _nodes.RemoteDisk(from: 0, to: 2);
+
+        (await disk.ListBootsAsync(new HashSet<uint> { 1, 7 }, Token).CountAsync(Token)).ShouldBe(2);
+        (await disk.ListBootsAsync(new HashSet<uint> { 7 }, Token).CountAsync(Token)).ShouldBe(0);
+    }
+
     [Fact]
     public async Task A_node_that_fails_to_delete_its_garbage_retries_by_itself()
     {
@@ -111,6 +147,7 @@ public sealed class DistributedWorkTests : IAsyncDisposable
         for (var node = 1; node < _nodes.Peers.Length; node++)
         {
             _nodes[node].Disks.AcceptRepairs(_nodes[node].Pool.Repairer.RunAsync);
+            _nodes[node].Disks.AcceptSearches(_nodes[node].Pool.Inventory.SearchForPeerAsync);
         }
 
         var endpoints = new DiskEndpoints(_nodes[2].Disks);

@@ -21,6 +21,8 @@ internal sealed class CountingRowStore(IRowStore inner) : IRowStore
     /// <summary>The number of requests since the last call to <see cref="Take"/>.</summary>
     public int Requests => _reads + _pages + _commits;
 
+    public int LastCommitRows { get; private set; }
+
     /// <summary>Runs after each request has been applied, with <c>head</c>, <c>read</c> or <c>commit</c>. It can delay or lose the response.</summary>
     public Func<string, Task> BeforeResponse { get; set; } = _ => Task.CompletedTask;
 
@@ -62,6 +64,7 @@ internal sealed class CountingRowStore(IRowStore inner) : IRowStore
     public ValueTask<bool> TryCommitAsync(RowCommit commit, CancellationToken cancellationToken)
     {
         Interlocked.Increment(ref _commits);
+        LastCommitRows = commit.Changes.Count;
         return RespondAsync("commit", inner.TryCommitAsync(commit, cancellationToken));
     }
 

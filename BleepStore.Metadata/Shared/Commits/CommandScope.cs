@@ -1,3 +1,4 @@
+using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Shared.Lanes;
 using BleepStore.Metadata.Shared.Rows;
 
@@ -72,6 +73,16 @@ internal sealed class CommandScope(LaneView view, RowLoader loader)
 
     /// <summary>Adds the guard that protects the parts, manifest and completion record of an upload.</summary>
     public void UseUpload(string uploadId) => Cover(RowKeys.CompletedUpload(uploadId));
+
+    /// <summary>
+    /// Returns the key of the shard index's mark for a blob. The mark of this server's own boot gets no guard, which every PUT would have to
+    /// write. It needs none, because no other process changes it until this server has been evicted.
+    /// </summary>
+    public RowKey UseIndexMark(UInt128 blobId)
+    {
+        var key = RowKeys.Property(PoolIndexRows.MarkName(blobId));
+        return view.Control.Value.FindMember(view.Owner) is { Boot: > 0 } self && self.Boot == blobId >> 64 ? key : Cover(key);
+    }
 
     /// <summary>
     /// Records that the command relies on a bucket's settings. The command must wait if another process has closed the bucket to change

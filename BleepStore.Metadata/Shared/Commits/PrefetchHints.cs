@@ -54,6 +54,9 @@ internal sealed class PrefetchHints(RowLoader loader, CommandScope scope, LaneVi
     }
 
     /// <inheritdoc/>
+    public void IndexMark(UInt128 blobId) => loader.Find(scope.UseIndexMark(blobId));
+
+    /// <inheritdoc/>
     public void Server(uint boot) => scope.Cover(RowKeys.Server(boot));
 
     /// <inheritdoc/>

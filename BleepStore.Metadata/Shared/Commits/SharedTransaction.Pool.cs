@@ -54,5 +54,8 @@ internal sealed partial class SharedTransaction
     }
 
     /// <inheritdoc/>
+    public string? FindIndexMark(UInt128 blobId) => rows.TryFind(scope.UseIndexMark(blobId), out var value) ? Encoding.UTF8.GetString(value.Value.Span) : null;
+
+    /// <inheritdoc/>
     public void DiscardProperty(string name) => rows.Delete(RowKeys.Property(name));
 }

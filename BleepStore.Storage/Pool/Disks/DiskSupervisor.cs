@@ -130,6 +130,11 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
         foreach (var entry in layout.Map.Disks.Where(entry => !entry.IsMember))
         {
             var state = needed.Contains(entry.Id) || entry is { State: DiskState.Draining, IsSealed: false } ? DiskState.Draining : DiskState.Drained;
+            if (state == DiskState.Drained && entry.State != state && await HoldsMissedShardsAsync(layout, entry, cancellationToken))
+            {
+                continue;
+            }
+
             if (state != entry.State)
             {
                 await pool.UpdateAsync(
@@ -157,7 +162,29 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
     private IEnumerable<DiskEntry> ListOverdue(PoolLayout layout)
         => layout.Map.Disks.Where(entry => entry.State == DiskState.Active && !layout.IsOnline(entry.Id) && OfflineFor(entry.Id) >= pool.Options.FailAfter);
 
-    // PoolSurvey checks every blob after a change to the pool map. Once it has finished, every blob with a shard on a draining disk is in
+    // A limited survey relies on the shard index. The disk's own listing proves that the index has left out none of its shards.
+    private async ValueTask<bool> HoldsMissedShardsAsync(PoolLayout layout, DiskEntry entry, CancellationToken cancellationToken)
+    {
+        if (!layout.Map.IsSurveyLimited || layout.Find(entry.Id) is not { Status.IsOnline: true } disk)
+        {
+            return false;
+        }
+
+        var isNeeded = false;
+        await foreach (var shards in disk.ListAsync(cancellationToken).Chunk(PageSize))
+        {
+            JobState.Current?.ReportProgress();
+            foreach (var blob in await pool.Catalog.FindBlobsAsync(shards.Select(shard => shard.Blob), cancellationToken))
+            {
+                isNeeded |= layout.PlacementOf(blob).Slots.Any(slot => slot.Disk == entry.Id)
+                    && await PoolSurvey.QueueIfMissedAsync(pool, layout, blob, cancellationToken);
+            }
+        }
+
+        return isNeeded;
+    }
+
+    // PoolSurvey checks the affected blobs after a change to the pool map. Once it has finished, every blob with a shard on a draining disk is in
     // the repair queue.
     private ValueTask<HashSet<DiskId>> ListNeededAsync(PoolLayout layout, CancellationToken cancellationToken)
         => pool.ListRepairsAsync(cancellationToken)

@@ -109,6 +109,14 @@ internal interface IDisk
     ValueTask DeleteAsync(Shard shard, CancellationToken cancellationToken);
 
     IAsyncEnumerable<Shard> ListAsync(CancellationToken cancellationToken);
+
+    /// <summary>Lists the shards of the blobs that some boots wrote.</summary>
+    IAsyncEnumerable<Shard> ListBootsAsync(IReadOnlySet<uint> boots, CancellationToken cancellationToken)
+        => ListAsync(cancellationToken).Where(shard =>
+        {
+            JobState.Current?.ReportProgress();
+            return boots.Contains(shard.Blob.Boot);
+        });
 }
 
 /// <summary>A disk of this node.</summary>
@@ -161,6 +169,11 @@ internal interface IDiskSet : IAsyncDisposable
 
     /// <summary>Sets the handler for the jobs that other nodes send with <see cref="IRemoteDisk.RunAsync"/>. Null stops accepting them.</summary>
     void AcceptRepairs(Func<RepairJob, CancellationToken, ValueTask<bool>>? run)
+    {
+    }
+
+    /// <summary>Sets the handler for <see cref="IRemoteDisk.SearchAsync"/>. Null stops accepting searches.</summary>
+    void AcceptSearches(Func<IReadOnlyList<DiskId>, CancellationToken, Task>? run)
     {
     }
 }

@@ -105,7 +105,7 @@ internal sealed partial class Vacancies(PoolContext pool, DiskSupervisor supervi
             return false;
         }
 
-        // A plan reads the metadata of all blobs, so repeat it only when the disks change or another period begins.
+        // A plan can read the metadata of all blobs, so repeat it only when the disks change or another period begins.
         var period = pool.Time.GetElapsedTime(_waitingSince ??= pool.Time.GetTimestamp()).Ticks / Math.Max(1, pool.Options.FailAfter.Ticks);
 
         // The last node cannot accept writes while it waits for others, for example after a recovery.

@@ -106,13 +106,17 @@ internal sealed partial record PoolMap(int Format, long Epoch, ImmutableArray<Di
     public RebalanceOutcome Rebalance { get; init; }
 
     /// <summary>
-    /// The latest epoch whose survey has finished. The survey checks every blob against the map, and adds the misplaced blobs to the repair
+    /// The latest epoch whose survey has finished. The survey checks the blobs against the map, and adds the misplaced blobs to the repair
     /// queue.
     /// </summary>
     public long SurveyedEpoch { get; init; }
 
     /// <summary>The ID of the last blob that the current survey has checked, or null.</summary>
     public string? SurveyCursor { get; init; }
+
+    /// <summary>True if the survey of this epoch needs only the blobs on inactive disks (see <see cref="SurveyScope"/>).</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsSurveyLimited { get; init; }
 
     [JsonIgnore]
     public bool IsSurveyed => SurveyedEpoch == Epoch;
@@ -146,7 +150,7 @@ internal sealed partial record PoolMap(int Format, long Epoch, ImmutableArray<Di
     public PoolMap With(Func<DiskEntry, bool> isSelected, Func<DiskEntry, DiskEntry> change)
         => Disks.Where(isSelected).Aggregate(this, (map, entry) => map.With(change(entry)));
 
-    public PoolMap NextEpoch() => this with { Epoch = Epoch + 1, SurveyCursor = null, Rebalance = RebalanceOutcome.None };
+    public PoolMap NextEpoch() => this with { Epoch = Epoch + 1, SurveyCursor = null, IsSurveyLimited = false, Rebalance = RebalanceOutcome.None };
 
     /// <summary>Completes a change of the disks or the code. Carries the <see cref="Floor"/> over, and then updates it to what the pool now survives.</summary>
     /// <param name="previous">The map before the change.</param>

@@ -49,6 +49,9 @@ internal sealed class Spread
 
     private bool IsPossible => CountPlaceable(_topology.Positions) == Code.Width;
 
+    /// <summary>Returns how many shards of a blob a device, node or zone may hold, given its number in a <see cref="Position"/>.</summary>
+    public int LimitOf(int domain) => _limits[domain];
+
     /// <summary>Returns true if a blob that has shards at <paramref name="chosen"/> may have another one at <paramref name="candidate"/>.</summary>
     public bool Allows(List<Position> chosen, Position candidate)
     {

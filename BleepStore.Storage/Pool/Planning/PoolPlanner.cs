@@ -1,6 +1,7 @@
 using System.Globalization;
 using BleepStore.Storage.Pool.Coding;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Indexing;
 using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Repair;
 using BleepStore.Storage.Pool.Status;
@@ -23,10 +24,27 @@ internal sealed record Forecast(PoolPlan Plan, string? Drop, string? Obstacle, b
 /// <summary>Predicts the redundancy, capacity and data movement that result from a new pool map.</summary>
 internal sealed class PoolPlanner(PoolContext pool)
 {
-    /// <summary>Simulates the change from the current layout to a map. Reads the metadata of all blobs.</summary>
+    // A plan for all blobs of such a store costs no more than a limited one, and its used space is exact.
+    private const int SmallStoreBlobs = 128;
+
+    /// <summary>Simulates the change from the current layout to a map. Reads the metadata of the blobs that it affects or that are queued.</summary>
     /// <param name="added">Disks that are in <paramref name="map"/> but have not been opened yet.</param>
-    public ValueTask<Forecast> PredictAsync(PoolLayout before, PoolMap map, (DiskId Id, DiskStatus Status)[] added, CancellationToken cancellationToken)
-        => PredictAsync(before, map, added, new Input(pool.ListBlobsAsync(cancellationToken), Weight: 1, IsSample: false), cancellationToken);
+    public async ValueTask<Forecast> PredictAsync(
+        PoolLayout before, PoolMap map, (DiskId Id, DiskStatus Status)[] added, CancellationToken cancellationToken)
+    {
+        if (!SurveyScope.IsLimited(before.Map, map.Succeed(before.Map, before.Nodes), before.Nodes)
+            || (await pool.Catalog.ListBlobsAsync(after: null, SmallStoreBlobs, cancellationToken)).Cursor is null)
+        {
+            return await PredictAsync(before, map, added, new Input(pool.ListBlobsAsync(cancellationToken), Weight: 1, IsSample: false), cancellationToken);
+        }
+
+        var disks = map.InactiveDisks();
+        var blobs = pool.ListBlobsOnAsync(disks, cancellationToken)
+            .Concat(pool.ListRepairsAsync(cancellationToken).Where(blob => !IndexScans.IsOn(blob, disks)));
+        var forecast = await PredictAsync(before, map, added, new Input(blobs, Weight: 1, IsSample: false), cancellationToken);
+        var used = Math.Max(forecast.Plan.UsedBytes, await pool.Catalog.EstimateBytesAsync(cancellationToken));
+        return forecast with { Plan = forecast.Plan with { UsedBytes = used } };
+    }
 
     /// <summary>
     /// Simulates the change for the oldest blobs, on disks that are smaller in proportion, and extrapolates the result. The time does not

@@ -1,4 +1,5 @@
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Indexing;
 using BleepStore.Storage.Pool.Status;
 using Microsoft.Extensions.Logging;
 
@@ -38,6 +39,9 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
     /// <summary>The tasks that change the disks start when this task completes.</summary>
     public Task Hold { get; init; } = Task.CompletedTask;
 
+    /// <summary>The source of this server's blob IDs, or null if the server does not maintain the shard index.</summary>
+    public BlobIdSource? Ids { get; init; }
+
     /// <summary>Runs the pool's jobs until canceled.</summary>
     /// <param name="leadership">Must agree with the constructor's <c>isLeader</c>.</param>
     public async Task RunAsync(JobRunner runner, ILeadership leadership, CancellationToken cancellationToken)
@@ -45,15 +49,16 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
         List<Job> jobs =
         [
             Create("disk_monitoring", Often, MonitorAsync) with { StallLimit = Job.DefaultStallLimit },
-            Create("repair_queue_count", Often, Plain(pool.Census.CountQueueAsync)),
+            Create("repair_queue_count", Often, Plain(token => pool.Census.UpdateQueueCountAsync(isLeader(), token))),
             Create("missing_shard_search", Often, pool.Inventory.RunPassAsync) with { StallLimit = TransferStallLimit },
             Create("offline_blob_count", SlowInterval, Plain(pool.Census.CountOfflineAsync)),
-            .. _context.Options.IsReadOnly ? [] : ListWriters(leadership).Select(job => job with { Hold = Hold }),
+            .. _context.Options.IsReadOnly ? [] : ListWriters(leadership).Concat(ListIndexers(leadership)).Select(job => job with { Hold = Hold }),
         ];
         jobs.Add(WatchChanges([.. jobs.Select(job => job.Signal).OfType<WorkSignal>()]));
         Task[] running = [AcceptRepairsAsync(cancellationToken), .. jobs.Select(job => runner.RunAsync(job, cancellationToken))];
         await Task.WhenAll(running);
         _context.DiskSet.AcceptRepairs(run: null);
+        _context.DiskSet.AcceptSearches(run: null);
     }
 
     /// <summary>Runs each task once, except the slow scans. Returns true if more work may remain.</summary>
@@ -112,6 +117,18 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
         },
     ];
 
+    private Job[] ListIndexers(ILeadership leadership)
+    {
+        if (Ids is null)
+        {
+            return [];
+        }
+
+        var (indexer, interval) = (new ShardIndexer(_context, Ids), _context.Options.IndexInterval);
+        var own = Create("shard_indexing", interval, indexer.SealOwnAsync) with { IdleFactor = 0, Signal = null, InitialDelay = interval };
+        return [own, Create("shard_index_upkeep", interval, indexer.MaintainAsync) with { IdleFactor = 0, Signal = null, Leadership = leadership }];
+    }
+
     /// <summary>
     /// Wakes the jobs when the state of a disk has changed or a repair has ended. A scan of a long repair queue earns a pause of minutes,
     /// which must not delay the end of a drain or rebuild.
@@ -136,6 +153,7 @@ internal sealed partial class PoolWorker(PoolObjectStorage pool, Func<bool> isLe
         await Hold.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         if (!_context.Options.IsReadOnly && Hold.IsCompleted)
         {
+            _context.DiskSet.AcceptSearches(pool.Inventory.SearchForPeerAsync);
             _context.DiskSet.AcceptRepairs(pool.Repairer.RunAsync);
         }
     }

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using BleepStore.Storage.Pool.Indexing;
 using BleepStore.Storage.Pool.Layout;
 using Microsoft.Extensions.Logging;
 
@@ -18,7 +19,8 @@ internal sealed partial class Rebalancer(PoolContext pool, RepairDispatcher disp
     // A step ends after this time, so that the usage is measured again.
     private static readonly TimeSpan StepDuration = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan PauseCheckInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan RetryInterval = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MinRetryInterval = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxRetryInterval = TimeSpan.FromDays(30);
 
     private readonly Lock _lock = new();
     private Dictionary<DiskId, long> _releasing = [];
@@ -108,9 +110,9 @@ internal sealed partial class Rebalancer(PoolContext pool, RepairDispatcher disp
         return isSteady;
     }
 
-    // A scan reads the metadata of all blobs. After one that moved nothing, wait until something has changed.
+    // After a scan that moved nothing, wait until something has changed, or for a second per blob that it read.
     private bool IsFutile(PoolLayout layout, List<DeviceFill> devices)
-        => _futile is { } last && last.Epoch == layout.Map.Epoch && pool.Time.GetElapsedTime(last.At) < RetryInterval
+        => _futile is { } last && last.Epoch == layout.Map.Epoch && pool.Time.GetElapsedTime(last.At) < last.Pause
             && devices.TrueForAll(device => Math.Abs(device.Usage - last.Usage.GetValueOrDefault(device.Disks[0].Id)) < MoveSelector.SettledGap / 2);
 
     // The result is thread-safe.
@@ -138,7 +140,7 @@ internal sealed partial class Rebalancer(PoolContext pool, RepairDispatcher disp
     {
         var (selector, moved, start) = (new MoveSelector(layout, devices), 0, scan.Cursor);
         var chosen = new Dictionary<BlobId, ShardMove>();
-        var jobs = ListAsync(scan, mayContinue, cancellationToken).Select(Choose).OfType<RepairJob>();
+        var jobs = ListAsync(scan, FindSources(devices), mayContinue, cancellationToken).Select(Choose).OfType<RepairJob>();
         await dispatcher.ForEachAsync(jobs, mayContinue, RunAsync, cancellationToken);
         if (chosen.Count > 0)
         {
@@ -155,7 +157,8 @@ internal sealed partial class Rebalancer(PoolContext pool, RepairDispatcher disp
         if (scan.IsFinished)
         {
             var usage = devices.ToDictionary(device => device.Disks[0].Id, device => device.Usage);
-            (_scan, _futile) = (null, scan.HasMoved ? null : new FutileScan(scan.Epoch, pool.Time.GetTimestamp(), usage));
+            var pause = TimeSpan.FromSeconds(Math.Clamp(scan.Blobs, MinRetryInterval.TotalSeconds, MaxRetryInterval.TotalSeconds));
+            (_scan, _futile) = (null, scan.HasMoved ? null : new FutileScan(scan.Epoch, pool.Time.GetTimestamp(), pause, usage));
         }
 
         return true;
@@ -190,27 +193,39 @@ internal sealed partial class Rebalancer(PoolContext pool, RepairDispatcher disp
         }
     }
 
+    // Returns the disks that can give up shards, or null if they are so many that scanning all blobs is cheaper.
+    private static HashSet<DiskId>? FindSources(List<DeviceFill> devices)
+    {
+        var lowest = devices.Select(device => device.Usage).DefaultIfEmpty().Min();
+        var sources = devices.FindAll(device => device.Usage - lowest > MoveSelector.SettledGap);
+        return 2 * sources.Count > devices.Count ? null : [.. sources.SelectMany(device => device.Disks).Select(disk => disk.Id)];
+    }
+
     // Lists the blobs from the scan's cursor until the step has to end.
     private async IAsyncEnumerable<StoredBlob> ListAsync(
-        Scan scan, Func<ValueTask<bool>> mayContinue, [EnumeratorCancellation] CancellationToken cancellationToken)
+        Scan scan, HashSet<DiskId>? sources, Func<ValueTask<bool>> mayContinue, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var started = pool.Time.GetTimestamp();
-        while (!scan.IsFinished)
+        var batches = sources is null
+            ? pool.Catalog.ScanAsync(BlobRange.All.After(scan.Cursor), cancellationToken)
+            : pool.ListBatchesOnAsync(sources, scan.Cursor, cancellationToken);
+        await foreach (var (blobs, last) in batches)
         {
-            var (page, next) = await pool.Catalog.ListBlobsAsync(scan.Cursor, BlobScans.PageSize, cancellationToken);
-            foreach (var blob in page)
+            foreach (var blob in blobs)
             {
                 if (scan.IsFinished || pool.Time.GetElapsedTime(started) >= StepDuration || !await mayContinue())
                 {
                     yield break;
                 }
 
-                scan.Cursor = blob.Id;
+                (scan.Cursor, scan.Blobs) = (blob.Id, scan.Blobs + 1);
                 yield return blob;
             }
 
-            (scan.Cursor, scan.IsFinished) = (next, scan.IsFinished || next is null);
+            scan.Cursor = last;
         }
+
+        scan.IsFinished = true;
     }
 
     private async ValueTask RecordAsync(PoolLayout layout, RebalanceOutcome outcome, CancellationToken cancellationToken)
@@ -224,12 +239,14 @@ internal sealed partial class Rebalancer(PoolContext pool, RepairDispatcher disp
     [LoggerMessage(6201, LogLevel.Information, "Moved {Count} shards to rebalance the disks")]
     private static partial void LogMoved(ILogger logger, int count);
 
-    /// <summary>One pass over all blobs, which can take many steps.</summary>
+    /// <summary>One pass over the blobs, which can take many steps.</summary>
     private sealed class Scan(long epoch)
     {
         public long Epoch => epoch;
 
         public BlobId? Cursor { get; set; }
+
+        public long Blobs { get; set; }
 
         public bool HasMoved { get; set; }
 
@@ -237,5 +254,5 @@ internal sealed partial class Rebalancer(PoolContext pool, RepairDispatcher disp
     }
 
     /// <summary>A scan that moved nothing, with the usage of each device by the ID of its first disk.</summary>
-    private sealed record FutileScan(long Epoch, long At, Dictionary<DiskId, double> Usage);
+    private sealed record FutileScan(long Epoch, long At, TimeSpan Pause, Dictionary<DiskId, double> Usage);
 }

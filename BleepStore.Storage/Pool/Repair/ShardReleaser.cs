@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Status;
 
 namespace BleepStore.Storage.Pool.Repair;
 
@@ -56,18 +57,19 @@ internal sealed class ShardReleaser(PoolContext pool, DamageReports damage, Func
 
     /// <summary>
     /// Scans all shards on this node, and queues a release for each one that its blob does not use. An interrupted repair or a write that
-    /// finishes late can leave such shards behind.
+    /// finishes late can leave such shards behind. Only the shards that the index does not list are looked up.
     /// </summary>
     public async ValueTask FindSurplusAsync(CancellationToken cancellationToken)
     {
         foreach (var disk in OnlineDisks)
         {
+            var indexed = await ShardListing.ReadAsync(pool.Catalog.Index, disk.Id, cancellationToken);
             await Parallel.ForEachAsync(disk.ListAsync(cancellationToken), BlobRepairer.Concurrency(cancellationToken), async (shard, token) =>
             {
                 JobState.Current?.ReportProgress();
 
                 // Skip the shard if its blob is not in the metadata. A separate scan for unreferenced blobs quarantines such shards.
-                if ((await pool.Catalog.FindAsync(shard.Blob, token)).Blob is { Backend: Placement.BackendName } blob
+                if (!indexed.Contains(shard) && (await pool.Catalog.FindAsync(shard.Blob, token)).Blob is { Backend: Placement.BackendName } blob
                     && pool.Layout.PlacementOf(blob) is var placement && placement.IndexOf(disk.Id, shard) < 0 && await IsIntactAsync(blob, placement, token))
                 {
                     var now = pool.Time.GetUtcNow() + (await pool.Catalog.MeasureClockErrorAsync(token)).Behind;

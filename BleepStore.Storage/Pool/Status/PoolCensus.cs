@@ -1,6 +1,6 @@
-using System.Collections.Immutable;
 using System.Globalization;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Indexing;
 using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Repair;
 
@@ -9,15 +9,21 @@ namespace BleepStore.Storage.Pool.Status;
 /// <summary>Counts the blobs that lack shards, and describes the state of the pool for operators.</summary>
 internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, BlobRepairer repairer, ShardInventory inventory)
 {
-    // Counting the blobs on an offline disk reads the metadata of all blobs. Delay that count, so that a node restart does not trigger it.
+    // The blobs on an offline disk are counted after a delay, so that a node restart does not trigger the count.
     private static readonly TimeSpan FullCountDelay = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan EstimateLifetime = TimeSpan.FromMinutes(5);
 
     private readonly Lock _lock = new();
+    private readonly SharedQueueCount _shared = new(pool);
+    private long _estimatedAt;
     private long _countsStarted;
     private long _countApplied;
-    private volatile Counts? _queued;
+    private volatile BlobCounts? _queued;
     private volatile NodeCensus? _nodes;
-    private volatile Counts? _onOfflineDisks;
+    private volatile BlobCounts? _onOfflineDisks;
+
+    /// <summary>True if the repair queue was so long at the last count that only the leader counts it in the background.</summary>
+    public bool IsQueueLong => _queued?.All.Blobs > pool.Options.LongQueue;
 
     public PoolStatus Status
     {
@@ -28,7 +34,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             // The inventory updates the counts before it marks a disk as checked, so read the disks first.
             var isChecking = layout.Disks.Any(disk => disk.Status is { IsOnline: true, IsUnchecked: true });
             var isOutage = layout.Map.Disks.Any(entry => entry.State == DiskState.Active && !layout.IsOnline(entry.Id));
-            var (queued, offline) = (_queued ?? new Counts(), isOutage ? _onOfflineDisks : null);
+            var (queued, offline) = (_queued ?? new BlobCounts(), isOutage ? _onOfflineDisks : null);
 
             // Discard the count of blobs on offline disks if the pool map's epoch has changed since that count. The change adds those blobs
             // to the repair queue, so they would be counted twice. Also discard it if other disks are offline now.
@@ -36,6 +42,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             var status = new PoolStatus(layout.Code, layout.Domains.GetTolerance(), [.. layout.Map.Disks.Where(IsListed).Select(Describe)])
             {
                 UnderReplicated = Sum(queued.UnderReplicated, offline?.UnderReplicated),
+                IsEstimate = offline?.IsEstimate == true,
                 Unreadable = Sum(queued.Unreadable, offline?.Unreadable),
                 Lost = queued.Lost,
                 Stranded = new StrandedBlobs(queued.Unreadable.Blobs, [.. queued.Holders.Select(disk => disk.ToString()).Order(StringComparer.Ordinal)]),
@@ -72,42 +79,58 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
         }
     }
 
-    public async ValueTask CountQueueAsync(CancellationToken cancellationToken)
+    /// <summary>Counts the repair queue in the background. While the queue is long, the other nodes of a cluster use the leader's count.</summary>
+    public async ValueTask UpdateQueueCountAsync(bool isLeader, CancellationToken cancellationToken)
     {
-        var number = Interlocked.Increment(ref _countsStarted);
-        var layout = pool.Layout;
-        var counts = new Counts { SurveyedEpoch = layout.Map.SurveyedEpoch };
-        var (nodes, tolerance) = (new NodeCensus(layout), new BlobTolerance(layout));
-        await foreach (var blob in pool.ListRepairsAsync(cancellationToken))
+        var (wasLong, started, layout) = (IsQueueLong, pool.Time.GetTimestamp(), pool.Layout);
+        if (wasLong && !isLeader)
         {
-            (var before, counts) = (counts, counts.Add(layout, tolerance, blob));
-            nodes.Add(blob, isUnderReplicated: counts.UnderReplicated != before.UnderReplicated);
+            var number = Interlocked.Increment(ref _countsStarted);
+            if (await _shared.FindAsync(cancellationToken) is (var published, IsExpected: true))
+            {
+                Apply(number, published, nodes: null);
+                return;
+            }
         }
 
-        lock (_lock)
+        var counts = await CountQueueAsync(layout, cancellationToken);
+        if (isLeader && (wasLong || IsQueueLong) && layout.Nodes.Length > 1 && !pool.Options.IsReadOnly)
         {
-            // A slow count must not replace the result of a count that started later.
-            if (number > _countApplied)
-            {
-                (_countApplied, _queued, _nodes) = (number, counts, nodes);
-            }
+            await _shared.PublishAsync(layout, counts, pool.Time.GetElapsedTime(started), cancellationToken);
         }
     }
 
+    public async ValueTask CountQueueAsync(CancellationToken cancellationToken) => await CountQueueAsync(pool.Layout, cancellationToken);
+
     /// <summary>
     /// Counts the blobs that have a shard on an offline disk but are not in the repair queue. Counts only after a disk has been offline for
-    /// <see cref="FullCountDelay"/>.
+    /// <see cref="FullCountDelay"/>. If the outage cannot make such a blob unreadable, a large number is extrapolated from a sample.
     /// </summary>
     public async ValueTask CountOfflineAsync(CancellationToken cancellationToken)
     {
         var layout = pool.Layout;
-        var counts = new Counts { SurveyedEpoch = layout.Map.SurveyedEpoch, Outage = DescribeOutage(layout) };
+        var counts = new BlobCounts { SurveyedEpoch = layout.Map.SurveyedEpoch, Outage = DescribeOutage(layout) };
+        if (_onOfflineDisks is { IsEstimate: true } last && (last.SurveyedEpoch, last.Outage) == (counts.SurveyedEpoch, counts.Outage)
+            && pool.Time.GetElapsedTime(_estimatedAt) < EstimateLifetime)
+        {
+            return;
+        }
+
         if (IsLongOutage())
         {
-            var tolerance = new BlobTolerance(layout);
-            await foreach (var blob in pool.ListBlobsAsync(cancellationToken).TakeWhile(_ => IsLongOutage()))
+            var offline = layout.Map.Disks.Where(entry => entry.State == DiskState.Active && !layout.IsOnline(entry.Id)).Select(entry => entry.Id).ToHashSet();
+            var (tolerance, blobs, shards) = (new BlobTolerance(layout), 0L, 0L);
+            await foreach (var blob in pool.ListBlobsOnAsync(offline, cancellationToken).TakeWhile(_ => IsLongOutage()))
             {
-                counts = layout.PlacementOf(blob).Epoch == 0 ? counts : counts.Add(layout, tolerance, blob);
+                if (blobs++ == pool.Options.OutageSampleSize && layout.ReachesAllBlobs && counts.Unreadable.Blobs == 0)
+                {
+                    counts = await ExtrapolateAsync(counts, offline, shards, cancellationToken);
+                    break;
+                }
+
+                var placement = layout.PlacementOf(blob);
+                shards += placement.Slots.Count(slot => offline.Contains(slot.Disk));
+                counts = placement.Epoch == 0 ? counts : counts.Add(layout, tolerance, blob);
             }
         }
 
@@ -121,7 +144,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
     private static string DescribeOutage(PoolLayout layout)
         => string.Join(' ', layout.Map.Disks.Where(entry => entry.State == DiskState.Active && !layout.IsOnline(entry.Id)).Select(entry => entry.Id));
 
-    private static FailureTolerance FindCurrentTolerance(PoolLayout layout, Counts queued)
+    private static FailureTolerance FindCurrentTolerance(PoolLayout layout, BlobCounts queued)
     {
         // A blob outside the repair queue can have a shard on every active disk. Until the survey has been counted, it can have one on any
         // disk. Each unreachable shard costs at most one failure of each kind.
@@ -140,6 +163,42 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             + $"{string.Join(", ", held.Select(entry => entry.Node).Distinct(StringComparer.Ordinal))}. "
             + $"If they will not return soon, run 'bleepstore disk fail {held[0].Id}'{(held.Count > 1 ? ", and the same for their other disks" : "")}.",
     ];
+
+    private async ValueTask<BlobCounts> CountQueueAsync(PoolLayout layout, CancellationToken cancellationToken)
+    {
+        var number = Interlocked.Increment(ref _countsStarted);
+        var counts = new BlobCounts { SurveyedEpoch = layout.Map.SurveyedEpoch };
+        var (nodes, tolerance) = (new NodeCensus(layout), new BlobTolerance(layout));
+        await foreach (var blob in pool.ListRepairsAsync(cancellationToken))
+        {
+            (var before, counts) = (counts, counts.Add(layout, tolerance, blob));
+            nodes.Add(blob, isUnderReplicated: counts.UnderReplicated != before.UnderReplicated);
+        }
+
+        _shared.OnCounted();
+        Apply(number, counts, nodes);
+        return counts;
+    }
+
+    private void Apply(long number, BlobCounts? counts, NodeCensus? nodes)
+    {
+        lock (_lock)
+        {
+            // A slow count must not replace the result of a count that this node started later.
+            if (counts is not null && number > _countApplied)
+            {
+                (_countApplied, _queued, _nodes) = (nodes is null ? _countApplied : number, counts, nodes);
+            }
+        }
+    }
+
+    private async ValueTask<BlobCounts> ExtrapolateAsync(BlobCounts sample, HashSet<DiskId> disks, long sampledShards, CancellationToken cancellationToken)
+    {
+        var shards = (await Task.WhenAll(disks.Select(disk => inventory.EstimateShardsAsync(disk, cancellationToken).AsTask()))).Sum();
+        var (scale, weak) = (Math.Max(1, (double)shards / Math.Max(1, sampledShards)), sample.UnderReplicated);
+        _estimatedAt = pool.Time.GetTimestamp();
+        return sample with { IsEstimate = true, UnderReplicated = new BlobTally((long)(weak.Blobs * scale), (long)(weak.Bytes * scale)) };
+    }
 
     private IEnumerable<string> FindProblems(PoolLayout layout, PoolStatus status)
     {
@@ -160,7 +219,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
 
         if (status.UnderReplicated.Blobs > status.Unreadable.Blobs)
         {
-            yield return $"{Blobs(status.UnderReplicated.Blobs - status.Unreadable.Blobs)} reduced redundancy.";
+            yield return $"{(status.IsEstimate ? "About " : "")}{Blobs(status.UnderReplicated.Blobs - status.Unreadable.Blobs)} reduced redundancy.";
         }
 
         foreach (var node in layout.SilentNodes)
@@ -206,41 +265,5 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
         }
 
         static string Blobs(long count) => count == 1 ? "1 blob has" : string.Create(CultureInfo.InvariantCulture, $"{count:N0} blobs have");
-    }
-
-    private sealed record Counts(BlobTally All = default, BlobTally UnderReplicated = default, BlobTally Unreadable = default, BlobTally Lost = default)
-    {
-        /// <summary>The <see cref="PoolMap.SurveyedEpoch"/> when the count began. The count is complete only for that epoch.</summary>
-        public long SurveyedEpoch { get; init; }
-
-        /// <summary>The disks that were offline when the count began.</summary>
-        public string Outage { get; init; } = "";
-
-        /// <summary>The disks on which the shards of the unreadable blobs are recorded.</summary>
-        public ImmutableHashSet<DiskId> Holders { get; init; } = [];
-
-        /// <summary>The fewest failures of each kind that a counted blob survives, or null if none was counted.</summary>
-        public FailureTolerance? Weakest { get; init; }
-
-        public Counts Add(PoolLayout layout, BlobTolerance tolerance, StoredBlob blob)
-        {
-            var placement = layout.PlacementOf(blob);
-            var margin = layout.MarginOf(placement);
-
-            // A shard that is marked as possibly damaged (suspect) cannot be verified while its disk is offline, so it may still be intact.
-            var recoverable = placement.Slots.Count(slot => layout.IsOnline(slot.Disk) ? slot.IsConfirmed : layout.MayBeReadable(slot.Disk));
-            var parity = layout.Accepts(placement.Code, blob.Length) ? placement.Code.Parity : layout.Code.Parity;
-            var survives = tolerance.Of(placement);
-            var isWeak = margin < parity || !survives.Meets(layout.Domains.GetTolerance());
-            return this with
-            {
-                All = All.Add(blob.Length),
-                Weakest = survives.Min(Weakest ?? survives),
-                UnderReplicated = isWeak ? UnderReplicated.Add(blob.Length) : UnderReplicated,
-                Unreadable = margin < 0 ? Unreadable.Add(blob.Length) : Unreadable,
-                Holders = margin < 0 ? Holders.Union(placement.Slots.Where(slot => !slot.IsMissing).Select(slot => slot.Disk)) : Holders,
-                Lost = recoverable < placement.DataShards ? Lost.Add(blob.Length) : Lost,
-            };
-        }
     }
 }

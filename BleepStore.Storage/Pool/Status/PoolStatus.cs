@@ -49,6 +49,9 @@ internal sealed record PoolStatus(ErasureCode Code, FailureTolerance Tolerance, 
     /// <summary>Blobs with at least one shard that is missing, damaged, unreachable or unsafely placed. Includes <see cref="Unreadable"/>.</summary>
     public BlobTally UnderReplicated { get; init; }
 
+    /// <summary>True if the part of <see cref="UnderReplicated"/> that is due to offline disks was extrapolated from a sample.</summary>
+    public bool IsEstimate { get; init; }
+
     /// <summary>Blobs with too few intact, reachable shards to be read.</summary>
     public BlobTally Unreadable { get; init; }
 

@@ -1,13 +1,14 @@
 using System.Collections.Immutable;
+using BleepStore.Storage.Pool.Indexing;
 using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Repair;
 
 namespace BleepStore.Storage.Pool.Status;
 
 /// <summary>
-/// Runs the survey, which checks every blob once after the pool map has changed and queues the misplaced blobs for repair. If a blob was
-/// written by the single-directory backend (<c>local</c>), the survey also records which disks hold it. Progress is saved in the pool map,
-/// so the survey can resume after a restart or on another node.
+/// Runs the survey, which checks the affected blobs once after the pool map has changed and queues the misplaced ones for repair. If a
+/// blob was written by the single-directory backend (<c>local</c>), the survey also records which disks hold it. Progress is saved in the
+/// pool map, so the survey can resume after a restart or on another node.
 /// </summary>
 internal sealed class PoolSurvey(PoolContext pool)
 {
@@ -32,18 +33,25 @@ internal sealed class PoolSurvey(PoolContext pool)
         if (!pool.Progress.IsSurveying(layout.Map.Epoch))
         {
             // A survey that another process began has checked an unknown part of the store.
-            pool.Progress.BeginSurvey(layout.Map.Epoch, cursor is null ? await pool.Catalog.EstimateBytesAsync(cancellationToken) : null);
+            pool.Progress.BeginSurvey(layout.Map.Epoch, cursor is null ? await EstimateBytesAsync(layout, cancellationToken) : null);
         }
 
         // Only the leader queues repairs, and it must keep ahead of the nodes that run them. Concurrent commands share a commit.
         var concurrency = BlobRepairer.Concurrency(cancellationToken);
         concurrency.MaxDegreeOfParallelism = Math.Min(BlobScans.PageSize, concurrency.MaxDegreeOfParallelism * Math.Max(1, layout.Nodes.Length));
-        do
+        var batches = layout.Map.IsSurveyLimited
+            ? pool.ListBatchesOnAsync(layout.Map.InactiveDisks(), cursor, cancellationToken)
+            : pool.Catalog.ScanAsync(BlobRange.All.After(cursor), cancellationToken);
+        cursor = null;
+        await foreach (var (blobs, last) in batches)
         {
-            (var blobs, cursor) = await pool.Catalog.ListBlobsAsync(cursor, BlobScans.PageSize, cancellationToken);
             await Parallel.ForEachAsync(blobs, concurrency, (blob, token) => CheckAsync(layout, blob, token));
+            if (last.Value != BlobRange.All.Last && pool.Time.GetElapsedTime(started) >= CheckpointInterval)
+            {
+                cursor = last;
+                break;
+            }
         }
-        while (cursor is not null && pool.Time.GetElapsedTime(started) < CheckpointInterval);
 
         await pool.UpdateAsync(
             map => map.Epoch != layout.Map.Epoch
@@ -58,7 +66,32 @@ internal sealed class PoolSurvey(PoolContext pool)
         return true;
     }
 
+    /// <summary>
+    /// Queues a blob for repair if it has a shard on an inactive disk. A limited survey misses such a blob if the shard index lacks it, so
+    /// the work that comes across blobs in other ways calls this. Returns true if the blob has such a shard.
+    /// </summary>
+    public static async ValueTask<bool> QueueIfMissedAsync(PoolContext pool, PoolLayout layout, StoredBlob blob, CancellationToken cancellationToken)
+    {
+        var placement = layout.PlacementOf(blob);
+        var isMisplaced = placement.Slots.Any(slot => !slot.IsMissing && layout.FindActive(slot.Disk) is null);
+        if (isMisplaced && (placement.Epoch != 0 || blob.Backend != Placement.BackendName))
+        {
+            await pool.Catalog.RelocateAsync(blob, (placement with { Epoch = 0, Revision = placement.Revision + 1 }).ToString(), [], cancellationToken);
+        }
+
+        return isMisplaced;
+    }
+
     private static bool IsDraining(PoolLayout layout) => layout.Map.Disks.Any(disk => disk.State == DiskState.Draining);
+
+    private async ValueTask<long> EstimateBytesAsync(PoolLayout layout, CancellationToken cancellationToken)
+    {
+        var disks = layout.Map.Disks.CountBy(entry => entry.State).ToDictionary();
+        var active = disks.GetValueOrDefault(DiskState.Active);
+        var leaving = disks.GetValueOrDefault(DiskState.Draining) + disks.GetValueOrDefault(DiskState.Failed);
+        var share = layout.Map.IsSurveyLimited ? Math.Min(1, (double)leaving * layout.Code.Width / Math.Max(1, leaving + active)) : 1;
+        return (long)(share * await pool.Catalog.EstimateBytesAsync(cancellationToken));
+    }
 
     private async ValueTask CheckAsync(PoolLayout layout, StoredBlob blob, CancellationToken cancellationToken)
     {

@@ -1,15 +1,15 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 using BleepStore.Storage.Pool.Disks;
-using BleepStore.Storage.Pool.Layout;
-using BleepStore.Storage.Pool.Repair;
+using BleepStore.Storage.Pool.Indexing;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Storage.Pool.Status;
 
 /// <summary>
 /// Finds the shards that the metadata records but a disk no longer holds, and queues them for repair. A search compares the disks' listings
-/// with the metadata of all blobs, and reads no object data. It runs whenever a disk comes online, periodically, and on request (ADR 33).
+/// with the metadata, and reads no object data. It runs whenever a disk comes online, periodically, and on request (ADR 33).
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore never allocates a wait handle.")]
 internal sealed partial class ShardInventory(PoolObjectStorage pool)
@@ -22,12 +22,18 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
 
     private static readonly TimeSpan MinInterval = TimeSpan.FromMinutes(1);
 
+    // A periodic search skips the comparison for a disk that has not changed, but not for longer than this.
+    private static readonly TimeSpan MaxComparisonAge = TimeSpan.FromDays(1);
+
     private readonly PoolContext _context = pool.Context;
     private readonly SemaphoreSlim _gate = new(1);
     private readonly ConcurrentDictionary<DiskId, long> _unrecorded = new();
+    private readonly Dictionary<DiskId, (long Generation, ulong Fingerprint, long At)> _compared = [];
+    private readonly Dictionary<DiskId, long> _publishedCounts = [];
     private Dictionary<DiskId, long> _lastRecorded = [];
     private volatile Search? _last;
     private volatile bool _isTooSlowToWaitFor;
+    private volatile bool _wasInterrupted;
 
     /// <summary>The number of blobs that a cluster node samples for evidence of a loss, such as emptied shard directories.</summary>
     public int SampleSize { get; init; } = 256;
@@ -46,8 +52,6 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
 
     private IEnumerable<ILocalDisk> OnlineDisks => _context.DiskSet.Disks.OfType<ILocalDisk>().Where(static disk => disk.Status.IsOnline);
 
-    private List<IDisk> OnlineDisksOfAllNodes => [.. _context.Layout.Disks.Where(static disk => disk.Status.IsOnline)];
-
     private bool IsCluster => _context.DiskSet.Nodes.Length > 1;
 
     /// <summary>Checks the disks that have come online, or runs the periodic search if it is due. Returns true if it did either.</summary>
@@ -64,7 +68,7 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
             return false;
         }
 
-        await SearchAsync([.. OnlineDisks], cancellationToken);
+        await SearchAsync([.. OnlineDisks], isPeriodic: true, cancellationToken);
         return true;
     }
 
@@ -76,9 +80,9 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
         var recorded = await _context.Catalog.ReadGenerationsAsync(cancellationToken);
         if (!IsCluster || await HasEvidenceOfLossAsync(pending, recorded, cancellationToken))
         {
-            await SearchAsync([.. pending], cancellationToken);
+            await SearchAsync([.. pending], isPeriodic: false, cancellationToken);
         }
-        else if (!await TrySearchAsync([.. pending], cancellationToken))
+        else if (!await TrySearchAsync(token => SearchAsync([.. pending], isPeriodic: false, token), cancellationToken))
         {
             // A restarted node is degraded until its check ends, so the check must not grow with the store. The next pass completes the search.
             _last = null;
@@ -91,7 +95,7 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
     /// <summary>Searches the online disks of all nodes and updates the pool's counts, however long that takes.</summary>
     public async Task RecheckAsync(CancellationToken cancellationToken)
     {
-        await SearchAsync(OnlineDisksOfAllNodes, cancellationToken);
+        await SearchAllNodesAsync(cancellationToken);
         await pool.Census.CountQueueAsync(cancellationToken);
     }
 
@@ -100,9 +104,24 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
     {
         if (!_isTooSlowToWaitFor && !IsPending)
         {
-            await TrySearchAsync(OnlineDisksOfAllNodes, cancellationToken);
+            await TrySearchAsync(SearchAllNodesAsync, cancellationToken);
         }
     }
+
+    /// <summary>Searches some of this node's disks at the request of another node.</summary>
+    /// <exception cref="StorageUnavailableException">One of the disks is offline.</exception>
+    public async Task SearchForPeerAsync(IReadOnlyList<DiskId> ids, CancellationToken cancellationToken)
+    {
+        await SearchAsync([.. ids.Distinct().Select(GetOnline)], isPeriodic: false, cancellationToken);
+
+        IDisk GetOnline(DiskId id) => OnlineDisks.FirstOrDefault(disk => disk.Id == id) ?? throw new StorageUnavailableException($"Disk {id} is offline.");
+    }
+
+    /// <summary>Returns about how many shards a disk held at its node's last search. Returns 0 if that is unknown, or only a few.</summary>
+    public async ValueTask<long> EstimateShardsAsync(DiskId disk, CancellationToken cancellationToken)
+        => long.TryParse(await _context.Catalog.ReadStatisticAsync(CountNameOf(disk), cancellationToken), CultureInfo.InvariantCulture, out var count)
+            ? count
+            : 0;
 
     /// <summary>
     /// Records the generations of this node's disks in the metadata, and those of the next six nodes by ID, because a peer that cannot write
@@ -122,50 +141,7 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
         }
     }
 
-    // Skips blobs that were written by the "local" storage backend. The pool finds the replicas of such a blob later, when it converts the
-    // blob to the pool's format.
-    private static IEnumerable<(DiskId Disk, Shard Shard)> ListConfirmedShards(StoredBlob blob)
-    {
-        try
-        {
-            var placement = blob.Backend == Placement.BackendName ? Placement.Parse(blob.Id, blob.Locator) : new Placement(1, []);
-            return placement.Slots.Index()
-                .Where(static slot => slot.Item.IsConfirmed)
-                .Select(slot => (slot.Item.Disk, placement.ShardAt(slot.Index, blob.Id, blob.Length)));
-        }
-        catch (BlobCorruptException)
-        {
-            // Reads and scrubs report a malformed locator. It must not keep the other blobs from being checked.
-            return [];
-        }
-    }
-
-    private static async ValueTask<bool> HoldsAsync(IDisk disk, Shard shard, CancellationToken cancellationToken)
-    {
-        try
-        {
-            // Only verification notices a pack that was deleted while it was open. Packed shards are small.
-            if (shard.Locator.Length > 0)
-            {
-                return await disk.VerifyAsync(shard, cancellationToken) == ShardState.Intact;
-            }
-
-            await using var content = await disk.OpenAsync(shard, 0, 0, cancellationToken);
-            return content is not null;
-        }
-        catch (BlobCorruptException)
-        {
-            return false;
-        }
-    }
-
-    // An absent shard is not a loss if its blob is garbage, or was moved or deleted after it was listed. Test for garbage first, because
-    // the collector removes a blob's record before its queue entry.
-    private async ValueTask<bool> RecordIfLostAsync(
-        IDisk disk, Shard shard, Func<BlobId, CancellationToken, ValueTask<bool>> isGarbage, CancellationToken cancellationToken)
-        => !await HoldsAsync(disk, shard, cancellationToken)
-            && !await isGarbage(shard.Blob, cancellationToken)
-            && await pool.Damage.RecordAsync(disk.Id, shard, cancellationToken);
+    private static string CountNameOf(DiskId disk) => $"shards/{disk}";
 
     private ValueTask RecordAsync(Dictionary<DiskId, long> generations, CancellationToken cancellationToken)
         => _context.Catalog.RecordGenerationsAsync(_context.DiskSet.Disks.OfType<ILocalDisk>().First().Status.Node, generations, cancellationToken);
@@ -173,7 +149,7 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
     private async Task<bool> HasEvidenceOfLossAsync(List<ILocalDisk> disks, Dictionary<DiskId, long> recorded, CancellationToken cancellationToken)
     {
         var (sample, _) = await _context.Catalog.ListBlobsAsync(after: null, SampleSize, cancellationToken);
-        var isGarbage = _context.Catalog.CreateGarbageTest();
+        var comparison = new ShardComparison(pool);
         foreach (var disk in disks)
         {
             if (disk.Status.Generation < recorded.GetValueOrDefault(disk.Id))
@@ -182,8 +158,8 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
                 return true;
             }
 
-            if (await sample.SelectMany(ListConfirmedShards).Where(place => place.Disk == disk.Id).ToAsyncEnumerable()
-                .AnyAsync((place, token) => RecordIfLostAsync(disk, place.Shard, isGarbage, token), cancellationToken))
+            if (await sample.SelectMany(static blob => IndexPage.ShardsOf(blob, onlyConfirmed: true)).Where(place => place.Disk == disk.Id).ToAsyncEnumerable()
+                .AnyAsync((place, token) => comparison.RecordIfLostAsync(disk, place.Shard, token), cancellationToken))
             {
                 // Record a generation higher than the disk's own, so that the check above restarts the search after a crash. A second
                 // sample might not reveal the loss, because the sampled shards may have been repaired by then.
@@ -198,42 +174,57 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
     }
 
     /// <summary>Returns false if the search did not finish within <see cref="WaitLimit"/>.</summary>
-    private async Task<bool> TrySearchAsync(List<IDisk> disks, CancellationToken cancellationToken)
+    private async Task<bool> TrySearchAsync(Func<CancellationToken, Task> search, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(WaitLimit, _context.Time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         try
         {
-            await SearchAsync(disks, limit.Token);
+            await search(limit.Token);
             return true;
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
-            _isTooSlowToWaitFor = true;
+            (_isTooSlowToWaitFor, _wasInterrupted) = (true, true);
             return false;
         }
     }
 
-    private async Task SearchAsync(List<IDisk> disks, CancellationToken cancellationToken)
+    // Each node searches its own disks. This node does that for a node of an earlier release, and for all nodes if it is read-only.
+    private Task SearchAllNodesAsync(CancellationToken cancellationToken)
+    {
+        var online = _context.Layout.Disks.Where(static disk => disk.Status.IsOnline).ToList();
+        var remote = online.OfType<IRemoteDisk>().Where(disk => disk.RunsSearches && !_context.Options.IsReadOnly).ToList();
+        return Task.WhenAll(remote.GroupBy(static disk => disk.Status.Node, StringComparer.Ordinal)
+            .Select(node => node.First().SearchAsync([.. node.Select(static disk => disk.Id)], cancellationToken))
+            .Append(SearchAsync([.. online.Except<IDisk>(remote)], isPeriodic: false, cancellationToken)));
+    }
+
+    private async Task SearchAsync(List<IDisk> disks, bool isPeriodic, CancellationToken cancellationToken)
     {
         await _gate.WaitAsync(cancellationToken);
         try
         {
-            var (startedAt, started) = (_context.Time.GetUtcNow(), _context.Time.GetTimestamp());
+            var (startedAt, started, isThorough) = (_context.Time.GetUtcNow(), _context.Time.GetTimestamp(), true);
+            var generations = disks.ToDictionary(static disk => disk.Id, static disk => disk.Status.Generation);
             var listings = new Dictionary<DiskId, (IDisk Disk, ShardListing Shards)>();
             foreach (var disk in disks)
             {
-                var shards = new ShardListing();
-                await foreach (var shard in disk.ListAsync(cancellationToken))
+                // The generation reveals a shard that was written and lost between two listings.
+                var shards = await ShardListing.ReadAsync(disk, cancellationToken);
+                if (isPeriodic && !_wasInterrupted && _compared.TryGetValue(disk.Id, out var last) && _context.Time.GetElapsedTime(last.At) < MaxComparisonAge
+                    && (last.Generation, last.Fingerprint) == (generations[disk.Id], shards.Fingerprint))
                 {
-                    shards.Add(shard);
-                    JobState.Current?.ReportProgress();
+                    isThorough = false;
+                }
+                else
+                {
+                    listings[disk.Id] = (disk, shards);
                 }
 
-                listings[disk.Id] = (disk, shards);
-                if (disk == disks[^1] || listings.Values.Sum(listing => listing.Shards.SizeBytes) > MaxListingBytes)
+                if (listings.Count > 0 && (disk == disks[^1] || listings.Values.Sum(listing => listing.Shards.SizeBytes) > MaxListingBytes))
                 {
-                    await CompareAsync(listings, cancellationToken);
+                    await CompareAsync(listings, generations, cancellationToken);
                     listings.Clear();
                 }
             }
@@ -241,7 +232,8 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
             if (OnlineDisks.All(disks.Contains))
             {
                 _last = new Search(startedAt, _context.Time.GetTimestamp(), _context.Time.GetElapsedTime(started));
-                _isTooSlowToWaitFor = _last.Duration > WaitLimit;
+                _isTooSlowToWaitFor = _last.Duration > WaitLimit || (_isTooSlowToWaitFor && !isThorough);
+                _wasInterrupted &= !isThorough;
             }
         }
         finally
@@ -250,26 +242,38 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
         }
     }
 
-    private async Task CompareAsync(Dictionary<DiskId, (IDisk Disk, ShardListing Shards)> listings, CancellationToken cancellationToken)
+    private async Task CompareAsync(
+        Dictionary<DiskId, (IDisk Disk, ShardListing Shards)> listings, Dictionary<DiskId, long> generations, CancellationToken cancellationToken)
     {
-        var (lost, isGarbage) = (new ConcurrentDictionary<DiskId, long>(), _context.Catalog.CreateGarbageTest());
-        var unlisted = _context.ListBlobsAsync(cancellationToken).SelectMany(static blob => ListConfirmedShards(blob))
-            .Where(place => listings.TryGetValue(place.Disk, out var listing) && !listing.Shards.Contains(place.Shard));
-        await Parallel.ForEachAsync(unlisted, BlobRepairer.Concurrency(cancellationToken), async (place, token) =>
+        var comparison = new ShardComparison(pool);
+        await comparison.RunAsync(listings, cancellationToken);
+        foreach (var (disk, shards) in listings.Values)
         {
-            // Query the disk again, because the shard may have been written after the disk's shards were listed.
-            if (await RecordIfLostAsync(listings[place.Disk].Disk, place.Shard, isGarbage, token))
-            {
-                lost.AddOrUpdate(place.Disk, 1, static (_, count) => count + 1);
-            }
-        });
-        foreach (var disk in listings.Keys.Where(_ => _context.Options.IsReadOnly))
-        {
-            _unrecorded[disk] = lost.GetValueOrDefault(disk);
+            _compared[disk.Id] = (generations[disk.Id], shards.Fingerprint, _context.Time.GetTimestamp());
+            _unrecorded[disk.Id] = comparison.CountUnrecorded(disk.Id);
+            await (IsCountOutdated(disk, shards.Count) ? PublishCountAsync(disk.Id, shards.Count, cancellationToken) : Task.CompletedTask);
         }
     }
 
-    [LoggerMessage(4980, LogLevel.Warning, "Checking all blobs for shards that are missing from disk {Path}, because {Evidence}")]
+    // The count only scales an estimate, so small changes are not worth a write.
+    private bool IsCountOutdated(IDisk disk, long count)
+        => disk is ILocalDisk && !_context.Options.IsReadOnly
+            && Math.Abs(count - _publishedCounts.GetValueOrDefault(disk.Id)) > Math.Max(count, _context.Options.OutageSampleSize) / 32;
+
+    private async Task PublishCountAsync(DiskId disk, long count, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await _context.Catalog.WriteStatisticAsync(CountNameOf(disk), count.ToString(CultureInfo.InvariantCulture), cancellationToken);
+            _publishedCounts[disk] = count;
+        }
+        catch (IOException e)
+        {
+            JobState.Current?.ReportFailure($"Failed to record the number of shards on disk {disk}: {e.Message}");
+        }
+    }
+
+    [LoggerMessage(4980, LogLevel.Warning, "Searching for shards that are missing from disk {Path}, because {Evidence}")]
     private static partial void LogSearching(ILogger logger, string path, string evidence);
 
     private sealed record Search(DateTimeOffset StartedAt, long EndedAt, TimeSpan Duration);

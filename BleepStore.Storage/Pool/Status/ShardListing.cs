@@ -1,42 +1,85 @@
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Indexing;
+
 namespace BleepStore.Storage.Pool.Status;
 
-/// <summary>
-/// A compact record of the shards that a disk has listed. Blob IDs are sequential within one server run, so it takes about one byte per
-/// ID. That byte is a digest of the shard's index, locator and length, which also reveals a shard that is outdated or truncated.
-/// </summary>
+/// <summary>The shards of one disk as entries of the shard index, at about four bytes each. Immutable once it has been read.</summary>
 internal sealed class ShardListing
 {
-    private const int PageBits = 9;
-    private const int PageSize = 1 << PageBits;
+    private const int BytesPerPage = 128;
 
-    // A prime, so that truncating a shard by a round number of bytes always changes the digest.
-    private const int Digests = 251;
+    private readonly Dictionary<UInt128, List<uint>> _pages = [];
 
-    private readonly Dictionary<UInt128, byte[]> _pages = [];
+    public long Count { get; private set; }
 
-    public long SizeBytes => (long)_pages.Count * PageSize;
+    public long SizeBytes => (Count * sizeof(uint)) + ((long)_pages.Count * BytesPerPage);
 
-    public void Add(Shard shard)
+    /// <summary>A hash of all entries that does not depend on their order.</summary>
+    public ulong Fingerprint { get; private set; }
+
+    /// <summary>The numbers of the pages that have an entry, in ascending order.</summary>
+    public IEnumerable<UInt128> Pages => _pages.Keys.Order();
+
+    /// <summary>Lists the shards that a disk holds.</summary>
+    public static async ValueTask<ShardListing> ReadAsync(IDisk disk, CancellationToken cancellationToken)
     {
-        // A file without data was probably truncated, and its digest could match by chance.
-        if (shard.Length <= 0)
+        var listing = new ShardListing();
+        await foreach (var shard in disk.ListAsync(cancellationToken))
         {
-            return;
+            // A file without data was probably truncated, and its digest could match by chance.
+            if (shard.Length > 0)
+            {
+                listing.Add(IndexPage.NumberOf(shard.Blob), IndexPage.EntryOf(shard));
+            }
+
+            JobState.Current?.ReportProgress();
         }
 
-        if (!_pages.TryGetValue(shard.Blob.Value >> PageBits, out var page))
+        foreach (var entries in listing._pages.Values)
         {
-            _pages.Add(shard.Blob.Value >> PageBits, page = new byte[PageSize]);
+            entries.Sort();
         }
 
-        page[IndexOf(shard)] = DigestOf(shard);
+        return listing;
     }
 
-    /// <summary>Returns false if the shard was not listed, or if the disk listed another shard of the same blob after it.</summary>
-    public bool Contains(Shard shard) => _pages.TryGetValue(shard.Blob.Value >> PageBits, out var page) && page[IndexOf(shard)] == DigestOf(shard);
+    /// <summary>Lists the shards that a disk's index pages record.</summary>
+    public static async ValueTask<ShardListing> ReadAsync(IIndexCatalog index, DiskId disk, CancellationToken cancellationToken)
+    {
+        var (listing, coverage) = (new ShardListing(), await index.ReadCoverageAsync(cancellationToken));
+        await foreach (var page in index.ListPagesAsync(disk, BlobRange.All, cancellationToken))
+        {
+            foreach (var entry in page.Entries.Where(entry => coverage.Contains(IndexPage.BlobOf(page.Number, entry))))
+            {
+                listing.Add(page.Number, entry);
+            }
+        }
 
-    private static int IndexOf(Shard shard) => (int)(ulong)(shard.Blob.Value & (PageSize - 1));
+        return listing;
+    }
 
-    private static byte DigestOf(Shard shard)
-        => (byte)(1 + ((shard.Length + shard.Index + (32 * shard.DataShards) + (uint)StringComparer.Ordinal.GetHashCode(shard.Locator)) % Digests));
+    public bool Contains(Shard shard) => _pages.GetValueOrDefault(IndexPage.NumberOf(shard.Blob))?.BinarySearch(IndexPage.EntryOf(shard)) >= 0;
+
+    /// <summary>Returns the entries of a page in ascending order.</summary>
+    public IReadOnlyList<uint> EntriesOf(UInt128 page) => _pages.GetValueOrDefault(page) ?? [];
+
+    private void Add(UInt128 page, uint entry)
+    {
+        if (!_pages.TryGetValue(page, out var entries))
+        {
+            _pages.Add(page, entries = []);
+        }
+
+        entries.Add(entry);
+        Count++;
+        Fingerprint = unchecked(Fingerprint + Mix(Mix(Mix((ulong)(page >> 64)) + (ulong)(page & ulong.MaxValue)) + entry));
+
+        // The finalizer of the SplitMix64 generator.
+        static ulong Mix(ulong bits)
+        {
+            bits = unchecked((bits ^ (bits >> 30)) * 0xBF58476D1CE4E5B9);
+            bits = unchecked((bits ^ (bits >> 27)) * 0x94D049BB133111EB);
+            return bits ^ (bits >> 31);
+        }
+    }
 }

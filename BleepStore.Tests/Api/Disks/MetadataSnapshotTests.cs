@@ -1,8 +1,11 @@
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
+using BleepStore.Api.Store;
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.MetadataLogs;
 using BleepStore.Maintenance.Snapshots;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;
@@ -131,6 +134,56 @@ public sealed class MetadataSnapshotTests
         await store.StopAsync(isClean: false);
         Directory.Delete(store.Data, recursive: true);
         (await store.RunAsync(ExitCodes.DamageFound, "disk", "restore-metadata")).ShouldContain("The pool was full");
+    }
+
+    [Fact]
+    [Slow]
+    public async Task With_the_log_a_day_of_light_writes_costs_the_same_in_a_larger_store_and_takes_no_snapshot()
+    {
+        await using var store = new PoolDeployment(disks: 3, "2+1");
+        await store.StartAsync();
+        await store.PauseSnapshotsAsync();
+        var opened = store.Server.Services.GetRequiredService<OpenedStore>();
+        var (metadata, protection) = (opened.Metadata, opened.Protection!);
+        var bucket = (await metadata.FindBucketAsync(PoolDeployment.Bucket, Token))!;
+        var (small, count, costs) = (RunLength.Of(500, release: 20_000, "BLEEPSTORE_INDEX_OBJECTS"), 0, new List<long>());
+        foreach (var size in new[] { small, 10 * small })
+        {
+            while (count < size)
+            {
+                await Task.WhenAll(Enumerable.Range(0, 250).Select(_ => PutAsync()));
+            }
+
+            await store.Snapshots.UpdateAsync(Token);
+            var (clock, latest) = (new FakeTimeProvider(TimeProvider.System.GetUtcNow()), protection.Latest!);
+            using var snapshots = ActivatorUtilities.CreateInstance<MetadataSnapshots>(
+                store.Server.Services, protection, metadata, store.Pool, opened.Ownership, opened.RootKey, new JobRunner(clock));
+            for (var step = 0; step < 96; step++)
+            {
+                await PutAsync();
+                clock.Advance(TimeSpan.FromMinutes(15));
+                await snapshots.StepAsync(Token);
+            }
+
+            (protection.Latest, snapshots.CurrentAt).ShouldBe((latest, clock.GetUtcNow()));
+            costs.Add(protection.Log!.Bytes);
+            TestContext.Current.TestOutputHelper!.WriteLine($"{size} objects: {costs[^1]} bytes of log per copy; a snapshot has {latest.Bytes} bytes");
+            clock.Advance(TimeSpan.FromDays(30));
+            await snapshots.StepAsync(Token);
+            protection.Latest.ShouldNotBe(latest);
+        }
+
+        costs[1].ShouldBeLessThan(costs[0] * 3 / 2);
+
+        Task<WriteOutcome> PutAsync() => metadata.ExecuteAsync(
+            new PutObject
+            {
+                Time = TimeProvider.System.GetUtcNow(),
+                Bucket = bucket.Name,
+                BucketId = bucket.BucketId,
+                Object = new ObjectRecord { Key = $"key-{count++:d7}", Size = 0, ETag = "etag", Acl = bucket.Acl },
+            },
+            Token).AsTask();
     }
 
     [Fact]

@@ -269,6 +269,40 @@ public sealed class LifecycleWorkerTests : IAsyncDisposable
         (await KeysAsync()).ShouldBeEmpty();
     }
 
+    [Fact]
+    public async Task A_large_bucket_in_which_nothing_is_due_is_not_scanned_again_before_midnight()
+    {
+        await CreateAsync(Rule("<Filter/><Expiration><Days>1</Days></Expiration>"));
+        await Task.WhenAll(Enumerable.Range(0, 1300).Select(number => PutAsync($"key-{number}")));
+        var work = NewWork();
+        var steps = new List<int>();
+
+        for (var hour = 0; hour < 36; hour++)
+        {
+            steps.Add(await PassAsync(work));
+            _time.Advance(TimeSpan.FromHours(1));
+        }
+
+        steps.Index().Where(pass => pass.Item > steps.Min()).Select(pass => pass.Index).ShouldBe([0, 12]);
+        await PassAsync(work);
+        (await KeysAsync()).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_resting_bucket_is_scanned_after_a_change_if_a_rule_needs_no_age()
+    {
+        await CreateAsync(Rule("<Filter><ObjectSizeGreaterThan>5</ObjectSizeGreaterThan></Filter><Expiration><Date>2025-01-01T00:00:00Z</Date></Expiration>"));
+        await Task.WhenAll(Enumerable.Range(0, 1300).Select(number => PutAsync($"key-{number}")));
+        var work = NewWork();
+        var first = await PassAsync(work);
+        (await PassAsync(work)).ShouldBeLessThan(first);
+
+        await PutAsync("large", size: 10);
+        await PassAsync(work);
+
+        _counts.Of(LifecycleAction.Expire).ShouldBe(1);
+    }
+
     private static string Rule(string content, string id = "rule") => $"<Rule><ID>{id}</ID><Status>Enabled</Status>{content}</Rule>";
 
     private LifecycleWorker NewWork(TimeSpan? day = null, IMetadataStore? metadata = null)

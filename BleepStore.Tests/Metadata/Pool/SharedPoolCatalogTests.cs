@@ -1,4 +1,5 @@
 using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Lanes;
@@ -45,6 +46,49 @@ public sealed class SharedPoolCatalogTests : PoolCatalogTest<ObservedEngine>
         (await RaceAsync(() => CatalogOf(other).RelocateAsync(ContentWriter.ToBlob(blob), Locator(1, 1), [], Cancellation), () => SetEpochAsync(2))).ShouldBeTrue();
 
         (await RepairsAsync()).ShouldBe([IdOf(blob)]);
+    }
+
+    [Fact]
+    public async Task A_put_that_saw_no_fence_gets_a_loose_row_if_it_commits_after_its_ID_was_fenced()
+    {
+        await SetEpochAsync(1);
+        await using var other = await OpenOtherAsync();
+        var blob = PoolBlob(1);
+
+        await RaceAsync(() => other.ExecuteAsync(Put("late", segments: blob), Cancellation), () => Catalog.Index.FenceAsync(IdOf(blob), Cancellation).AsTask());
+
+        (await Catalog.Index.ListLooseAsync(after: null, limit: 10, Cancellation)).ShouldHaveSingleItem().Id.ShouldBe(IdOf(blob));
+    }
+
+    [Fact]
+    public async Task A_server_writes_no_more_rows_for_a_pool_blob_than_for_another_one()
+    {
+        await SetEpochAsync(1);
+        await using var other = Engine.Open(new SharedStoreOptions { Timers = new FakeTimeProvider() });
+        await other.ExecuteAsync(new StartBoot { Time = Now(), Node = 0, RootHighestBoot = 0, Server = new ServerRecord { Boot = 0, Beat = 1 } }, Cancellation);
+        await CatalogOf(other).Index.FenceAsync(IdOf(PoolBlob(1)), Cancellation);
+        var rows = new List<int>();
+
+        foreach (var segment in new[] { NewBlob(), PoolBlob(1) })
+        {
+            await other.ExecuteAsync(Put(segment.Backend, segments: segment), Cancellation);
+            rows.Add(Engine.Connections[^1].LastCommitRows);
+        }
+
+        rows[1].ShouldBe(rows[0]);
+    }
+
+    [Fact]
+    public async Task Nothing_is_sealed_while_a_server_of_an_earlier_release_runs()
+    {
+        await using var other = Engine.Open();
+        var boot = await other.ExecuteAsync(
+            new StartBoot { Time = Now(), Node = 0, RootHighestBoot = 0, Server = new ServerRecord { Boot = 0, Beat = 1, FeatureLevel = 2 } }, Cancellation);
+        (await Catalog.Index.BeginAsync(Cancellation)).ShouldBeNull();
+
+        await other.ExecuteAsync(new RemoveServer { Time = Now(), Boot = boot }, Cancellation);
+
+        (await Catalog.Index.BeginAsync(Cancellation)).ShouldBe(boot);
     }
 
     [Fact]

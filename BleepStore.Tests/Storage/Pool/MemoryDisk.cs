@@ -63,6 +63,8 @@ internal sealed class MemoryDisk(DiskId id, DiskStatus status) : ILocalDisk
 
     public void Remove(BlobId shard) => _shards.TryRemove(shard, out _);
 
+    public void Store(BlobId shard, byte[] bytes) => _shards[shard] = new StoredShard(bytes);
+
     public byte[] BytesOf(BlobId shard) => _shards[shard].Bytes;
 
     public async ValueTask<string> WriteAsync(BlobId shard, Stream content, long? length, bool isRepair, CancellationToken cancellationToken)
@@ -181,7 +183,7 @@ internal sealed class MemoryDisk(DiskId id, DiskStatus status) : ILocalDisk
 
     private sealed record StoredShard(byte[] Bytes)
     {
-        public ConcurrentDictionary<long, bool> CorruptFrames { get; } = new();
+        public ConcurrentDictionary<long, bool> CorruptFrames { get; } = new(concurrencyLevel: 1, capacity: 1);
     }
 
     private sealed record Hold(long Position)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Indexing;
 
 namespace BleepStore.Tests.Storage.Pool;
 
@@ -9,8 +10,12 @@ internal sealed class ObservedCatalog(IPoolCatalog inner) : IPoolCatalog
 {
     private Func<Task>? _beforeRelocation;
     private Func<Task>? _beforeMapUpdate;
+    private Func<Task>? _afterLookup;
     private long _rowsRead;
 
+    public IIndexCatalog Index => inner.Index;
+
+    /// <summary>The blobs and queue entries that were read. The rows of the shard index are not counted.</summary>
     public long RowsRead => Interlocked.Read(ref _rowsRead);
 
     public (TimeSpan Ahead, TimeSpan Behind) ClockError { get; set; }
@@ -22,6 +27,9 @@ internal sealed class ObservedCatalog(IPoolCatalog inner) : IPoolCatalog
 
     /// <summary>Runs an action once, before the next change of the pool map is committed.</summary>
     public void BeforeMapUpdate(Func<Task> action) => _beforeMapUpdate = action;
+
+    /// <summary>Runs an action once, between the next lookup of several blobs and the use of its result.</summary>
+    public void AfterLookup(Func<Task> action) => _afterLookup = action;
 
     public ValueTask<string?> ReadMapAsync(CancellationToken cancellationToken) => inner.ReadMapAsync(cancellationToken);
 
@@ -48,6 +56,10 @@ internal sealed class ObservedCatalog(IPoolCatalog inner) : IPoolCatalog
     public ValueTask RecordGenerationsAsync(string node, IReadOnlyDictionary<DiskId, long> generations, CancellationToken cancellationToken)
         => inner.RecordGenerationsAsync(node, generations, cancellationToken);
 
+    public ValueTask<string?> ReadStatisticAsync(string name, CancellationToken cancellationToken) => inner.ReadStatisticAsync(name, cancellationToken);
+
+    public ValueTask WriteStatisticAsync(string name, string value, CancellationToken cancellationToken) => inner.WriteStatisticAsync(name, value, cancellationToken);
+
     public ValueTask<long> EstimateBytesAsync(CancellationToken cancellationToken) => inner.EstimateBytesAsync(cancellationToken);
 
     public ValueTask<CatalogEntry> FindAsync(BlobId blob, CancellationToken cancellationToken)
@@ -63,6 +75,22 @@ internal sealed class ObservedCatalog(IPoolCatalog inner) : IPoolCatalog
         var page = await inner.ListBlobsAsync(after, limit, cancellationToken);
         Interlocked.Add(ref _rowsRead, page.Blobs.Length);
         return page;
+    }
+
+    public async ValueTask<(ImmutableArray<StoredBlob> Blobs, BlobId? Cursor)> ListRangeAsync(BlobRange range, int limit, CancellationToken cancellationToken)
+    {
+        var page = await inner.ListRangeAsync(range, limit, cancellationToken);
+        Interlocked.Add(ref _rowsRead, page.Blobs.Length);
+        return page;
+    }
+
+    public async ValueTask<ImmutableArray<StoredBlob>> FindBlobsAsync(IEnumerable<BlobId> ids, CancellationToken cancellationToken)
+    {
+        var wanted = ids.ToList();
+        Interlocked.Add(ref _rowsRead, wanted.Count);
+        var blobs = await inner.FindBlobsAsync(wanted, cancellationToken);
+        await (wanted.Count > 0 && Interlocked.Exchange(ref _afterLookup, null) is { } action ? action() : Task.CompletedTask);
+        return blobs;
     }
 
     public ValueTask<bool> RelocateAsync(StoredBlob expected, string locator, ImmutableArray<ShardRelease> releases, CancellationToken cancellationToken)

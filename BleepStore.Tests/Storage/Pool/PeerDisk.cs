@@ -18,6 +18,13 @@ internal sealed class PeerDisk(IDisk disk, Func<RepairJob, CancellationToken, Va
 
     public bool DeletesMany => true;
 
+    /// <summary>Stands for the node's search handler. Null for a node that accepts no searches.</summary>
+    public Func<IReadOnlyList<DiskId>, CancellationToken, Task>? Search { get; init; }
+
+    public bool RunsSearches => Search is not null;
+
+    public Task SearchAsync(IReadOnlyList<DiskId> disks, CancellationToken cancellationToken) => Search!(disks, cancellationToken);
+
     public ValueTask<bool> RunAsync(RepairJob job, CancellationToken cancellationToken) => run!(job, cancellationToken);
 
     public ValueTask DeleteManyAsync(IReadOnlyList<Shard> shards, CancellationToken cancellationToken) => new(PoolDeleter.DeleteEachAsync(disk, shards, cancellationToken));

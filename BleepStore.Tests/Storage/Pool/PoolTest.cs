@@ -1,4 +1,5 @@
 using System.Globalization;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Pool;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
@@ -7,6 +8,7 @@ using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Coding;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Indexing;
 using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Repair;
 using BleepStore.Storage.Pool.Status;
@@ -25,7 +27,9 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
 
     private readonly Dictionary<string, StoredBlob> _written = new(StringComparer.Ordinal);
     private readonly MemoryDiskSet _set = new();
-    private ulong _lastId;
+    private ShardIndexer _indexer = null!;
+
+    private protected BlobIdSource Ids { get; } = new(node: 0, boot: 1);
 
     private protected FakeTimeProvider Clock { get; } = new();
 
@@ -83,15 +87,16 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
             AddDisk(node == '.' ? "" : node.ToString());
         }
 
-        var options = new PoolOptions { Code = ErasureCode.TryParse(code, out var parsed) ? parsed : null, IsCodeAuto = code == "auto", PeerTimeout = PeerTimeout, RepairBytesPerSecond = 0, ReleaseDelay = releaseDelay, PlanSampleSize = PlanSampleSize };
+        var options = new PoolOptions { Code = ErasureCode.TryParse(code, out var parsed) ? parsed : null, IsCodeAuto = code == "auto", PeerTimeout = PeerTimeout, RepairBytesPerSecond = 0, ReleaseDelay = releaseDelay, PlanSampleSize = PlanSampleSize, IndexBatch = 1 };
         Catalog = new ObservedCatalog(new MetadataPoolCatalog(Store, Clock));
         Pool = await PoolObjectStorage.OpenAsync(_set, Catalog, options, hasLegacyBlobs, Clock, NullLogger.Instance, Cancellation);
         Worker = new PoolWorker(Pool, () => true, _ => ValueTask.FromResult(MayDelete));
+        _indexer = new ShardIndexer(Pool.Context, Ids);
     }
 
     private protected static void SetOnline(MemoryDisk disk, bool isOnline) => disk.Status = disk.Status with { Problem = isOnline ? null : "It is unplugged." };
 
-    private protected BlobId NextId() => new(node: 0, boot: 1, ++_lastId);
+    private protected BlobId NextId() => Ids.Next();
 
     private protected static byte[] ContentOf(StoredBlob blob) => TestBytes.Make(blob.Length, (long)blob.Id.Sequence);
 
@@ -163,6 +168,16 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
         }
     }
 
+    /// <summary>Brings the shard index up to date. The first call to the indexer only notes the latest ID.</summary>
+    private protected async Task IndexAsync()
+    {
+        await _indexer.SealOwnAsync(Cancellation);
+        for (var hasMore = true; hasMore;)
+        {
+            hasMore = await _indexer.SealOwnAsync(Cancellation) | await _indexer.MaintainAsync(Cancellation);
+        }
+    }
+
     /// <summary>Runs the background work until it has nothing left that it can do.</summary>
     private protected async Task<PoolStatus> SettleAsync()
     {
@@ -171,6 +186,7 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
             round.ShouldBeLessThan(50, "The background work does not end.");
         }
 
+        await IndexAsync();
         return Pool.Status;
     }
 
@@ -216,6 +232,7 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
             foreach (var (id, shard) in placement.ListShards(blob.Id, blob.Length))
             {
                 (await Disks.Single(disk => disk.Id == id).VerifyAsync(shard, Cancellation)).ShouldBe(ShardState.Intact, blob.Locator);
+                (await ShardIndexCheck.IsMissingAsync(Catalog, blob, id, shard, Cancellation)).ShouldBeFalse(blob.Locator);
                 expected.Add((id, shard.Id));
             }
         }

@@ -13,6 +13,8 @@ internal sealed class AttachedDisk(Drive drive, ProcessClock clock, Scheduler di
 
     public Drive Drive => drive;
 
+    public bool IsListed { get; init; } = true;
+
     public DiskId Id => drive.Id;
 
     public DiskStatus Status => IsChecked || !drive.Status.IsOnline ? drive.Status : drive.Status with { IsUnchecked = true };
@@ -85,7 +87,7 @@ internal sealed class AttachedDisk(Drive drive, ProcessClock clock, Scheduler di
     public async IAsyncEnumerable<Shard> ListAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await AccessAsync(drive.Outages);
-        foreach (var shard in drive.Shards.ToList())
+        foreach (var shard in drive.Shards.Where(_ => IsListed).ToList())
         {
             cancellationToken.ThrowIfCancellationRequested();
             yield return shard;

@@ -47,6 +47,9 @@ internal enum PoolRule
 
     /// <summary>Each boot records the range of its blob IDs, so that its orphans can be deleted.</summary>
     RecordOfBlobIds,
+
+    /// <summary>A blob that is committed after its ID was sealed still enters the shard index.</summary>
+    IndexOfLateBlobs,
 }
 
 /// <summary>The parameters of one run of a database cluster.</summary>
@@ -84,6 +87,8 @@ internal sealed record ClusterScenario(int Seed)
 
     public TimeSpan GracePeriod { get; init; }
 
+    public TimeSpan IndexInterval { get; init; } = TimeSpan.FromSeconds(1);
+
     public PoolRule Removed { get; init; }
 
     /// <summary>Chooses all parameters at random. Each run omits about half of the disruptions, because one can hide the races of another.</summary>
@@ -102,6 +107,7 @@ internal sealed record ClusterScenario(int Seed)
             FailAfter = TimeSpan.FromSeconds(dice.Pick(5, 5, 900)),
             GracePeriod = TimeSpan.FromSeconds(dice.Pick(0, 0, 4)),
             CopyRate = dice.Pick(0.1, 0.3),
+            IndexInterval = TimeSpan.FromSeconds(dice.Pick(1, 1, 10)),
         };
     }
 

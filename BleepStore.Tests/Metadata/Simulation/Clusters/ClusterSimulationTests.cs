@@ -17,7 +17,7 @@ public sealed class ClusterSimulationTests(ITestOutputHelper output)
         lines.Length.ShouldBe(seeds + 1);
 
         // The runs prove nothing unless the oracle has had something to check.
-        string[] expected = seeds < UsualSeeds ? [] : ["Acknowledged", "Claim", "Get", "Link", "Removable"];
+        string[] expected = seeds < UsualSeeds ? [] : ["Acknowledged", "Claim", "Get", "Indexed", "Link", "Removable"];
         expected.ShouldAllBe(outcome => lines.Last().Contains($"[{outcome},", StringComparison.Ordinal));
 
         (await SimulateAsync(TimeSpan.FromMinutes(5), seeds.ToString(CultureInfo.InvariantCulture)))[0].ShouldBe(lines[^2]);

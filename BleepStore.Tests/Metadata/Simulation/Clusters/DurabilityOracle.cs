@@ -1,4 +1,5 @@
 using System.Buffers;
+using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Pool;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
@@ -7,6 +8,7 @@ using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Indexing;
 using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Status;
 using BleepStore.Storage.Pool.Streaming;
@@ -47,6 +49,8 @@ internal sealed class DurabilityOracle(ClusterSimulation run, InstantRows rows, 
         {
             Report(Guarantee.Durability, "A new blob does not survive the loss of one node and the removable disks", blob);
         }
+
+        await CheckIndexAsync(await _catalog.FindBlobsAsync([id], CancellationToken.None));
     }
 
     /// <summary>Asks a node for its status, as <c>disk list</c> does, and checks what it claims. Returns null if the status is not confirmed.</summary>
@@ -80,6 +84,7 @@ internal sealed class DurabilityOracle(ClusterSimulation run, InstantRows rows, 
             }
         }
 
+        await CheckIndexAsync(await ListBlobsAsync());
         run.Count(isConfirmed && claim.Disks > 0 ? "Claim" : "NoClaim");
         return isConfirmed ? status : null;
 
@@ -128,6 +133,24 @@ internal sealed class DurabilityOracle(ClusterSimulation run, InstantRows rows, 
 
         rows.Past = null;
         return !wasListed && (wasCommitted || history[stored].Find(RowKeys.Server(shard.Blob.Boot)) is null);
+    }
+
+    /// <summary>Checks that a rebuild of each disk would find the blobs that have a shard on it.</summary>
+    private async Task CheckIndexAsync(IEnumerable<StoredBlob> blobs)
+    {
+        var coverage = await _catalog.Index.ReadCoverageAsync(CancellationToken.None);
+        foreach (var blob in blobs.Where(blob => coverage.Contains(blob.Id)))
+        {
+            run.Count("Indexed");
+            foreach (var (disk, shard) in Placement.Parse(blob.Id, blob.Locator).ListShards(blob.Id, blob.Length))
+            {
+                if (!(await _catalog.Index.ReadPageAsync(disk, IndexPage.NumberOf(blob.Id), CancellationToken.None)).Contains(shard)
+                    && await ShardIndexCheck.IsMissingAsync(_catalog, blob, disk, shard, CancellationToken.None))
+                {
+                    Report(Guarantee.TrueStatus, $"The index of disk {disk} lacks a shard", blob);
+                }
+            }
+        }
     }
 
     private async Task<PoolMap> ReadMapAsync() => PoolMap.Parse((await _catalog.ReadMapAsync(CancellationToken.None))!);

@@ -22,6 +22,8 @@ internal sealed class SimulatedDiskSet(ClusterSimulation run, SimulatedNode owne
 
     public Func<RepairJob, CancellationToken, ValueTask<bool>>? RunRepair { get; private set; }
 
+    public Func<IReadOnlyList<DiskId>, CancellationToken, Task>? RunSearch { get; private set; }
+
     public Func<WriteReport> ReportWrites { get; private set; } = static () => WriteReport.None;
 
     public IEnumerable<(string Node, WriteReport? Writes)> PeerWrites
@@ -33,6 +35,8 @@ internal sealed class SimulatedDiskSet(ClusterSimulation run, SimulatedNode owne
 
     public void AcceptRepairs(Func<RepairJob, CancellationToken, ValueTask<bool>>? run) => RunRepair = run;
 
+    public void AcceptSearches(Func<IReadOnlyList<DiskId>, CancellationToken, Task>? run) => RunSearch = run;
+
     public AttachedDisk Find(DiskId id) => Local.Find(disk => disk.Id == id) ?? throw new StorageUnavailableException("The node does not have this disk.");
 
     /// <summary>Looks for this host's drives and polls the peers, until the process ends.</summary>
@@ -40,7 +44,10 @@ internal sealed class SimulatedDiskSet(ClusterSimulation run, SimulatedNode owne
     {
         IsShared = true;
         var needsCheck = run.Scenario.Removed != PoolRule.CheckOfReturningDisks;
-        Local = [.. owner.Host.Drives.Select(drive => Local.Find(disk => disk.Drive == drive) ?? new AttachedDisk(drive, owner.Clock, run.Dice, needsCheck))];
+
+        // The listing of a draining disk would reveal the blobs that the hidden repair queue does not.
+        var isListed = run.Scenario.Removed != PoolRule.RepairBeforeDrain;
+        Local = [.. owner.Host.Drives.Select(drive => Local.Find(disk => disk.Drive == drive) ?? new AttachedDisk(drive, owner.Clock, run.Dice, needsCheck) { IsListed = isListed })];
         Array.ForEach(_links, link => link.Poll());
         ImmutableArray<IDisk> disks = [.. Local, .. _links.SelectMany(link => link.Disks)];
         Disks = disks.SequenceEqual(Disks) ? Disks : disks;

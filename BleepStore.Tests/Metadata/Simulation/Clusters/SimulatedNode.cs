@@ -80,13 +80,14 @@ internal sealed class SimulatedNode
         }));
     }
 
-    /// <summary>Runs the scans that the server runs only every few minutes or days.</summary>
+    /// <summary>Runs the scans that the server runs only every few minutes or days, or on request.</summary>
     public async Task SweepAsync()
     {
         await new ShardReleaser(Pool.Context, Pool.Damage, static _ => ValueTask.FromResult(true)).FindSurplusAsync(CancellationToken.None);
         if (Heartbeat.IsLeader)
         {
             await _sweeper.SweepAsync(CancellationToken.None);
+            await Pool.Inventory.RecheckAsync(CancellationToken.None);
         }
     }
 
@@ -104,7 +105,7 @@ internal sealed class SimulatedNode
         var (scenario, none) = (_run.Scenario, CancellationToken.None);
         var boot = await JoinAsync();
         Disks.Share();
-        var options = new PoolOptions { FailAfter = scenario.FailAfter, ReleaseDelay = scenario.GracePeriod };
+        var options = new PoolOptions { FailAfter = scenario.FailAfter, ReleaseDelay = scenario.GracePeriod, IndexInterval = scenario.IndexInterval, IndexBatch = 1 };
         Pool = await PoolObjectStorage.OpenAsync(
             Disks, new MetadataPoolCatalog(Metadata, Clock), options, hasLegacyBlobs: false, Clock, Log<PoolObjectStorage>(), none);
 
@@ -125,7 +126,7 @@ internal sealed class SimulatedNode
             Metadata, new LifecycleSettings(IsEnabled: true, TimeSpan.FromDays(1)), new LifecycleCounts(), NoCrashPoints.Instance, Clock, Log<LifecycleWorker>());
         var reaper = new UploadReaper(Metadata, TimeSpan.FromDays(1), Clock);
         await RunAsync(new BackgroundWork(_sweeper, collector, reaper, lifecycle, Heartbeat, deletion, jobs, Log<BackgroundWork>()));
-        _run.Dice.Start(() => new PoolWorker(Pool, () => Heartbeat.IsLeader, ownership.VerifyAsync).RunAsync(jobs, Heartbeat, none));
+        _run.Dice.Start(() => new PoolWorker(Pool, () => Heartbeat.IsLeader, ownership.VerifyAsync) { Ids = ids }.RunAsync(jobs, Heartbeat, none));
     }
 
     private async Task<NodeBoot> JoinAsync()
@@ -156,6 +157,7 @@ internal sealed class SimulatedNode
         {
             PoolRule.DrainFence => key.Equals(RowKeys.OpenDisks),
             PoolRule.RepairBeforeDrain => key.Bytes.AsSpan().StartsWith(RowKeys.Property(PoolRows.RepairPrefix).Bytes),
+            PoolRule.IndexOfLateBlobs => key.Bytes.AsSpan().StartsWith(RowKeys.Property(PoolIndexRows.MarkPrefix).Bytes),
             _ => false,
         };
 

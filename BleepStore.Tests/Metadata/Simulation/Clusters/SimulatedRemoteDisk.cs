@@ -15,6 +15,8 @@ internal sealed class SimulatedRemoteDisk(DiskId id, SimulatedLink link) : IRemo
 
     public bool RunsRepairs => link.RunsRepairs;
 
+    public bool RunsSearches => link.RunsRepairs;
+
     public bool DeletesMany => true;
 
     public async ValueTask<string> WriteAsync(BlobId shard, Stream content, long? length, bool isRepair, CancellationToken cancellationToken)
@@ -50,6 +52,14 @@ internal sealed class SimulatedRemoteDisk(DiskId id, SimulatedLink link) : IRemo
         => await CallAsync(
             peer => peer.Disks.RunRepair?.Invoke(job, CancellationToken.None).AsTask() ?? throw new StorageUnavailableException("The node is starting."),
             cancellationToken);
+
+    public Task SearchAsync(IReadOnlyList<DiskId> disks, CancellationToken cancellationToken) => CallAsync(
+        async peer =>
+        {
+            await (peer.Disks.RunSearch ?? throw new StorageUnavailableException("The node is starting."))(disks, CancellationToken.None);
+            return true;
+        },
+        cancellationToken);
 
     public async IAsyncEnumerable<Shard> ListAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {

@@ -1,0 +1,63 @@
+using BleepStore.Maintenance.Pool;
+using BleepStore.Storage;
+using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Indexing;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Pool.Repair;
+
+namespace BleepStore.Maintenance.Integrity;
+
+/// <summary>The fsck phase for a disk pool: checks that the shard index lists every shard of the blobs that it claims to cover.</summary>
+internal sealed class ShardIndexCheck(FsckScope scope)
+{
+    private readonly MetadataPoolCatalog _catalog = new(scope.Metadata, scope.Time);
+
+    /// <summary>Returns true if the index lacks a shard, and no concurrent change explains that.</summary>
+    public static async ValueTask<bool> IsMissingAsync(IPoolCatalog catalog, StoredBlob blob, DiskId disk, Shard shard, CancellationToken cancellationToken)
+    {
+        var (index, before) = (catalog.Index, new BlobRange(blob.Id.Value, blob.Id.Value).Before);
+        return (await index.ReadCoverageAsync(cancellationToken)).Contains(blob.Id)
+            && !(await index.ListLooseAsync(before, limit: 1, cancellationToken)).Any(row => row.Id == blob.Id && row.Disks.Contains(disk))
+            && !(await index.ReadPageAsync(disk, IndexPage.NumberOf(blob.Id), cancellationToken)).Contains(shard)
+            && (await catalog.FindBlobsAsync([blob.Id], cancellationToken)).Contains(blob);
+    }
+
+    public async ValueTask RunAsync(CancellationToken cancellationToken)
+    {
+        if (scope.Storage.Name != Placement.BackendName || (await _catalog.Index.ReadCoverageAsync(cancellationToken)).Sealed is not { Count: > 0 } ranges)
+        {
+            return;
+        }
+
+        scope.Run.Begin("shard index");
+        var (pages, seen, expected) = (new Dictionary<DiskId, IndexPage>(), 0L, scope.Run.GetTotals().Blobs);
+        await foreach (var batch in ranges.ToAsyncEnumerable().SelectMany(range => _catalog.ScanAsync(range, cancellationToken)))
+        {
+            foreach (var (blob, (disk, shard)) in batch.Blobs.SelectMany(blob => IndexPage.ShardsOf(blob), (blob, place) => (blob, place)))
+            {
+                if (pages.GetValueOrDefault(disk) is not { } page || page.Number != IndexPage.NumberOf(blob.Id))
+                {
+                    pages[disk] = page = await _catalog.Index.ReadPageAsync(disk, IndexPage.NumberOf(blob.Id), cancellationToken);
+                }
+
+                if (!page.Contains(shard) && await IsMissingAsync(_catalog, blob, disk, shard, cancellationToken))
+                {
+                    await ReportAsync(disk, shard, cancellationToken);
+                }
+            }
+
+            scope.Run.Advance(seen += batch.Blobs.Length, expected);
+        }
+    }
+
+    private async ValueTask ReportAsync(DiskId disk, Shard shard, CancellationToken cancellationToken)
+    {
+        var isRepaired = scope.Settings.MayRepair && await _catalog.Index.TryWritePageAsync(
+            (await _catalog.Index.ReadPageAsync(disk, IndexPage.NumberOf(shard.Blob), cancellationToken)).Add([IndexPage.EntryOf(shard)]), cancellationToken);
+        var location = await scope.Metadata.FindBlobOwnerAsync(shard.Blob.Value, cancellationToken) is { } owner
+            ? await scope.Owners.LocateAsync(owner, await scope.Segments.FindAsync(owner, cancellationToken), cancellationToken)
+            : ObjectLocation.Unknown;
+        var detail = $"the index of disk {disk} lacks a shard of this blob, so a rebuild of that disk could skip it";
+        scope.Run.Report(new Finding(FindingKind.IndexMissing, location, detail, shard.Blob, isRepaired));
+    }
+}

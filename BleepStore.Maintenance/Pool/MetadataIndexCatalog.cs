@@ -1,0 +1,153 @@
+using System.Buffers.Binary;
+using System.Collections.Immutable;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.Storage;
+using BleepStore.Storage.Pool;
+using BleepStore.Storage.Pool.Indexing;
+
+namespace BleepStore.Maintenance.Pool;
+
+/// <summary>Stores the shard index in the metadata, as the rows of <see cref="PoolIndexRows"/>.</summary>
+internal sealed class MetadataIndexCatalog(IMetadataStore metadata, TimeProvider time) : IIndexCatalog
+{
+    private const int FeatureLevel = 3;
+    private const int RowsPerQuery = 1000;
+    private const int RowsPerCommand = 256;
+
+    public async ValueTask<IndexCoverage> ReadCoverageAsync(CancellationToken cancellationToken)
+    {
+        var ranges = new List<BlobRange>();
+        if (await FindTermAsync(cancellationToken) is { } term)
+        {
+            ImmutableArray<KeyValuePair<string, string>> rows = [];
+            do
+            {
+                rows = await metadata.ListPropertiesAsync(PoolIndexRows.MarkPrefix, rows.IsEmpty ? null : rows[^1].Key, RowsPerQuery, cancellationToken);
+                ranges.AddRange(rows.Select(row => (First: PoolIndexRows.Parse(row.Key), Mark: PoolIndexRows.DecodeMark(row.Value)))
+                    .Where(row => row.Mark.Term == term && row.Mark.Sealed != UInt128.Zero)
+                    .Select(row => new BlobRange(row.First, row.Mark.Sealed)));
+            }
+            while (rows.Length == RowsPerQuery);
+        }
+
+        return new IndexCoverage(ranges);
+    }
+
+    public async ValueTask<uint?> BeginAsync(CancellationToken cancellationToken)
+    {
+        var term = await FindTermAsync(cancellationToken);
+        if (term is null && !await HasOldServerAsync())
+        {
+            term = await metadata.ExecuteAsync(new BeginIndexTerm { Time = time.GetUtcNow() }, cancellationToken);
+        }
+
+        // An old server that starts after this check ends the term.
+        return term is null || await HasOldServerAsync() ? null : term;
+
+        async ValueTask<bool> HasOldServerAsync() => await ServerFeatures.FindOldServerAsync(metadata, FeatureLevel, cancellationToken) is not null;
+    }
+
+    public async ValueTask<List<BlobRange>> ListEndedSeriesAsync(uint ownBoot, IndexCoverage coverage, CancellationToken cancellationToken)
+    {
+        // Read the boots first, so that a server that starts in between does not appear to have stopped.
+        ReadConsistency.IsLocal = false;
+        var boots = (await metadata.ListBootsAsync(node: 0, cancellationToken)).Select(row => row.Boot).ToHashSet();
+        var running = (await metadata.ListServersAsync(cancellationToken)).Servers.Select(server => server.Boot).Append(ownBoot).ToHashSet();
+
+        // Imported blobs can come from boots that this database has not recorded.
+        foreach (var gap in coverage.ListGaps(BlobRange.All with { Last = BlobRange.OfBoot(boots.DefaultIfEmpty().Max()).Last }))
+        {
+            var rest = gap;
+            while (!rest.IsEmpty && await metadata.ListBlobOwnersAsync(rest.Before?.Value, limit: 1, cancellationToken) is [var owner]
+                && owner.BlobId <= rest.Last)
+            {
+                var boot = new BlobId(owner.BlobId).Boot;
+                boots.Add(boot);
+                rest = rest.After(new BlobId(BlobRange.OfBoot(boot).Last));
+            }
+        }
+
+        var unordered = BlobRange.All with { First = PoolIndexRows.FirstUnordered };
+        return [.. boots.Except(running).Order().Select(BlobRange.OfBoot).Append(unordered).Where(series => coverage.ListGaps(series).Any())];
+    }
+
+    public async ValueTask FenceAsync(BlobId through, CancellationToken cancellationToken)
+        => await metadata.ExecuteAsync(new AdvanceIndexMark { Time = time.GetUtcNow(), Through = through.Value }, cancellationToken);
+
+    public async ValueTask SealAsync(uint term, BlobId through, CancellationToken cancellationToken)
+        => await metadata.ExecuteAsync(new AdvanceIndexMark { Time = time.GetUtcNow(), Through = through.Value, SealedInTerm = term }, cancellationToken);
+
+    public async ValueTask<ImmutableArray<IndexPage>> ListPagesAsync(DiskId disk, UInt128 first, int limit, CancellationToken cancellationToken)
+    {
+        ReadConsistency.IsLocal = false;
+        var after = first == UInt128.Zero ? null : PoolIndexRows.Format(first - 1);
+        var rows = await metadata.ListPropertiesAsync(PrefixOf(disk), after, limit, cancellationToken);
+        return [.. rows.Select(row => ToPage(disk, PoolIndexRows.Parse(row.Key), row.Value))];
+    }
+
+    public async ValueTask<IndexPage> ReadPageAsync(DiskId disk, UInt128 number, CancellationToken cancellationToken)
+    {
+        ReadConsistency.IsLocal = false;
+        return ToPage(disk, number, await metadata.FindPropertyAsync(PrefixOf(disk) + PoolIndexRows.Format(number), cancellationToken));
+    }
+
+    public ValueTask<bool> TryWritePageAsync(IndexPage page, CancellationToken cancellationToken)
+    {
+        var bytes = new byte[page.Entries.Length * sizeof(uint)];
+        for (var i = 0; i < page.Entries.Length; i++)
+        {
+            BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(i * sizeof(uint)), page.Entries[i]);
+        }
+
+        var name = PrefixOf(page.Disk) + PoolIndexRows.Format(page.Number);
+        var change = new IndexRowChange(name, page.Stored, bytes.Length == 0 ? null : Convert.ToBase64String(bytes));
+        return metadata.ExecuteAsync(new SwapIndexRows { Time = time.GetUtcNow(), Rows = [change] }, cancellationToken);
+    }
+
+    public async ValueTask<ImmutableArray<LooseBlob>> ListLooseAsync(BlobId? after, int limit, CancellationToken cancellationToken)
+    {
+        ReadConsistency.IsLocal = false;
+        var rows = await metadata.ListPropertiesAsync(PoolIndexRows.LoosePrefix, after?.ToString(), limit, cancellationToken);
+        return [.. rows.Select(row => new LooseBlob(new BlobId(PoolIndexRows.Parse(row.Key)), [.. ParseDisks(row.Value)], row.Value))];
+
+        // The row copies the disks from a locator, which may be malformed.
+        static IEnumerable<DiskId> ParseDisks(string value)
+            => PoolIndexRows.ContentOf(value).Split(' ').Select(text => DiskId.TryParse(text, out var disk) ? disk : default).Where(disk => !disk.IsNone);
+    }
+
+    public async ValueTask RemoveLooseAsync(IEnumerable<LooseBlob> blobs, CancellationToken cancellationToken)
+    {
+        foreach (var rows in blobs.Select(blob => new IndexRowChange(PoolIndexRows.LooseName(blob.Id.Value), blob.Stored, Content: null)).Chunk(RowsPerCommand))
+        {
+            await metadata.ExecuteAsync(new SwapIndexRows { Time = time.GetUtcNow(), Rows = [.. rows] }, cancellationToken);
+        }
+    }
+
+    private static string PrefixOf(DiskId disk) => $"{PoolIndexRows.PagePrefix}{disk}/";
+
+    private static IndexPage ToPage(DiskId disk, UInt128 number, string? stored)
+    {
+        var content = stored is null ? "" : PoolIndexRows.ContentOf(stored);
+        var bytes = new byte[content.Length];
+        if (!Convert.TryFromBase64String(content, bytes, out var length) || length % sizeof(uint) != 0)
+        {
+            throw new MetadataFormatException($"Page {PoolIndexRows.Format(number)} of the shard index of disk {disk} is invalid.");
+        }
+
+        var entries = Enumerable.Range(0, length / sizeof(uint)).Select(i => BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(i * sizeof(uint))));
+        return new IndexPage(disk, number, [.. entries], stored);
+    }
+
+    private async ValueTask<uint?> FindTermAsync(CancellationToken cancellationToken)
+    {
+        // Read the boots first, so that a server of this release that starts in between is not taken for an earlier one.
+        ReadConsistency.IsLocal = false;
+        var highest = (await metadata.ListBootsAsync(node: 0, cancellationToken)).Select(row => row.Boot).DefaultIfEmpty().Max();
+        return await metadata.FindPropertyAsync(PoolIndexRows.Term, cancellationToken) is { } value
+            && PoolIndexRows.DecodeTerm(value) is var term && term.LatestBoot >= highest
+            ? term.Number
+            : null;
+    }
+}
