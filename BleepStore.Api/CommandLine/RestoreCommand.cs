@@ -7,7 +7,9 @@ using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata.Snapshots;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Encryption.KeyServices;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Tiers;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Targets;
 
@@ -54,10 +56,19 @@ internal static class RestoreCommand
 
         return exitCode;
 
+        void Warn(string message) => errors.WriteLine($"bleepstore: warning: {LogText.EscapeControls(message)}");
+
         async Task RestoreAsync(RestoreTarget destination, CheckRun run, CancellationToken token)
         {
-            RequireFreeSpace(manifest, destination);
-            await new StoreRestore(repository, destination.Metadata, destination.Storage, TimeProvider.System).RunAsync(manifest, run, token);
+            await using (var tiers = await RestoreTiers.OpenAsync(destination.Metadata, manifest.TierBytes ?? [], options, host, Warn, token))
+            {
+                RequireFreeSpace(manifest, destination, tiers.Tiers);
+
+                // Only a tier without rows can get its first owner file.
+                await Task.WhenAll(tiers.Tiers.All.Select(tier => tier.CheckHealthAsync(token).AsTask()));
+                await new StoreRestore(repository, destination.Metadata, destination.Storage, tiers.Tiers, TimeProvider.System).RunAsync(manifest, run, token);
+            }
+
             if (newKey is not null)
             {
                 RootKeyFile.Restore(options.RootKeyPath, newKey);
@@ -160,13 +171,13 @@ internal static class RestoreCommand
         }
     }
 
-    private static void RequireFreeSpace(SnapshotManifest manifest, RestoreTarget destination)
+    private static void RequireFreeSpace(SnapshotManifest manifest, RestoreTarget destination, StorageTiers tiers)
     {
-        if (destination.Storage.FreeBytes < manifest.Bytes)
+        var needed = manifest.Bytes - tiers.All.Sum(tier => manifest.TierBytes![tier.Name]);
+        if (destination.Storage.FreeBytes < needed)
         {
             throw new IOException(
-                $"The snapshot needs {ByteSizes.Describe(manifest.Bytes)}, "
-                + $"but the disk has only {ByteSizes.Describe(destination.Storage.FreeBytes ?? 0)} free.");
+                $"The snapshot needs {ByteSizes.Describe(needed)}, but the disk has only {ByteSizes.Describe(destination.Storage.FreeBytes ?? 0)} free.");
         }
     }
 }

@@ -181,7 +181,8 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
         + "Check that the disk is mounted and that the storage settings and permissions are correct. "
         + "If the storage is permanently lost, restore a backup, or run 'bleepstore storage claim --offline --force' to continue without the lost data.");
 
-    private async Task<DatabaseIdentity> IdentifyAsync(MetadataOptions database, CancellationToken cancellationToken) => new(
+    /// <summary>Returns the identity that an owner file records for the database.</summary>
+    public async Task<DatabaseIdentity> IdentifyAsync(MetadataOptions database, CancellationToken cancellationToken) => new(
         database.Directory is { } directory ? (options.Storage.IsRemote ? $"{GetInstanceId(directory)} {Path.GetFileName(database.Location)}" : null)
             : metadata is SharedMetadataStore shared ? await shared.ReadIdentityAsync(cancellationToken)
             : null,

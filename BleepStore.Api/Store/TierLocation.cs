@@ -23,11 +23,15 @@ internal sealed class TierLocation(StorageFactory factory, IObjectStorage storag
     public string? StoreId => factory.StoreId;
 
     /// <summary>Adds the configured tiers to primary storage, which the result then owns. Connects to none of them.</summary>
-    [SuppressMessage("Reliability", "CA2000", Justification = "The result owns the tiers.")]
     public static IObjectStorage AddTiers(
         IObjectStorage primary, BleepStoreOptions options, IMetadataStore metadata, StorageOwnership ownership, HostEnvironmentValues environment)
+        => options.Tiers.IsEmpty ? primary : new TieredStorage(primary, CreateTiers(options, metadata, ownership, environment));
+
+    /// <summary>Creates the configured tiers, each of which the caller must dispose.</summary>
+    [SuppressMessage("Reliability", "CA2000", Justification = "The result owns the tiers.")]
+    public static StorageTiers CreateTiers(BleepStoreOptions options, IMetadataStore metadata, StorageOwnership ownership, HostEnvironmentValues environment)
     {
-        return options.Tiers.IsEmpty ? primary : new TieredStorage(primary, new StorageTiers([.. options.Tiers.Select(Create)]));
+        return new StorageTiers([.. options.Tiers.Select(Create)]);
 
         StorageTier Create(TierOptions tier)
         {

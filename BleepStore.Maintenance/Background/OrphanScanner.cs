@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 
@@ -95,6 +96,8 @@ internal sealed class OrphanScanner(IMetadataStore metadata, IObjectStorage stor
     public static async ValueTask<List<StoredBlob>> FindUnreferencedAsync(IMetadataStore metadata, List<StoredBlob> blobs, CancellationToken cancellationToken)
     {
         var owners = await Task.WhenAll(blobs.Select(blob => metadata.FindBlobOwnerAsync(blob.Id.Value, cancellationToken).AsTask()));
-        return [.. blobs.Where((_, index) => owners[index] is null)];
+
+        // A restore can give a blob in primary storage the ID of one that the original store has left in a tier.
+        return [.. blobs.Where((blob, index) => owners[index] is not { } owner || (Segment.TierOf(blob.Backend) is not null && owner.Backend != blob.Backend))];
     }
 }

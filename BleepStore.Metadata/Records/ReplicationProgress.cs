@@ -49,6 +49,9 @@ internal sealed record DestinationNote(string Text, string Key);
 /// <param name="Home">Identifies the database in which replication was started. In a copy of that database, replication is paused.</param>
 internal sealed record ReplicationProgress(string Bucket, string Home)
 {
+    /// <summary>A store property that exists from a restore until the operator first resumes replication. Declared destinations then start paused.</summary>
+    public const string RestoredProperty = "restored";
+
     public const int MaxReasons = 8;
     public const string OtherReasons = "Other reasons.";
 

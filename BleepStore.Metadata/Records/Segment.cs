@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace BleepStore.Metadata.Records;
 
 /// <summary>Where a segment's data is stored. The numeric values are persisted.</summary>
@@ -33,6 +35,8 @@ public sealed record Segment(SegmentKind Kind, UInt128 BlobId, string Backend, s
     public ReadOnlyMemory<byte> KeySalt { get; init; }
 
     /// <summary>The ID under which the same stored bytes were first written, or null if that is <see cref="BlobId"/>.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal UInt128? OriginId { get; init; }
 
     /// <summary>Identifies the stored bytes. Unlike <see cref="BlobId"/>, it stays the same when they move to or from a tier.</summary>

@@ -4,15 +4,18 @@ using System.Text;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
 using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.Storage;
 
 namespace BleepStore.Transfer.Backups;
 
 /// <summary>A blob that a snapshot references.</summary>
 /// <param name="Key">
-/// Identifies the blob within the backup. It is a hash of the blob ID, length, ETag and encryption salt. The blob ID alone is not unique,
-/// because earlier releases reused IDs after a store was restored from an older copy. In snapshot format 1, the key is the blob ID.
+/// Identifies the blob within the backup. It is a hash of the first blob ID, length, ETag and encryption salt, so a move keeps it, and copies
+/// with the same bytes can share it. The blob ID alone is not unique, because earlier releases reused IDs after a store was restored from
+/// an older copy. In snapshot format 1, the key is the blob ID.
 /// </param>
+/// <param name="Id">The ID that the blob had in the store when the snapshot was taken.</param>
 /// <param name="Length">The size in bytes; for encrypted data, the size of the ciphertext.</param>
 /// <param name="Md5">
 /// The expected digest in hex, or empty if the digest is not checked. Only snapshot format 1 needs this check. In that format, two objects
@@ -45,7 +48,9 @@ internal readonly record struct BackupBlob(UInt128 Key, BlobId Id, long Length, 
             return new BackupBlob(blob.Id.Value, blob.Id, blob.Length, isMd5 ? eTag : "");
         }
 
-        var identity = Encoding.UTF8.GetBytes($"{blob.Id} {blob.Length} {eTag} {Convert.ToHexStringLower(segment.KeySalt.Span)}");
+        // A move appends the first ID to the salt.
+        var first = new BlobId(segment.FirstBlobId);
+        var identity = Encoding.UTF8.GetBytes($"{first} {blob.Length} {eTag} {Convert.ToHexStringLower(DataKey.UnpinBlobId(segment.KeySalt.Span, first))}");
         return new BackupBlob(BinaryPrimitives.ReadUInt128BigEndian(SHA256.HashData(identity)), blob.Id, blob.Length, Md5: "");
     }
 }

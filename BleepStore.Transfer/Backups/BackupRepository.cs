@@ -45,7 +45,7 @@ internal sealed class BackupRepository(IBackupTarget target)
 
         if (identity is null)
         {
-            var json = JsonSerializer.SerializeToUtf8Bytes(new BackupIdentity(SnapshotManifest.CurrentFormat, storeId), BackupJson.Default.BackupIdentity);
+            var json = JsonSerializer.SerializeToUtf8Bytes(new BackupIdentity(SnapshotManifest.PlainFormat, storeId), BackupJson.Default.BackupIdentity);
             await target.WriteAsync(BackupLayout.IdentityFile, json, cancellationToken);
         }
     }

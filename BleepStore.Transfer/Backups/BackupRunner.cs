@@ -51,7 +51,7 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         => await Timelines.FindParentAsync(new BackupRepository(target), metadata, await GetLocationAsync(cancellationToken), cancellationToken);
 
     /// <summary>Writes a snapshot and applies the retention setting.</summary>
-    /// <exception cref="BackupTargetException">The target cannot be used.</exception>
+    /// <exception cref="BackupTargetException">The target cannot be used, or a tier with data to copy is unavailable.</exception>
     public async Task<SnapshotManifest> RunAsync(IBackupTarget target, BackupSettings settings, CheckRun progress, CancellationToken cancellationToken)
     {
         if ((settings.IsScheduled || settings.Keep is not null) && Ownership?.Mismatch is { } mismatch)
@@ -94,7 +94,7 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
             time.GetUtcNow(), catalog.Packs.Select(pack => BackupLayout.RunOf(pack.File.Name)).Append(latest).Max(StringComparer.Ordinal));
         var timeline = previous?.Timeline ?? (latest is null ? Timelines.First : run);
         var (location, sequence) = (await GetLocationAsync(cancellationToken), metadata.PublishedSequence);
-        var manifest = await CopyAsync(catalog, parent, run, settings, progress, cancellationToken);
+        var (manifest, outage) = await CopyAsync(catalog, parent, run, settings, progress, cancellationToken);
         var bootBase = await Timelines.ReadBootBaseAsync(metadata, manifest.HighestBoot, cancellationToken);
         var receipt = Writes is null ? null : BackupReceipt.PropertyOf(target);
         manifest = manifest with { Source = new SnapshotSource(timeline, Environment.MachineName, location, sequence, bootBase, receipt) };
@@ -117,7 +117,8 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
             await PruneAsync(catalog, targetLock, new RetentionPolicy(keep, manifest.Timeline), progress, cancellationToken);
         }
 
-        return manifest;
+        // The snapshot is written anyway, so that the outage of a tier does not leave the other data unprotected.
+        return outage is null ? manifest : throw new BackupTargetException($"Snapshot {manifest.Name} is incomplete. {outage}");
     }
 
     // The configured location cannot always distinguish an external database from a copy of that database. Therefore, also include the
@@ -161,7 +162,7 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         }
     }
 
-    private async Task<SnapshotManifest> CopyAsync(
+    private async Task<(SnapshotManifest Manifest, string? TierOutage)> CopyAsync(
         PackCatalog catalog, ParentSnapshot parent, string run, BackupSettings settings, CheckRun progress, CancellationToken cancellationToken)
     {
         progress.Begin("metadata");
@@ -181,7 +182,7 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         progress.Begin("objects", writer.MissingBytes);
         var copier = new BlobCopier(catalog, run, metadata, storage, writer, new BandwidthLimiter(settings.BytesPerSecond, time));
         await copier.CopyAsync(progress, cancellationToken);
-        return manifest with { Damaged = progress.GetTotals().Damaged - damagedBefore };
+        return (manifest with { Damaged = progress.GetTotals().Damaged - damagedBefore + copier.Postponed }, copier.DescribeOutage());
     }
 
     private async Task<SnapshotManifest> TakeAsync(
@@ -199,6 +200,7 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
 
         return new SnapshotManifest
         {
+            Format = writer.Format,
             Name = run,
             TakenAt = takenAt,
             StoreId = metadata.StoreId,
@@ -211,6 +213,7 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
             Buckets = counters.Buckets,
             Objects = counters.Objects,
             Bytes = counters.Bytes,
+            TierBytes = writer.TierBytes,
             Metadata = writer.Chunks,
         };
     }

@@ -23,22 +23,37 @@ internal sealed class BlobCopier(
 
     private readonly ConcurrentBag<BackupPack> _idle = [];
     private readonly ConcurrentDictionary<UInt128, int> _piecesLeft = [];
+    private readonly ConcurrentDictionary<string, string> _outages = [];
     private readonly BlobIdSet _damaged = new();
+    private readonly BlobIdSet _postponed = new();
     private int _packs;
 
+    /// <summary>The number of blobs that were not copied because their tier was unavailable.</summary>
+    public long Postponed => _postponed.Count;
+
     /// <summary>Copies each blob in <see cref="SnapshotWriter.Missing"/> and removes it from that set.</summary>
-    public Task CopyAsync(CheckRun progress, CancellationToken cancellationToken)
-        => Parallel.ForEachAsync(
-            BatchesAsync(cancellationToken),
-            new ParallelOptions { MaxDegreeOfParallelism = ConcurrentPacks, CancellationToken = cancellationToken },
-            async (batch, token) => await CopyAsync(batch, progress, token));
+    public async Task CopyAsync(CheckRun progress, CancellationToken cancellationToken)
+    {
+        // The first pass reads only one of the blobs that share a key. If that one was unreadable, the second pass reads the others.
+        var options = new ParallelOptions { MaxDegreeOfParallelism = ConcurrentPacks, CancellationToken = cancellationToken };
+        for (var pass = 1; pass <= 2 && snapshot.Missing.Count > 0; pass++)
+        {
+            await Parallel.ForEachAsync(BatchesAsync(skipsTwins: pass == 1, cancellationToken), options, (batch, token) => CopyAsync(batch, progress, token));
+        }
+    }
+
+    /// <summary>Explains <see cref="Postponed"/>, or returns null if it is 0.</summary>
+    public string? DescribeOutage() => _outages.IsEmpty
+        ? null
+        : $"{Postponed} objects and parts were not copied, because tier {string.Join(" and ", _outages.Keys.Order(StringComparer.Ordinal))} is unavailable. "
+            + $"The next backup copies them. {_outages.Values.First()}";
 
     /// <summary>Groups the pieces into batches that each fit in one pack.</summary>
-    private async IAsyncEnumerable<List<Piece>> BatchesAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<List<Piece>> BatchesAsync(bool skipsTwins, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         const int maxPieces = 4096;
         var (batch, length) = (new List<Piece>(), 0L);
-        await foreach (var piece in PiecesAsync(cancellationToken))
+        await foreach (var piece in PiecesAsync(skipsTwins, cancellationToken))
         {
             if (batch.Count == maxPieces || (batch.Count > 0 && length + piece.Length > BackupPack.DataSize))
             {
@@ -56,19 +71,24 @@ internal sealed class BlobCopier(
         }
     }
 
-    private async IAsyncEnumerable<Piece> PiecesAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<Piece> PiecesAsync(bool skipsTwins, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await foreach (var row in catalog.Repository.ReadRowsAsync(snapshot.Incomplete, cancellationToken))
         {
-            foreach (var segment in row.Segments.Where(segment => segment.Kind == SegmentKind.Blob))
+            foreach (var segment in row.Segments.Where(segment => segment.Kind == SegmentKind.Blob && snapshot.Missing.Contains(new BlobId(segment.BlobId))))
             {
                 var blob = BackupBlob.Of(row, segment, SnapshotManifest.CurrentFormat);
                 var missing = blob.Ranges.Where(range => catalog.Find(blob.Key, range).Count == 0).ToList();
-                if (missing.Count > 0 && _piecesLeft.TryAdd(blob.Key, missing.Count))
+                var group = skipsTwins ? blob.Key : segment.BlobId;
+                if (missing.Count == 0)
+                {
+                    snapshot.Missing.Remove(blob.Id);
+                }
+                else if (_piecesLeft.TryAdd(group, missing.Count))
                 {
                     foreach (var (offset, length) in missing)
                     {
-                        yield return new Piece(blob.Key, ContentWriter.ToBlob(segment), offset, length, row);
+                        yield return new Piece(blob.Key, group, segment, offset, length, row);
                     }
                 }
             }
@@ -92,11 +112,12 @@ internal sealed class BlobCopier(
 
         foreach (var piece in batch)
         {
-            if (_piecesLeft.AddOrUpdate(piece.Key, 0, (_, left) => left - 1) == 0)
+            if (_piecesLeft.AddOrUpdate(piece.Group, 0, (_, left) => left - 1) == 0)
             {
-                _piecesLeft.TryRemove(piece.Key, out _);
-                snapshot.Missing.Remove(piece.Blob.Id);
-                if (!_damaged.Contains(piece.Blob.Id))
+                var id = new BlobId(piece.Segment.BlobId);
+                _piecesLeft.TryRemove(piece.Group, out _);
+                snapshot.Missing.Remove(id);
+                if (!_damaged.Contains(id) && !_postponed.Contains(id))
                 {
                     progress.CountBlob();
                 }
@@ -109,13 +130,25 @@ internal sealed class BlobCopier(
 
     private async ValueTask ReadAsync(Piece piece, BackupPack pack, CheckRun progress, CancellationToken cancellationToken)
     {
-        var (key, blob, offset, length, row) = piece;
+        var (key, _, segment, offset, length, row) = piece;
+        var blob = ContentWriter.ToBlob(segment);
+        if (segment.Tier is { } down && _outages.ContainsKey(down))
+        {
+            _postponed.Add(blob.Id);
+            return;
+        }
+
         try
         {
             await using var content = await storage.OpenAsync(blob, offset, length, cancellationToken)
                 ?? throw new BlobCorruptException(blob.Id, "data is missing", isAbsent: true);
             await content.ReadExactlyAsync(pack.GetMemory(length), cancellationToken);
             pack.Add(key, offset, length);
+        }
+        catch (StorageUnavailableException e) when (segment.Tier is { } tier)
+        {
+            _outages.TryAdd(tier, e.Message);
+            _postponed.Add(blob.Id);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -139,5 +172,7 @@ internal sealed class BlobCopier(
         await throttle.WaitAsync(length, cancellationToken);
     }
 
-    private readonly record struct Piece(UInt128 Key, StoredBlob Blob, long Offset, int Length, SnapshotRow Row);
+    /// <summary>A range of a blob.</summary>
+    /// <param name="Group">The value under which the blob's remaining pieces are counted.</param>
+    private readonly record struct Piece(UInt128 Key, UInt128 Group, Segment Segment, long Offset, int Length, SnapshotRow Row);
 }

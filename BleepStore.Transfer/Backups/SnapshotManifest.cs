@@ -9,9 +9,14 @@ namespace BleepStore.Transfer.Backups;
 internal sealed record SnapshotManifest
 {
     /// <summary>Format 1 indexes object data by blob ID, and format 2 by <see cref="BackupBlob.Key"/>. Both can be read.</summary>
-    public const int CurrentFormat = 2;
+    public const int PlainFormat = 2;
 
-    public int Format { get; init; } = CurrentFormat;
+    /// <summary>
+    /// The format of a snapshot that has moved, linked or tiered data. An older release would compute other keys for that data, and prune it.
+    /// </summary>
+    public const int CurrentFormat = 3;
+
+    public int Format { get; init; } = PlainFormat;
 
     /// <summary>The start time of the backup, as a sortable file name.</summary>
     public required string Name { get; init; }
@@ -40,6 +45,9 @@ internal sealed record SnapshotManifest
 
     /// <summary>The plaintext size of all versions.</summary>
     public long Bytes { get; init; }
+
+    /// <summary>The plaintext bytes in each storage tier, or null if no tier held data.</summary>
+    public Dictionary<string, long>? TierBytes { get; init; }
 
     /// <summary>The files that hold the snapshot's metadata rows, in order.</summary>
     public ImmutableArray<MetadataChunk> Metadata { get; init; } = [];

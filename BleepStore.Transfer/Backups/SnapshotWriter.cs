@@ -45,6 +45,12 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
 
     public long MissingBytes { get; private set; }
 
+    /// <summary>The oldest <see cref="SnapshotManifest.Format"/> that can hold the rows.</summary>
+    public int Format { get; private set; } = SnapshotManifest.PlainFormat;
+
+    /// <inheritdoc cref="SnapshotManifest.TierBytes"/>
+    public Dictionary<string, long>? TierBytes { get; private set; }
+
     /// <summary>The wrapped keys in the snapshot. They are its first row.</summary>
     public ProtectedKeys Keys { get; private set; } = ProtectedKeys.None;
 
@@ -94,6 +100,16 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
         {
             progress.Report(new Finding(
                 FindingKind.BlobDamaged, SnapshotCheck.GetLocation(row, Buckets), "the inline data is missing or corrupt", new BlobId(segment.BlobId)));
+        }
+
+        foreach (var segment in row.Segments.Where(segment => segment.OriginId is not null || segment.Tier is not null))
+        {
+            Format = SnapshotManifest.CurrentFormat;
+            if (segment.Tier is { } tier)
+            {
+                TierBytes ??= [];
+                TierBytes[tier] = TierBytes.GetValueOrDefault(tier) + segment.Length;
+            }
         }
 
         foreach (var blob in BackupBlob.AllOf(row, SnapshotManifest.CurrentFormat).Where(blob => !catalog.Contains(blob)))

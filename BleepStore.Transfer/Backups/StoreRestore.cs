@@ -6,6 +6,8 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Storage;
 using BleepStore.Storage.Gateways;
+using BleepStore.Storage.Local;
+using BleepStore.Storage.Tiers;
 using BleepStore.Transfer.Migration;
 
 namespace BleepStore.Transfer.Backups;
@@ -14,7 +16,9 @@ namespace BleepStore.Transfer.Backups;
 /// Restores a snapshot into an empty store, which can use any metadata engine and storage backend. Restores the metadata rows first,
 /// and then the blobs under their original IDs. Reports each object whose data is missing or corrupt in the backup.
 /// </summary>
-internal sealed class StoreRestore(BackupRepository repository, IMetadataStore metadata, IObjectStorage storage, TimeProvider time)
+/// <param name="storage">The primary storage.</param>
+/// <param name="tiers">The empty tiers that receive their data. The data of all other tiers goes to primary storage.</param>
+internal sealed class StoreRestore(BackupRepository repository, IMetadataStore metadata, IObjectStorage storage, StorageTiers tiers, TimeProvider time)
 {
     private const int RowsPerCommand = 400;
 
@@ -25,8 +29,11 @@ internal sealed class StoreRestore(BackupRepository repository, IMetadataStore m
     public async Task RunAsync(SnapshotManifest manifest, CheckRun progress, CancellationToken cancellationToken)
     {
         progress.Begin("metadata");
-        using var pending = new BackupBlobSet();
+        using var pending = new BackupBlobSet(keepsIds: true);
         await RestoreRowsAsync(manifest, pending, progress, cancellationToken);
+        await metadata.ExecuteAsync(
+            new UpdateProperty { Time = time.GetUtcNow(), Name = ReplicationProgress.RestoredProperty, Expected = null, Value = manifest.Name },
+            cancellationToken);
 
         progress.Begin("objects", manifest.Bytes);
         using var catalog = new PackCatalog(repository);
@@ -41,6 +48,10 @@ internal sealed class StoreRestore(BackupRepository repository, IMetadataStore m
     private async Task RestoreRowsAsync(SnapshotManifest manifest, BackupBlobSet blobs, CheckRun progress, CancellationToken cancellationToken)
     {
         var rows = new RowRestorer(metadata, time);
+
+        // A pool's blob needs a locator. A pool also accepts the blobs of a single directory, which have none.
+        var redirection = new TierRedirection(
+            tier => tiers.Find(tier) is not null, storage.Name == PoolRows.Backend ? LocalObjectStorage.BackendName : storage.Name);
         await foreach (var row in repository.ReadRowsAsync(manifest.Metadata, cancellationToken))
         {
             if (row.Record is BucketRecord bucket)
@@ -57,7 +68,10 @@ internal sealed class StoreRestore(BackupRepository repository, IMetadataStore m
                 blobs.Add(blob);
             }
 
-            await rows.AddAsync(row, cancellationToken);
+            foreach (var ready in redirection.Add(row))
+            {
+                await rows.AddAsync(ready, cancellationToken);
+            }
         }
 
         await rows.FlushAsync(cancellationToken);
@@ -67,12 +81,13 @@ internal sealed class StoreRestore(BackupRepository repository, IMetadataStore m
     {
         var owner = await metadata.FindBlobOwnerAsync(blob.Id.Value, cancellationToken) ?? throw new InvalidDataException($"Blob {blob.Id} has no owner row.");
         var address = new BlobAddress(_buckets.GetValueOrDefault(owner.BucketId, ""), owner.Key ?? "", new BlobId(owner.BlobId), owner.UploadId is not null);
-        if (storage is GatewayObjectStorage { Naming: ObjectNaming.Key })
+        var place = Segment.TierOf(owner.Backend) is { } tier ? tiers.Require(tier) : storage;
+        if (place is GatewayObjectStorage { Naming: ObjectNaming.Key })
         {
             address = address with { IsPart = !await IsWholeObjectAsync(owner, cancellationToken) };
         }
 
-        var written = await storage.WriteAsync(address, content, blob.Length, cancellationToken);
+        var written = await place.WriteAsync(address, content, blob.Length, cancellationToken);
         _written.Enqueue(new BlobPlace(owner.BlobId, written.Backend, written.Locator, written.StoredLength));
         await SaveLocationsAsync(RowsPerCommand, cancellationToken);
     }

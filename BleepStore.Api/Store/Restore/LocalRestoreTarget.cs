@@ -82,10 +82,13 @@ internal sealed class LocalRestoreTarget : RestoreTarget
         }
     }
 
+    /// <summary>Returns true if a storage directory is absent or contains no data.</summary>
+    public static bool IsEmpty(string root) => !Directory.Exists(root) || Directory.EnumerateFileSystemEntries(root).All(IsIgnorableEntry);
+
     /// <summary>Rejects a storage directory that contains any data.</summary>
     public static void RequireEmpty(string root)
     {
-        if (Directory.Exists(root) && !Directory.EnumerateFileSystemEntries(root).All(IsIgnorableEntry))
+        if (!IsEmpty(root))
         {
             var hint = File.Exists(Path.Join(root, DiskIdentity.FileName))
                 ? " If only the metadata of a single node is lost, run 'bleepstore disk restore-metadata' instead, which also restores the later changes."

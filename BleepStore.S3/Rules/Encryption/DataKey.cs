@@ -86,6 +86,12 @@ internal sealed class DataKey(byte[] key, byte[]? eTagKey)
         return pinned;
     }
 
+    /// <summary>Reverses <see cref="PinBlobId"/> for the same <paramref name="id"/>. Any other key salt is returned as it is.</summary>
+    public static ReadOnlySpan<byte> UnpinBlobId(ReadOnlySpan<byte> keySalt, BlobId id)
+        => keySalt.Length == SaltBytes + CommitmentBytes + BlobIdBytes && BinaryPrimitives.ReadUInt128BigEndian(keySalt[^BlobIdBytes..]) == id.Value
+            ? keySalt[..^BlobIdBytes]
+            : keySalt;
+
     public override string ToString() => "data key";
 
     private static SegmentCipher CreateCipher(Span<byte> derived)

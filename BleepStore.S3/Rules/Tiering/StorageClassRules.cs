@@ -33,6 +33,9 @@ internal sealed class StorageClassRules(StorageTiers tiers, IMetadataStore metad
     public bool IsAccepted(string storageClass, bool isMinio)
         => Labels.Contains(storageClass) || (FindTier(storageClass) is { } tier && (isMinio || tier.Classes.Contains(storageClass)));
 
+    /// <summary>Returns the class for a copy of an earlier version: its own, or STANDARD if that class has lost its tier.</summary>
+    public string KeepOrStandard(string storageClass) => IsAccepted(storageClass, isMinio: true) ? storageClass : "STANDARD";
+
     /// <summary>Returns whether the class is an archive class that a tier serves.</summary>
     public bool HasArchive(string storageClass) => IsArchive(storageClass) && tiers.ForClass(storageClass) is not null;
 

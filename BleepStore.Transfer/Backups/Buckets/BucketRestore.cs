@@ -5,6 +5,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Rules.Acl;
+using BleepStore.S3.Rules.Tiering;
 using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups.Buckets;
@@ -21,7 +22,7 @@ internal sealed record BucketRestoreSettings(
 /// object in the meantime. Clients can therefore keep writing during a restore, and an interrupted restore can be run again.
 /// </summary>
 internal sealed class BucketRestore(
-    IMetadataStore metadata, ContentWriter blobs, ObjectReader reader, RestoreKeys keys, BackupRunner backups, TimeProvider time)
+    IMetadataStore metadata, ContentWriter blobs, ObjectReader reader, RestoreKeys keys, BackupRunner backups, StorageClassRules classes, TimeProvider time)
 {
     private const int LargeObjectBytes = 1 << 20;
     private const int ConcurrentSmallKeys = 32;
@@ -143,7 +144,7 @@ internal sealed class BucketRestore(
     /// <summary>Returns false if a client changed the object after the steps were planned.</summary>
     private async Task<bool> TryWriteAsync(Context context, SnapshotVersion version, List<RestoreStep> steps, CancellationToken cancellationToken)
     {
-        var (record, format) = (version.Record, context.Source.Manifest.Format);
+        var (record, format) = (version.Record with { StorageClass = classes.KeepOrStandard(version.Record.StorageClass) }, context.Source.Manifest.Format);
         if (version.Parts.Count != record.PartCount
             || version.Parts.Append(version.Row).Any(row => SnapshotCheck.FindLost(row, format, context.Catalog.Contains).Any()))
         {

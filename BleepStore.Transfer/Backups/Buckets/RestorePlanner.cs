@@ -13,7 +13,8 @@ namespace BleepStore.Transfer.Backups.Buckets;
 /// <param name="LatestOrder">
 /// The position of the object's latest version at planning time. See <see cref="RestoreVersion.LatestOrder"/>.
 /// </param>
-internal readonly record struct RestoreStep(RestoreMode Mode, long Order, long? LatestOrder);
+/// <param name="StorageClass">The class of the version to repair, which it keeps. Null for the class in the snapshot.</param>
+internal readonly record struct RestoreStep(RestoreMode Mode, long Order, long? LatestOrder, string? StorageClass = null);
 
 /// <summary>Compares a version in a snapshot with the store's versions of the same object, and decides what to write.</summary>
 internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reader)
@@ -57,7 +58,7 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
                     return (steps, true);
                 }
 
-                steps.Add(new RestoreStep(RestoreMode.Repair, copy.Order, latest.Order));
+                steps.Add(new RestoreStep(RestoreMode.Repair, copy.Order, latest.Order, copy.StorageClass));
             }
         }
 

@@ -7,6 +7,7 @@ using BleepStore.Metadata.Snapshots;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Operations.Uploads;
 using BleepStore.S3.Rules.Encryption;
+using BleepStore.Storage;
 
 namespace BleepStore.Transfer.Backups.Buckets;
 
@@ -22,14 +23,14 @@ internal sealed class VersionWriter(IMetadataStore metadata, ContentWriter blobs
     /// </exception>
     public async Task<WriteOutcome> WriteAsync(SnapshotVersion source, RestoreStep step, CancellationToken cancellationToken)
     {
-        var version = source.Record with { Order = step.Order };
+        var version = source.Record with { Order = step.Order, StorageClass = step.StorageClass ?? source.Record.StorageClass, RestoreExpiry = null };
         if (version.UploadId is not null)
         {
             return await WriteMultipartAsync(version, source.Parts, step, cancellationToken);
         }
 
         var becomesCurrent = step.Mode == RestoreMode.NewVersion || step.LatestOrder is null || step.Order >= step.LatestOrder;
-        var content = await CopyAsync(source.Row, version.Key, becomesCurrent, cancellationToken);
+        var content = await CopyAsync(source.Row, version, becomesCurrent, cancellationToken);
         var command = CreateCommand(version with { Segments = content.Segments }, step) with { InlineBody = content.InlineBody };
         return await blobs.CommitAsync(metadata, command, content, cancellationToken);
     }
@@ -43,7 +44,7 @@ internal sealed class VersionWriter(IMetadataStore metadata, ContentWriter blobs
             var parts = ImmutableArray.CreateBuilder<PartRecord>();
             foreach (var row in rows.TakeWhile(_ => outcome.IsDone))
             {
-                var content = await CopyAsync(row, version.Key, isCurrentObject: false, cancellationToken);
+                var content = await CopyAsync(row, version, isCurrentObject: false, cancellationToken);
                 parts.Add((PartRecord)row.Record with { UploadId = upload.Id, Segments = content.Segments, Encryption = version.Encryption });
                 outcome = await upload.AddPartAsync(blobs, parts[^1], content, cancellationToken);
             }
@@ -57,31 +58,30 @@ internal sealed class VersionWriter(IMetadataStore metadata, ContentWriter blobs
         }
     }
 
-    private async Task<WrittenContent> CopyAsync(SnapshotRow row, string key, bool isCurrentObject, CancellationToken cancellationToken)
+    private async Task<WrittenContent> CopyAsync(SnapshotRow row, ObjectRecord version, bool isCurrentObject, CancellationToken cancellationToken)
     {
-        if (row.Segments is not [var segment])
+        if (row.Segments is not [var segment, ..])
         {
-            return row.Segments.IsEmpty
-                ? WrittenContent.Empty
-                : throw new InvalidDataException(
-                    "its data is stored in several segments, which a bucket restore does not support; restore the whole store instead");
+            return WrittenContent.Empty;
         }
 
-        var stored = ContentWriter.ToBlob(segment);
+        if (row.Segments.Length > 1 && !row.Segments.All(each => each is { Kind: SegmentKind.Blob, KeySalt.IsEmpty: true }))
+        {
+            throw new InvalidDataException("its segments cannot be joined, which a bucket restore requires; restore the whole store instead");
+        }
+
+        var (stored, length) = (ContentWriter.ToBlob(segment), row.Segments.Sum(each => ContentWriter.ToBlob(each).Length));
         await using Stream content = segment.Kind == SegmentKind.Inline
             ? new MemoryStream(InlineBody.Verify(stored.Id, row.InlineBody, stored.Length).ToArray())
-            : new BackupBlobStream(catalog, BackupBlob.Of(row, segment, format));
+            : new JoinedBlobStream(catalog, BackupBlob.AllOf(row, format));
 
         // A gateway backend (remote object storage) can name a blob after the object's key. Allow that only for a current, unencrypted
         // object. For any other blob, pass isPart: true, which prevents such naming.
         var isPlain = segment.KeySalt.IsEmpty;
-        var written = await blobs.WriteAsync(bucket.Name, key, content, stored.Length, isPart: !(isCurrentObject && isPlain), dataKey: null, cancellationToken);
-        return isPlain
-            ? written
-            : written with
-            {
-                Segments = [.. written.Segments.Select(copy => copy with { Length = segment.Length, KeySalt = DataKey.PinBlobId(segment.KeySalt, stored.Id) })],
-            };
+        var written = await blobs.WriteAsync(
+            bucket.Name, version.Key, version.StorageClass, content, length, isPart: !(isCurrentObject && isPlain), dataKey: null, cancellationToken);
+        var keySalt = DataKey.PinBlobId(segment.KeySalt, new BlobId(segment.FirstBlobId));
+        return isPlain ? written : written with { Segments = [.. written.Segments.Select(copy => copy with { Length = segment.Length, KeySalt = keySalt })] };
     }
 
     private RestoreVersion CreateCommand(ObjectRecord version, RestoreStep step) => new()
