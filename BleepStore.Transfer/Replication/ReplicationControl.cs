@@ -15,8 +15,9 @@ internal sealed class ReplicationControl(IMetadataStore metadata, ReplicationHom
     /// Also retries failed tasks at once. In a restored or cloned store, first finds the pending versions whose tasks were lost, and finishes
     /// any backfill that a rule asks for.
     /// </summary>
-    public Task ResumeAsync(BucketRecord bucket, ReplicationDestination destination, CancellationToken cancellationToken)
-        => UpdateAsync(
+    public async Task ResumeAsync(BucketRecord bucket, ReplicationDestination destination, CancellationToken cancellationToken)
+    {
+        await UpdateAsync(
             bucket,
             destination,
             progress => (progress.Home == home.Value ? progress : progress.WithScan(scan => scan with { IsRecovery = true, FollowsRules = true })) with
@@ -27,6 +28,12 @@ internal sealed class ReplicationControl(IMetadataStore metadata, ReplicationHom
                 Generation = progress.Generation + 1,
             },
             cancellationToken);
+        if (await metadata.FindPropertyAsync(ReplicationProgress.RestoredProperty, cancellationToken) is { } mark)
+        {
+            await metadata.ExecuteAsync(
+                new UpdateProperty { Time = time.GetUtcNow(), Name = ReplicationProgress.RestoredProperty, Expected = mark, Value = null }, cancellationToken);
+        }
+    }
 
     /// <summary>Queues every version that a rule selects and that was never queued, or that changed while no rule covered it.</summary>
     public Task BackfillAsync(BucketRecord bucket, ReplicationDestination destination, bool includesReplicas, CancellationToken cancellationToken)
