@@ -27,7 +27,7 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
             return ValueTask.FromResult(AdminResponse.BadRequest("rate must be a number of bytes per second, such as 50MiB, or 0 for unlimited."));
         }
 
-        var started = checks.TryStartScrub(rate, request.Flag("checksums"), request.Flag("restart"));
+        var started = checks.TryStartScrub(rate, request.Flag("checksums"), request.Flag("restart"), request.Flag("tiers"));
         return ValueTask.FromResult(started is null ? AdminResponse.Conflict("A scrub is already running.") : AdminResponse.Accepted(ViewScrub()));
     }
 
@@ -38,8 +38,9 @@ internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions optio
     }
 
     private ValueTask<AdminResponse> StartFsckAsync(AdminRequest request, CancellationToken cancellationToken)
-        => ValueTask.FromResult(
-            checks.TryStartFsck() is { } started ? AdminResponse.Accepted(View(started)) : AdminResponse.Conflict("An fsck is already running."));
+        => ValueTask.FromResult(checks.TryStartFsck(request.Flag("tiers")) is { } started
+            ? AdminResponse.Accepted(View(started))
+            : AdminResponse.Conflict("An fsck is already running."));
 
     private async ValueTask<AdminResponse> StopFsckAsync(AdminRequest request, CancellationToken cancellationToken)
     {

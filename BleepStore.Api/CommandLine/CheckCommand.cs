@@ -105,7 +105,7 @@ internal static class CheckCommand
             }
             else
             {
-                var settings = new FsckSettings(store.Boot, arguments.IsDeep, arguments.MayRepair);
+                var settings = new FsckSettings(store.Boot, arguments.IsDeep, arguments.MayRepair, arguments.ReadsTiers ? store.Tiers : null);
                 await new Fsck(store.Metadata, store.Storage, reader, readers, time).RunAsync(settings, run, stop);
             }
 

@@ -12,7 +12,11 @@ namespace BleepStore.Api.CommandLine;
 /// <param name="IsDeep">Whether fsck reads all object data.</param>
 /// <param name="Scrub">The scrub settings, or null for fsck.</param>
 internal sealed record CheckArguments(
-    string? File, IReadOnlyDictionary<string, SourcedValue> Flags, bool IsJson, bool MayRepair, bool IsDeep, ScrubSettings? Scrub);
+    string? File, IReadOnlyDictionary<string, SourcedValue> Flags, bool IsJson, bool MayRepair, bool IsDeep, ScrubSettings? Scrub)
+{
+    /// <summary>Whether the check also reads the data in storage tiers.</summary>
+    public bool ReadsTiers { get; init; }
+}
 
 /// <summary>The options of <c>fsck</c> and <c>scrub</c>.</summary>
 internal sealed class CheckOptions
@@ -43,15 +47,20 @@ internal sealed class CheckOptions
         Description = "Also verify each object's MD5 and S3 checksum, to detect data that is intact but belongs to another object",
     };
 
-    public IEnumerable<Option> FsckOptions => [.. _common.All, _repair, _deep, _json];
+    private readonly Option<bool> _tiers = new("--tiers") { Description = "Also read the data in storage tiers. Providers may charge for that" };
 
-    public IEnumerable<Option> ScrubCommandOptions => [.. _common.All, _rate, _checksums, _json];
+    public IEnumerable<Option> FsckOptions => [.. _common.All, _repair, _deep, _tiers, _json];
+
+    public IEnumerable<Option> ScrubCommandOptions => [.. _common.All, _rate, _checksums, _tiers, _json];
 
     /// <summary>Adds the positional <c>DIR</c> argument, which takes either one data directory or several disk directories.</summary>
     public void AddDirectoryArgument(Command command) => _common.AddDirectoryArgument(command);
 
     public CheckArguments ReadFsck(ParseResult parsed) => new(
-        _common.GetConfigFile(parsed), _common.GetOverrides(parsed), parsed.GetValue(_json), parsed.GetValue(_repair), parsed.GetValue(_deep), Scrub: null);
+        _common.GetConfigFile(parsed), _common.GetOverrides(parsed), parsed.GetValue(_json), parsed.GetValue(_repair), parsed.GetValue(_deep), Scrub: null)
+    {
+        ReadsTiers = parsed.GetValue(_tiers),
+    };
 
     /// <summary>Parses the arguments of <c>scrub</c>.</summary>
     /// <exception cref="ConfigurationException">The rate is not a valid size.</exception>
@@ -63,7 +72,10 @@ internal sealed class CheckOptions
             throw new ConfigurationException($"--rate = {text}: must be a number of bytes per second, such as 52428800, 50MiB or 100MB.");
         }
 
-        var scrub = new ScrubSettings(rate, parsed.GetValue(_checksums));
-        return new CheckArguments(_common.GetConfigFile(parsed), _common.GetOverrides(parsed), parsed.GetValue(_json), MayRepair: false, IsDeep: false, scrub);
+        var scrub = new ScrubSettings(rate, parsed.GetValue(_checksums), ReadsTiers: parsed.GetValue(_tiers));
+        return new CheckArguments(_common.GetConfigFile(parsed), _common.GetOverrides(parsed), parsed.GetValue(_json), MayRepair: false, IsDeep: false, scrub)
+        {
+            ReadsTiers = scrub.ReadsTiers,
+        };
     }
 }

@@ -29,6 +29,7 @@ internal sealed class OnlineCheck(CommandBuilder cli)
         // A resumed scrub would report "no damage found" for data that it did not read. Without --rate, scrub.rate protects the clients.
         var query = arguments.Scrub is not { BytesPerSecond: var rate, WithChecksums: var checksums } ? ""
             : $"?restart=true&checksums={(checksums ? "true" : "false")}" + (rate > 0 ? string.Create(CultureInfo.InvariantCulture, $"&rate={rate}") : "");
+        query += arguments.ReadsTiers ? $"{(query.Length == 0 ? '?' : '&')}tiers=true" : "";
         var (run, _) = await RemoteRun.RunAsync(client, report, arguments.Scrub is null ? "fsck" : "scrub", query, body: null, signals.Stop);
         report.ShowSummary(run);
         return run.State == CheckState.Failed ? ExitCodes.DamageFound : BackupCommand.ExitCodeOf(run);

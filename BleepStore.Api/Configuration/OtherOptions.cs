@@ -93,6 +93,7 @@ internal static class ScrubSection
     {
         Interval = settings.Read("scrub.interval", hasPool ? PoolInterval : TimeSpan.Zero, SettingTypes.Duration),
         Rate = settings.Read("scrub.rate", DefaultRate, SettingTypes.Size(0, long.MaxValue)),
+        ReadsTiers = settings.Read("scrub.tiers", false, SettingTypes.Flag),
     };
 }
 

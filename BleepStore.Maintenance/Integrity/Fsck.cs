@@ -3,6 +3,7 @@ using BleepStore.Maintenance.Background;
 using BleepStore.Metadata;
 using BleepStore.S3.Content.Reading;
 using BleepStore.Storage;
+using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Maintenance.Integrity;
 
@@ -13,7 +14,8 @@ namespace BleepStore.Maintenance.Integrity;
 /// </param>
 /// <param name="IsDeep">Reads each blob in full instead of only its header and first and last bytes.</param>
 /// <param name="MayRepair">Applies repairs that cannot lose data. Requires exclusive access to the store.</param>
-internal sealed record FsckSettings(NodeBoot Boot, bool IsDeep = false, bool MayRepair = false);
+/// <param name="Tiers">The tiers, if they are to be read and listed. Otherwise, null.</param>
+internal sealed record FsckSettings(NodeBoot Boot, bool IsDeep = false, bool MayRepair = false, StorageTiers? Tiers = null);
 
 /// <summary>
 /// Checks that the metadata and the stored object data (blobs) are consistent. Three phases check the object and part records, the owner
@@ -32,6 +34,7 @@ internal sealed class Fsck(IMetadataStore metadata, IObjectStorage storage, Obje
 
         // Verify the database as a whole, because the phases above skip some tables, such as those for users and events.
         await metadata.VerifyAsync(cancellationToken);
+        scope.Tiers.Finish(run);
     }
 }
 
@@ -66,7 +69,10 @@ internal sealed class FsckScope(
 
     public GarbageIndex Garbage { get; } = new(metadata);
 
-    public SegmentProbe Probe { get; } = new(reader.WithInlineBodiesFrom(readAhead.FindInlineBodyAsync), new BandwidthLimiter(bytesPerSecond: 0, time));
+    public TierReads Tiers { get; } = new(isRequested: settings.Tiers is not null);
+
+    public SegmentProbe Probe
+        => field ??= new(reader.WithInlineBodiesFrom(ReadAhead.FindInlineBodyAsync), new BandwidthLimiter(bytesPerSecond: 0, Time), Tiers);
 
     /// <summary>
     /// The blobs for which the first phase found a missing or incorrect owner row (the row that maps a blob to its object or part). Later

@@ -4,6 +4,7 @@ using BleepStore.S3.Content.Reading;
 using BleepStore.ServiceDefaults;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Maintenance.Integrity;
 
@@ -22,6 +23,7 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     private readonly CorruptionCounters _corruption;
     private readonly ILogger<IntegrityChecks> _logger;
     private readonly PoolObjectStorage? _pool;
+    private readonly StorageTiers _tiers;
     private long _errorsAtScrubStart;
     private long _clearedErrors;
 
@@ -35,9 +37,10 @@ internal sealed partial class IntegrityChecks : IHealthCondition
         TimeProvider time,
         ILogger<IntegrityChecks> logger,
         ScrubProgress? progress = null,
-        PoolObjectStorage? pool = null)
+        PoolObjectStorage? pool = null,
+        StorageTiers? tiers = null)
     {
-        (Progress, _pool) = (progress ?? new ScrubProgress(path: null, time), pool);
+        (Progress, _pool, _tiers) = (progress ?? new ScrubProgress(path: null, time), pool, tiers ?? StorageTiers.None);
         (_metadata, _storage, _reader, _readers, _boot) = (metadata, storage, reader, readers, boot);
         (_corruption, _time, _logger) = (corruption, time, logger);
         Scrub = new RunSlot("scrub", finding => OnFinding(finding, CorruptionSource.Scrub), OnCompleted, time);
@@ -76,30 +79,19 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     /// <param name="bytesPerSecond">The read rate limit, or 0 for unlimited.</param>
     /// <param name="withChecksums">True to also compare the data with the MD5 and S3 checksum in the metadata.</param>
     /// <param name="fromStart">True to start from the beginning instead of resuming a stopped scrub.</param>
-    public CheckRun? TryStartScrub(long bytesPerSecond, bool withChecksums, bool fromStart) => Scrub.TryStart(async (run, cancellationToken) =>
-    {
-        var settings = new ScrubSettings(bytesPerSecond, withChecksums, fromStart ? null : ScrubbedUpTo?.Value);
-        if (fromStart || ScrubbedUpTo is null)
-        {
-            _errorsAtScrubStart = Errors;
-        }
-
-        try
-        {
-            await new Scrubber(_metadata, _reader, _readers, _time, _pool).RunAsync(settings, run, Progress.Advance, cancellationToken);
-            Progress.Complete();
-        }
-        finally
-        {
-            Progress.Save();
-        }
-
-        Interlocked.Exchange(ref _clearedErrors, _errorsAtScrubStart);
-    });
+    /// <param name="readsTiers">True to also read the data in tiers.</param>
+    /// <param name="isScheduled">True if an unavailable tier must not fail the scrub, which the schedule would then repeat within minutes.</param>
+    public CheckRun? TryStartScrub(long bytesPerSecond, bool withChecksums, bool fromStart, bool readsTiers = false, bool isScheduled = false)
+        => Scrub.TryStart((run, cancellationToken) => ScrubAsync(
+            new ScrubSettings(bytesPerSecond, withChecksums, fromStart ? null : ScrubbedUpTo?.Value, readsTiers) { IsSuspect = _corruption.Includes },
+            isScheduled,
+            run,
+            cancellationToken));
 
     /// <summary>Starts a read-only fsck. Returns null if one is already running.</summary>
-    public CheckRun? TryStartFsck() => Fsck.TryStart(async (run, cancellationToken)
-        => await new Fsck(_metadata, _storage, _reader, _readers, _time).RunAsync(new FsckSettings(_boot), run, cancellationToken));
+    public CheckRun? TryStartFsck(bool readsTiers = false) => Fsck.TryStart(async (run, cancellationToken)
+        => await new Fsck(_metadata, _storage, _reader, _readers, _time)
+            .RunAsync(new FsckSettings(_boot, Tiers: readsTiers ? _tiers : null), run, cancellationToken));
 
     /// <summary>Cancels running checks and waits for them to end.</summary>
     public async Task StopAsync()
@@ -108,11 +100,41 @@ internal sealed partial class IntegrityChecks : IHealthCondition
         await Fsck.StopAsync();
     }
 
+    private async Task ScrubAsync(ScrubSettings settings, bool isScheduled, CheckRun run, CancellationToken cancellationToken)
+    {
+        if (settings.After is null)
+        {
+            _errorsAtScrubStart = Errors;
+        }
+
+        try
+        {
+            await new Scrubber(_metadata, _reader, _readers, _time, _pool).RunAsync(settings, run, Progress.Advance, cancellationToken);
+            Progress.Complete();
+            Interlocked.Exchange(ref _clearedErrors, _errorsAtScrubStart);
+        }
+        catch (UnreadTierException e)
+        {
+            // The scrub has covered primary storage, but it cannot clear errors that may be in the tier.
+            Progress.Complete();
+            if (!isScheduled)
+            {
+                throw;
+            }
+
+            run.AddLimitation(e.Message);
+        }
+        finally
+        {
+            Progress.Save();
+        }
+    }
+
     private void OnFinding(Finding finding, CorruptionSource source)
     {
         if (finding is { IsDataError: true, IsRepaired: false })
         {
-            _corruption.Add(source);
+            _corruption.Add(source, finding.Blob);
         }
 
         if (finding.IsCorruption)

@@ -1,5 +1,6 @@
 using BleepStore.Maintenance.Background;
 using BleepStore.Storage;
+using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Maintenance.Integrity;
 
@@ -11,12 +12,30 @@ internal sealed class OrphanCheck(FsckScope scope)
     public async ValueTask RunAsync(CancellationToken cancellationToken)
     {
         scope.Run.Begin("blobs on disk");
-        var expected = scope.Run.GetTotals().Blobs;
+        await CheckAsync(scope.Storage, scope.Run.GetTotals().Blobs, cancellationToken);
+        foreach (var tier in scope.Settings.Tiers?.All.Where(each => scope.Tiers.MayList(each.Name)) ?? [])
+        {
+            try
+            {
+                // In a tier that another copy of the store owns, every new blob would look unreferenced.
+                scope.Run.Begin($"blobs in tier {tier.Name}");
+                await tier.CheckAsync(cancellationToken);
+                await CheckAsync(tier.IsOwned ? tier : throw new StorageUnavailableException(tier.Problem ?? ""), expected: 0, cancellationToken);
+            }
+            catch (StorageUnavailableException e)
+            {
+                scope.Tiers.RecordOutage(tier.Name, e.Message, isRead: false);
+            }
+        }
+    }
+
+    private async ValueTask CheckAsync(IObjectStorage storage, long expected, CancellationToken cancellationToken)
+    {
         var seen = 0L;
         var batch = new List<StoredBlob>(BlobsPerBatch);
         try
         {
-            await foreach (var blob in scope.Storage.ListAsync(cancellationToken))
+            await foreach (var blob in storage.ListAsync(cancellationToken))
             {
                 scope.Run.Advance(++seen, expected);
                 batch.Add(blob);
@@ -44,7 +63,8 @@ internal sealed class OrphanCheck(FsckScope scope)
         {
             if (await OrphanScanner.ExistsAsync(scope.Storage, blob, cancellationToken))
             {
-                var detail = $"the metadata does not reference these {blob.Length} bytes; kept (see 'bleepstore orphans list')";
+                var place = StorageTier.NameIn(blob.Backend) is { } tier ? $" in tier {tier}" : "";
+                var detail = $"the metadata does not reference these {blob.Length} bytes{place}; kept (see 'bleepstore orphans list')";
                 scope.Run.Report(new Finding(FindingKind.BlobOrphan, ObjectLocation.Unknown, detail, blob.Id));
             }
         }

@@ -66,7 +66,8 @@ internal sealed class RecordCheck(FsckScope scope)
         scope.Run.CountRecord();
         var subject = new CheckSubject(
             new ObjectLocation(bucket.Name, record.Key, record.VersionId),
-            async () => await scope.Metadata.FindVersionAsync(bucket.BucketId, record.Key, record.Order, cancellationToken) is not null);
+            async () => await scope.Metadata.FindVersionAsync(bucket.BucketId, record.Key, record.Order, cancellationToken) is { } current
+                && current.UploadId == record.UploadId && HaveSameBlobs(current.Segments, record.Segments));
         if (record.UploadId is { } uploadId)
         {
             scope.ReachableUploads.Add(uploadId);
@@ -104,7 +105,8 @@ internal sealed class RecordCheck(FsckScope scope)
                 if (next < listed.Count && listed[next].PartNumber == part.PartNumber)
                 {
                     found.Add(part);
-                    await _segments.CheckPartAsync(subject with { Location = location }, part, listed[next++].Size, cancellationToken);
+                    var partSubject = new CheckSubject(location, async () => await subject.IsCurrentAsync() && await IsUnmovedAsync(part, cancellationToken));
+                    await _segments.CheckPartAsync(partSubject, part, listed[next++].Size, cancellationToken);
                 }
                 else
                 {
@@ -125,6 +127,14 @@ internal sealed class RecordCheck(FsckScope scope)
                 scope.Run, FindingKind.RecordInconsistent, $"the ETag computed from the parts is {eTag}, but the record has {record.ETag}");
         }
     }
+
+    // A move to or from a tier gives the data new blobs, and releases those that the check has read.
+    private static bool HaveSameBlobs(ImmutableArray<Segment> one, ImmutableArray<Segment> other)
+        => one.Select(segment => segment.BlobId).SequenceEqual(other.Select(segment => segment.BlobId));
+
+    private async ValueTask<bool> IsUnmovedAsync(PartRecord part, CancellationToken cancellationToken)
+        => await scope.Metadata.ListPartsAsync(part.UploadId, part.PartNumber - 1, limit: 1, cancellationToken) is not [var current]
+            || current.PartNumber != part.PartNumber || HaveSameBlobs(current.Segments, part.Segments);
 
     private async ValueTask<List<ManifestPart>> ReadManifestAsync(
         CheckSubject subject, ObjectRecord record, string uploadId, CancellationToken cancellationToken)

@@ -8,4 +8,7 @@ internal sealed record ScrubOptions
 
     /// <summary>The read rate limit in bytes per second, or 0 for unlimited.</summary>
     public required long Rate { get; init; }
+
+    /// <summary>True to also read the data in tiers. Only the maintenance leader does that.</summary>
+    public bool ReadsTiers { get; init; }
 }

@@ -38,7 +38,7 @@ internal sealed class ScrubSchedule(IntegrityChecks checks, ScrubOptions options
 
     private async Task ScrubAsync(CancellationToken cancellationToken)
     {
-        _ = checks.TryStartScrub(options.Rate, withChecksums: false, fromStart: false);
+        _ = checks.TryStartScrub(options.Rate, withChecksums: false, fromStart: false, readsTiers: options.ReadsTiers && heartbeat.IsLeader, isScheduled: true);
         _failures = await checks.Scrub.SuperviseAsync(cancellationToken) ? 0 : _failures + 1;
     }
 

@@ -15,7 +15,12 @@ namespace BleepStore.Maintenance.Integrity;
 /// True to also verify the MD5 and the S3 checksum. This detects an intact blob that holds another object's data.
 /// </param>
 /// <param name="After">The blob to resume after, or null to start from the beginning.</param>
-internal sealed record ScrubSettings(long BytesPerSecond = 0, bool WithChecksums = false, UInt128? After = null);
+/// <param name="ReadsTiers">True to also read the blobs in tiers.</param>
+internal sealed record ScrubSettings(long BytesPerSecond = 0, bool WithChecksums = false, UInt128? After = null, bool ReadsTiers = false)
+{
+    /// <summary>Selects the blobs in tiers that are read in any case, because they were found to be corrupt.</summary>
+    public Func<BlobId, bool>? IsSuspect { get; init; }
+}
 
 /// <summary>
 /// Verifies all object data and reports corrupt objects. It first reads the blobs in ID order, skipping unreferenced ones. It then reads
@@ -33,6 +38,7 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
 
     /// <summary>Runs the scrub to completion.</summary>
     /// <param name="onCheckpoint">Invoked with the ID of each finished blob. A later scrub can resume after that ID.</param>
+    /// <exception cref="UnreadTierException">The scrub has reached its end, but a tier was unavailable.</exception>
     public async ValueTask RunAsync(ScrubSettings settings, CheckRun run, Action<UInt128> onCheckpoint, CancellationToken cancellationToken)
     {
         var segments = new OwnedSegments(metadata);
@@ -40,7 +46,8 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
         var owners = new OwnerIndex(new StoreScanner(metadata, readers));
         var throttle = new BandwidthLimiter(settings.BytesPerSecond, time);
         var readAhead = new MetadataReadAhead(metadata, isFsck: false);
-        var probe = new SegmentProbe(reader.WithInlineBodiesFrom(readAhead.FindInlineBodyAsync), throttle);
+        var tiers = new TierReads(settings.ReadsTiers, settings.IsSuspect);
+        var probe = new SegmentProbe(reader.WithInlineBodiesFrom(readAhead.FindInlineBodyAsync), throttle, tiers);
         var expected = (await metadata.CountAllAsync(cancellationToken)).Bytes;
         run.AddLimitation(_shards?.FindLimitation());
         run.Begin("bytes", settings.After is null ? expected : 0);
@@ -49,7 +56,7 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
             await foreach (var (owner, owned) in PinAsync(page, segments, cancellationToken))
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                if (owned is not null && _shards?.Covers(ContentWriter.ToBlob(owned.Segment)) != false)
+                if (owned is not null && (owned.Segment.Tier is not null || _shards?.Covers(ContentWriter.ToBlob(owned.Segment)) != false))
                 {
                     run.CountRecord();
                     run.CountBlob();
@@ -72,6 +79,7 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
         }
 
         await new InlineScrub(metadata, new StoreScanner(metadata, readers, readAhead), probe, settings.WithChecksums, run).RunAsync(cancellationToken);
+        tiers.Finish(run);
     }
 
     private async IAsyncEnumerable<IEnumerable<BlobOwner>> ListOwnersAsync(UInt128? after, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -129,7 +137,7 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
         OwnedSegment owned, ScrubSettings settings, SegmentProbe probe, BandwidthLimiter throttle, CheckRun run, CancellationToken cancellationToken)
     {
         var digests = settings.WithChecksums ? owned.Digests : null;
-        if (_shards is null)
+        if (_shards is null || owned.Segment.Tier is not null)
         {
             return await ProbeAsync();
         }

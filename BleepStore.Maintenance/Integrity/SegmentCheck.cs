@@ -4,6 +4,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Maintenance.Integrity;
 
@@ -50,7 +51,8 @@ internal sealed class SegmentCheck(FsckScope scope)
             : await scope.Probe.ProbeEndsAsync(segment, encryption, scope.Run, cancellationToken);
 
         // A read succeeds without some shards. A writable server finds and rebuilds them itself.
-        if (fault is null && segment.Kind == SegmentKind.Blob && scope.Storage is PoolObjectStorage { Context.Options.IsReadOnly: true } pool)
+        if (fault is null && segment is { Kind: SegmentKind.Blob, Tier: null }
+            && scope.Storage.Primary() is PoolObjectStorage { Context.Options.IsReadOnly: true } pool)
         {
             fault = await new ShardScrub(pool).FindLossAsync(ContentWriter.ToBlob(segment), scope.Settings.IsDeep, cancellationToken);
         }

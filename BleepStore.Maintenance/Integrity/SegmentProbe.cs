@@ -22,7 +22,8 @@ internal readonly record struct SegmentError(FindingKind Kind, string Detail, bo
 /// has the encryption key, encrypted data is also decrypted, which verifies its authentication tags. The server has no key for SSE-C data,
 /// so only the storage checksums of that data are verified.
 /// </summary>
-internal sealed class SegmentProbe(ObjectReader reader, BandwidthLimiter throttle)
+/// <param name="tiers">Receives the outages of tiers, which are not errors of the data.</param>
+internal sealed class SegmentProbe(ObjectReader reader, BandwidthLimiter throttle, TierReads tiers)
 {
     private const int BufferBytes = 256 * 1024;
 
@@ -36,23 +37,43 @@ internal sealed class SegmentProbe(ObjectReader reader, BandwidthLimiter throttl
     public async ValueTask<SegmentError?> ProbeEndsAsync(
         Segment segment, EncryptionRecord? encryption, CheckRun run, CancellationToken cancellationToken)
         => segment.Length <= SmallBytes
-            ? await ReadAsync(segment, encryption, 0, segment.Length, digests: null, run, cancellationToken)
-            : await ReadAsync(segment, encryption, 0, 1, digests: null, run, cancellationToken)
-                ?? await ReadAsync(segment, encryption, segment.Length - 1, 1, digests: null, run, cancellationToken);
+            ? await ProbeAsync(segment, encryption, [(0, segment.Length)], digests: null, run, cancellationToken)
+            : await ProbeAsync(segment, encryption, [(0, 1), (segment.Length - 1, 1)], digests: null, run, cancellationToken);
 
     /// <summary>Verifies the whole segment and any <paramref name="digests"/>. Returns null if it is intact.</summary>
     public ValueTask<SegmentError?> ProbeWholeAsync(
         Segment segment, EncryptionRecord? encryption, ContentDigests? digests, CheckRun run, CancellationToken cancellationToken)
-        => ReadAsync(segment, encryption, 0, segment.Length, digests, run, cancellationToken);
+        => ProbeAsync(segment, encryption, [(0, segment.Length)], digests, run, cancellationToken);
 
-    private async ValueTask<SegmentError?> ReadAsync(
-        Segment segment, EncryptionRecord? encryption, long offset, long length, ContentDigests? digests, CheckRun run, CancellationToken cancellationToken)
+    private async ValueTask<SegmentError?> ProbeAsync(
+        Segment segment, EncryptionRecord? encryption, (long Offset, long Length)[] ranges, ContentDigests? digests, CheckRun run, CancellationToken token)
     {
         if (segment.KeySalt.IsEmpty != encryption is null)
         {
             return new SegmentError(FindingKind.RecordInconsistent, "the segment and its record disagree on whether the data is encrypted");
         }
 
+        try
+        {
+            foreach (var (offset, length) in tiers.Admit(segment) ? ranges : [])
+            {
+                if (await ReadAsync(segment, encryption, offset, length, digests, run, token) is { } error)
+                {
+                    return error;
+                }
+            }
+        }
+        catch (StorageUnavailableException e) when (segment.Tier is { } tier)
+        {
+            tiers.RecordOutage(tier, e.Message, isRead: true);
+        }
+
+        return null;
+    }
+
+    private async ValueTask<SegmentError?> ReadAsync(
+        Segment segment, EncryptionRecord? encryption, long offset, long length, ContentDigests? digests, CheckRun run, CancellationToken cancellationToken)
+    {
         ReadSeries.Current = _series;
         try
         {
@@ -85,7 +106,7 @@ internal sealed class SegmentProbe(ObjectReader reader, BandwidthLimiter throttl
         {
             return new SegmentError(FindingKind.RecordInconsistent, e.Message);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException && (e is not StorageUnavailableException || segment.Tier is null))
         {
             return new SegmentError(FindingKind.BlobUnreadable, e.Message);
         }

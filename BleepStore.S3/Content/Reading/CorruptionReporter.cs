@@ -36,7 +36,7 @@ internal sealed partial class CorruptionReporter(IMetadataStore metadata, Corrup
             // An unreadable record proves no deletion.
         }
 
-        counts.Add(CorruptionSource.Read);
+        counts.Add(CorruptionSource.Read, corruption.Blob);
         Log.CorruptionDetected(logger, requestId, bucket, LogText.Escape(key ?? "", MaxLoggedKey), corruption.Blob, corruption.Detail);
         return exception;
     }

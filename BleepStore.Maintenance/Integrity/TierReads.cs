@@ -1,0 +1,62 @@
+using System.Globalization;
+using BleepStore.Metadata.Records;
+using BleepStore.Storage;
+
+namespace BleepStore.Maintenance.Integrity;
+
+/// <summary>A check has verified everything except the data in tiers that were unavailable.</summary>
+internal sealed class UnreadTierException(string message) : IOException(message);
+
+/// <summary>
+/// Decides which blobs in tiers a check reads, and accounts for the others. Providers charge for reads, so a tier is read only on request.
+/// A tier that fails is not read again in the same check. Not thread-safe.
+/// </summary>
+/// <param name="isSuspect">Selects the blobs to read even without a request.</param>
+internal sealed class TierReads(bool isRequested, Func<BlobId, bool>? isSuspect = null)
+{
+    private readonly SortedDictionary<string, long> _unread = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, string> _outages = new(StringComparer.Ordinal);
+
+    /// <summary>Returns true if the segment is to be read. Otherwise, counts it as unread.</summary>
+    public bool Admit(Segment segment)
+    {
+        if (segment.Tier is not { } tier || (!_outages.ContainsKey(tier) && (isRequested || isSuspect?.Invoke(new BlobId(segment.BlobId)) == true)))
+        {
+            return true;
+        }
+
+        CountUnread(tier);
+        return false;
+    }
+
+    public bool MayList(string tier) => !_outages.ContainsKey(tier);
+
+    /// <summary>Records that a tier is unavailable, which says nothing about its data.</summary>
+    /// <param name="isRead">True if the read of a blob has failed, and false for a listing.</param>
+    public void RecordOutage(string tier, string reason, bool isRead)
+    {
+        _outages.TryAdd(tier, reason);
+        if (isRead)
+        {
+            CountUnread(tier);
+        }
+    }
+
+    /// <summary>Adds what was not read to the check's result.</summary>
+    /// <exception cref="UnreadTierException">A tier that the check had to read was unavailable.</exception>
+    public void Finish(CheckRun run)
+    {
+        foreach (var (tier, count) in _unread)
+        {
+            var advice = _outages.ContainsKey(tier) ? "" : " (add --tiers to read them)";
+            run.AddLimitation(string.Create(CultureInfo.InvariantCulture, $"{count} objects and parts in tier {tier} were not read{advice}"));
+        }
+
+        if (_outages.Count > 0)
+        {
+            throw new UnreadTierException(string.Join(' ', _outages.Select(outage => $"The data in tier {outage.Key} was not verified. {outage.Value}")));
+        }
+    }
+
+    private void CountUnread(string tier) => _unread[tier] = _unread.GetValueOrDefault(tier) + 1;
+}
