@@ -106,11 +106,14 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         await using var storage = export.StoreId is null
             ? null
             : await TryOpenStorageAsync(options, export.StoreId, emptyMetadata, environment, cancellationToken);
+        await using var tiers = new InspectedTiers();
+        await (storage is null ? Task.CompletedTask : tiers.OpenAsync(options, export.StoreId!, environment, Warn, cancellationToken));
 
         var ownKey = await FindRootKeyAsync(options, metadata, export, workspace, cancellationToken);
         var rootKey = ownKey ?? export.RootKey;
         var settings = new MetadataImportOptions(parsed.GetValue(_replace), parsed.GetValue(_skipMissing), rootKey);
-        var import = await MetadataImport.PlanAsync(export, workspace, report, settings, metadata, storage, environment.Time.GetUtcNow(), cancellationToken);
+        var import = await MetadataImport.PlanAsync(
+            export, workspace, report, settings, metadata, storage, tiers.ByName, environment.Time.GetUtcNow(), cancellationToken);
         foreach (var line in report.Lines)
         {
             await cli.Errors.WriteLineAsync($"bleepstore: {LogText.EscapeControls(line)}");
@@ -153,11 +156,14 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
                 "If this database replaces the source, "
                 + (options.Cluster is null ? "run 'bleepstore storage claim --offline'" : "start all nodes and run 'bleepstore storage claim'")
                 + " so that deleting objects frees space. "
+                + (options.Tiers.IsEmpty ? "" : "Then run 'bleepstore storage claim --tier NAME' for each tier. ")
                 + "Do not run that command if you are only rehearsing the migration.");
         }
 
         return ExitCodes.Success;
     }
+
+    private void Warn(string message) => cli.Errors.WriteLine($"bleepstore: warning: {LogText.EscapeControls(message)}");
 
     /// <summary>Returns the root key that the database will use, unless it must be taken from the export in plaintext.</summary>
     private async Task<RootKey?> FindRootKeyAsync(

@@ -22,9 +22,10 @@ internal static class ImportBlobCheck
 
     /// <summary>
     /// Records the missing blobs in the workspace and returns true. If some blobs are in a disk pool but <paramref name="storage"/> is not
-    /// that pool, checks nothing and returns false.
+    /// that pool, checks nothing and returns false. Also returns false if some blobs are in a tier that is not among <paramref name="tiers"/>.
     /// </summary>
-    public static async Task<bool> TryRunAsync(ImportWorkspace workspace, IObjectStorage storage, ImportReport report, CancellationToken cancellationToken)
+    public static async Task<bool> TryRunAsync(
+        ImportWorkspace workspace, IObjectStorage storage, IReadOnlyDictionary<string, IObjectStorage> tiers, ImportReport report, CancellationToken stop)
     {
         if (storage.Name != PoolRows.Backend && ListBlobs(workspace).Any(segment => segment.Backend == PoolRows.Backend))
         {
@@ -32,13 +33,14 @@ internal static class ImportBlobCheck
             return false;
         }
 
-        foreach (var batch in ListBlobs(workspace).Chunk(BatchSize))
+        var skipped = new SortedSet<string>(StringComparer.Ordinal);
+        foreach (var batch in ListBlobs(workspace).Where(IsReadable).Chunk(BatchSize))
         {
             var missing = new ConcurrentBag<Segment>();
-            var parallel = new ParallelOptions { MaxDegreeOfParallelism = Concurrency, CancellationToken = cancellationToken };
+            var parallel = new ParallelOptions { MaxDegreeOfParallelism = Concurrency, CancellationToken = stop };
             await Parallel.ForEachAsync(batch, parallel, async (segment, token) =>
             {
-                if (!await ExistsAsync(storage, ContentWriter.ToBlob(segment), token))
+                if (!await ExistsAsync(segment.Tier is { } tier ? tiers[tier] : storage, ContentWriter.ToBlob(segment), token))
                 {
                     missing.Add(segment);
                 }
@@ -49,7 +51,23 @@ internal static class ImportBlobCheck
             }
         }
 
-        return true;
+        foreach (var backend in skipped)
+        {
+            report.Add(ImportFinding.Unchecked, backend);
+        }
+
+        return skipped.Count == 0;
+
+        bool IsReadable(Segment segment)
+        {
+            if (segment.Tier is not { } tier || tiers.ContainsKey(tier))
+            {
+                return true;
+            }
+
+            skipped.Add(segment.Backend);
+            return false;
+        }
     }
 
     private static IEnumerable<Segment> ListBlobs(ImportWorkspace workspace)

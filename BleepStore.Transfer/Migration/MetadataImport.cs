@@ -46,6 +46,7 @@ internal sealed class MetadataImport
     /// Plans the import and adds its findings to the report. Call <see cref="ApplyAsync"/> on the result only if the report has no errors.
     /// </summary>
     /// <param name="storage">The storage backend that holds the object data, or null if the object data cannot be checked.</param>
+    /// <param name="tiers">The tiers that can be checked, by name.</param>
     /// <exception cref="InvalidDataException">The database cannot accept this export.</exception>
     public static async Task<MetadataImport> PlanAsync(
         ExportFile export,
@@ -54,6 +55,7 @@ internal sealed class MetadataImport
         MetadataImportOptions options,
         IMetadataStore metadata,
         IObjectStorage? storage,
+        IReadOnlyDictionary<string, IObjectStorage> tiers,
         DateTimeOffset now,
         CancellationToken cancellationToken)
     {
@@ -82,7 +84,7 @@ internal sealed class MetadataImport
             workspace.AddStored(new ImportedRow(bucket, row));
         }
 
-        var isStorageChecked = storage is not null && await ImportBlobCheck.TryRunAsync(workspace, storage, report, cancellationToken);
+        var isStorageChecked = storage is not null && await ImportBlobCheck.TryRunAsync(workspace, storage, tiers, report, cancellationToken);
         var plan = new ImportPlan(export, workspace, report, options, state, HasServed: highestBoot > 0, now);
         new IdentityImportPlanner(plan).Run();
         var lastOrder = new ObjectImportPlanner(plan, isStorageChecked).Run(cancellationToken);

@@ -17,6 +17,8 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
 
     private ImportWorkspace Workspace => plan.Workspace;
 
+    private ImportedMoves Moves => field ??= new ImportedMoves(plan, HasData);
+
     /// <summary>Plans all rows and returns the highest <see cref="ObjectRecord.Order"/> (version sort key) of any version.</summary>
     public long Run(CancellationToken cancellationToken)
     {
@@ -111,7 +113,7 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
                 plan.Report.Add(ImportFinding.Kept, name);
             }
 
-            return plan.Choose(WithLatestLocations((pair, pair.Exported with { Record = locked })).Row, pair.Stored, name);
+            return plan.Choose(WithLatestLocations((pair, pair.Exported with { Record = locked })).Row, Moves.Follow(pair, pair.Stored), name);
         }
 
         // The export and the database each hold a different object with this key and the version ID "null". The newer object wins.
@@ -184,13 +186,13 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
 
     /// <summary>
     /// On a server with several disks, a blob can move between disks. The export and the database may then have different locations for the
-    /// blob. This method takes the more recent location, because the data may be gone from the older one.
+    /// blob. This method takes the more recent location, because the data may be gone from the older one. The same holds for tiers.
     /// </summary>
-    private static (RowPair Pair, SnapshotRow Row) WithLatestLocations((RowPair Pair, SnapshotRow Row) entry)
+    private (RowPair Pair, SnapshotRow Row) WithLatestLocations((RowPair Pair, SnapshotRow Row) entry)
     {
-        var (pair, row) = entry;
+        var (pair, row) = (entry.Pair, Moves.Follow(entry.Pair, entry.Row));
         var segments = ImportSteps.KeepLocations(ImportSteps.KeepLocations(row.Segments, pair.Stored?.Segments ?? []), pair.Exported?.Segments ?? []);
-        return segments.SequenceEqual(row.Segments) ? entry
+        return segments.SequenceEqual(row.Segments) ? (pair, row)
             : (pair, row with
             {
                 Record = row.Record is PartRecord part ? part with { Segments = segments } : (ObjectRecord)row.Record with { Segments = segments },

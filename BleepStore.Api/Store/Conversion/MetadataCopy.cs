@@ -3,6 +3,7 @@ using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Writing;
@@ -13,6 +14,10 @@ namespace BleepStore.Api.Store.Conversion;
 /// <summary>The steps that both conversions use: from a standalone store to a cluster, and from a cluster to a standalone store.</summary>
 internal static class MetadataCopy
 {
+    // The ownership ledgers of the tiers, and the boots that wrote to them.
+    private const string TierProperties = "tiers/";
+    private const int PageSize = 500;
+
     /// <summary>
     /// Copies all metadata into an empty store, and re-encrypts the secrets with <paramref name="targetKey"/>. The source must not be in
     /// use by a server. The copy includes the boot records (one per server start), which the search for unreferenced object data needs.
@@ -45,9 +50,22 @@ internal static class MetadataCopy
             }
         }
 
-        var ledger = await source.FindPropertyAsync(OwnershipLedger.Property, cancellationToken);
-        var present = await target.FindPropertyAsync(OwnershipLedger.Property, cancellationToken);
-        await target.ExecuteAsync(new UpdateProperty { Time = now, Name = OwnershipLedger.Property, Expected = present, Value = ledger }, cancellationToken);
+        await CopyPropertyAsync(OwnershipLedger.Property);
+        await CopyPropertyAsync(ReplicationProgress.RestoredProperty);
+        for (string? after = null; await source.ListPropertiesAsync(TierProperties, after, PageSize, cancellationToken) is { IsEmpty: false } page;)
+        {
+            after = page[^1].Key;
+            foreach (var property in page)
+            {
+                await CopyPropertyAsync(TierProperties + property.Key);
+            }
+        }
+
+        async Task CopyPropertyAsync(string name)
+        {
+            var (value, present) = (await source.FindPropertyAsync(name, cancellationToken), await target.FindPropertyAsync(name, cancellationToken));
+            await target.ExecuteAsync(new UpdateProperty { Time = now, Name = name, Expected = present, Value = value }, cancellationToken);
+        }
     }
 
     /// <summary>

@@ -4,9 +4,11 @@ using BleepStore.Api.Startup;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Peers;
 using BleepStore.Common;
+using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Api.Store.Conversion;
 
@@ -24,11 +26,16 @@ internal static class StandaloneConversion
     public static async Task RunAsync(
         BleepStoreOptions options, ClusterSettings cluster, bool discardsEvents, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
+        DatabaseIdentity predecessor;
         try
         {
             RequireStoppedLastNode(cluster);
             await using var store = await StoreOpener.OpenAsync(options, environment.WithClusterRootKey(options), cancellationToken);
             await RequireConvertibleAsync(store, discardsEvents, cancellationToken);
+
+            // A tier's first check replaces its ownership token, which must not happen during the copy.
+            await Task.WhenAll(store.Tiers.All.Select(tier => tier.CheckAsync(cancellationToken)));
+            predecessor = store.Ownership.Settings.Database;
             await WriteDatabaseAsync(store, options.AsStandalone(), cluster, environment, cancellationToken);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or RootKeyException)
@@ -37,7 +44,30 @@ internal static class StandaloneConversion
         }
 
         await StoreOpener.ClaimAsync(options.AsStandalone(), acceptEmptyStorage: false, environment, cancellationToken);
+        await HandOverTiersAsync(options.AsStandalone(), predecessor, environment, cancellationToken);
         await OfflineSnapshot.TakeAsync(options.AsStandalone(), environment, Console.Error, cancellationToken);
+    }
+
+    private static async Task HandOverTiersAsync(
+        BleepStoreOptions options, DatabaseIdentity predecessor, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        if (options.Tiers.IsEmpty)
+        {
+            return;
+        }
+
+        await using var metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, environment, isReadOnly: false, cancellationToken);
+        await using var tiers = await OfflineTiers.OpenAsync(options, metadata, predecessor, environment, cancellationToken);
+        foreach (var tier in tiers.Tiers.All)
+        {
+            await tier.CheckAsync(cancellationToken);
+            if (tier.Problem is { } problem)
+            {
+                await Console.Error.WriteLineAsync(
+                    $"bleepstore: warning: Tier {tier.Name} still belongs to the cluster. {LogText.EscapeControls(problem)} "
+                    + $"Start the server, and run 'bleepstore storage claim --tier {tier.Name}'.");
+            }
+        }
     }
 
     // Run this check before opening the store. If no cluster exists, opening the store would create one. If the cluster has other nodes,

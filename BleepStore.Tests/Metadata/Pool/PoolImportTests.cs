@@ -70,7 +70,7 @@ public sealed class PoolImportTests : PoolCatalogTest<MemoryEngine>
         var export = await ExportFile.LoadAsync(path, workspace, report, Cancellation);
         Array.ForEach(missing, blob => workspace.Add(ImportSet.MissingBlob, ImportBlobCheck.LocationOf(blob)));
 
-        var import = await MetadataImport.PlanAsync(export, workspace, report, new MetadataImportOptions(replaces, SkipMissing: true, RootKey: null), target, storage, Now(), Cancellation);
+        var import = await MetadataImport.PlanAsync(export, workspace, report, new MetadataImportOptions(replaces, SkipMissing: true, RootKey: null), target, storage, new Dictionary<string, IObjectStorage>(), Now(), Cancellation);
 
         report.HasErrors.ShouldBeFalse(string.Join('\n', report.Lines));
         await import.ApplyAsync(Cancellation);
