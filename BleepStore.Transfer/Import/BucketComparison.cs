@@ -22,10 +22,10 @@ internal sealed class BucketComparison(ImportRun run, RemoteBucket source, Remot
         var source = await RemoteBucket.OpenAsync(run.Source, run.Retries, mapping.Source, mapping.Prefix, cancellationToken);
         var target = await RemoteBucket.OpenAsync(run.Target, run.Retries, mapping.Target, mapping.Prefix, cancellationToken);
         var comparison = new BucketComparison(run, source, target);
-        var isMinioMode = await new TargetBucket(run.Target, run.Retries, mapping.Target).IsMinioModeAsync(cancellationToken);
+        var server = await new TargetBucket(run.Target, run.Retries, mapping.Target).DescribeServerAsync(cancellationToken);
         comparison.Compare(
-            await RemoteSettings.ReadAsync(source, mapping.Target, isMinioMode, cancellationToken),
-            await RemoteSettings.ReadAsync(target, mapping.Target, isMinioMode, cancellationToken));
+            await RemoteSettings.ReadAsync(source, mapping.Target, server, cancellationToken),
+            await RemoteSettings.ReadAsync(target, mapping.Target, server, cancellationToken));
         var keys = KeyJoin.JoinAsync(
             source.Listing.ListAsync(mapping.Prefix, RemoteListing.PageSize, cancellationToken),
             (prefix, pageSize) => target.Listing.ListAsync(prefix, pageSize, cancellationToken),
@@ -139,7 +139,6 @@ internal sealed class BucketComparison(ImportRun run, RemoteBucket source, Remot
             ("user metadata", Format(record.UserMetadata)),
             ("tags", Format(record.Tags)),
             ("ACL", ImportedAcl.Format(record.Acl, "")),
-            ("storage class", record.StorageClass),
             (Checksum, record.Checksum),
             ("retention", (record.Lock.Mode, record.Lock.RetainUntil.ToUnixTimeMilliseconds())),
             ("legal hold", record.Lock.LegalHold == LegalHold.On),

@@ -32,9 +32,9 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
         // Write nothing to the target before verifying that the source can be read.
         var source = await RemoteBucket.OpenAsync(run.Source, run.Retries, mapping.Source, mapping.Prefix, cancellationToken);
         var target = new TargetBucket(run.Target, run.Retries, mapping.Target);
-        var isMinioMode = await target.IsMinioModeAsync(cancellationToken);
-        var settings = await RemoteSettings.ReadAsync(source, mapping.Target, isMinioMode, cancellationToken);
-        source.DecodesMetadata = !(source.IsMinio && isMinioMode);
+        var server = await target.DescribeServerAsync(cancellationToken);
+        var settings = await RemoteSettings.ReadAsync(source, mapping.Target, server, cancellationToken);
+        source.DecodesMetadata = !(source.IsMinio && server.IsMinioMode);
         await CheckPermissionsAsync(run, source, settings, mapping.Prefix, cancellationToken);
         settings.Losses.ForEach(loss => run.Progress.NotPreserved(Subject(loss.Title), loss.Reason));
         settings.Translations.ForEach(translation => run.Progress.Report(null, "translated", Subject(translation.Title), translation.Change));

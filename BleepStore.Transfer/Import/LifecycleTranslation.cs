@@ -11,15 +11,19 @@ namespace BleepStore.Transfer.Import;
 /// <summary>Rewrites another server's lifecycle rules in the forms that the target accepts. A translated rule never deletes more than the original.</summary>
 internal static class LifecycleTranslation
 {
-    private static readonly string[] Actions = ["Expiration", "NoncurrentVersionExpiration", "AbortIncompleteMultipartUpload", "DelMarkerExpiration"];
+    private static readonly string[] Transitions = [LifecycleTransition.Current, LifecycleTransition.Noncurrent];
+    private static readonly string[] Actions =
+        ["Expiration", "NoncurrentVersionExpiration", "AbortIncompleteMultipartUpload", "DelMarkerExpiration", .. Transitions];
+
     private static readonly string[] MinioActions = ["DelMarkerExpiration", "ExpiredObjectAllVersions"];
-    private static readonly string[] UnsupportedActions = ["Transition", "NoncurrentVersionTransition", "AllVersionsExpiration"];
+    private static readonly string[] UnsupportedActions = ["AllVersionsExpiration"];
 
     /// <summary>Translates a <c>LifecycleConfiguration</c> in place. Removes the actions and rules that have no equivalent.</summary>
     /// <param name="isMinioMode">Whether the target runs in the MinIO compatibility mode, which accepts MinIO's actions.</param>
     /// <param name="lose">Called with a message for each action or rule that is removed.</param>
     /// <param name="translate">Called with a message for each rule that is rewritten in a supported form.</param>
-    public static void Apply(XElement document, bool isMinioMode, Action<string> lose, Action<string> translate)
+    /// <param name="tierClasses">The storage classes to which the target can move objects.</param>
+    public static void Apply(XElement document, bool isMinioMode, Action<string> lose, Action<string> translate, string[]? tierClasses = null)
     {
         var rules = document.Elements("Rule").ToList();
         document.RemoveAll();
@@ -39,24 +43,58 @@ internal static class LifecycleTranslation
             }
 
             RemoveUnsupported(rule, id, isMinioMode, lose);
+            RemoveTransitions(rule, id, lose, name => tierClasses?.Contains(name) == true ? null : $"needs a tier for the class {name} in storage.tiers");
             NormalizeNoncurrentDays(rule, id, isMinioMode, translate);
             var markers = SplitMarkerExpiration(rule, id, translate);
             rule.Elements().Where(element => IsAction(element) && !element.HasElements && !HasOwnContent(element)).Remove();
             foreach (var candidate in new[] { rule, markers }.OfType<XElement>().Where(candidate => candidate.Elements().Any(IsAction)))
             {
-                try
-                {
-                    LifecycleRule.Parse(XmlNode.Parse(Encoding.UTF8.GetBytes(S3Documents.Format(candidate))), isStrict: !isMinioMode);
-                    document.Add(candidate);
-                }
-                catch (S3Exception e)
-                {
-                    lose($"Rule {candidate.Text("ID")} is not valid on this server. {e.Message}");
-                }
+                AddIfValid(document, candidate, isMinioMode, lose);
+            }
+        }
+    }
+
+    private static bool IsAction(XElement element) => Actions.Contains(element.Name.LocalName, StringComparer.Ordinal);
+
+    private static void AddIfValid(XElement document, XElement rule, bool isMinioMode, Action<string> lose)
+    {
+        try
+        {
+            LifecycleRule.Parse(XmlNode.Parse(Encoding.UTF8.GetBytes(S3Documents.Format(rule))), isStrict: !isMinioMode);
+            document.Add(rule);
+        }
+        catch (S3Exception e)
+        {
+            // An invalid transition must not cost the rule its other actions.
+            if (!RemoveTransitions(rule, rule.Text("ID"), lose, _ => $"is not valid on this server: {e.Message.TrimEnd('.')}"))
+            {
+                lose($"Rule {rule.Text("ID")} is not valid on this server. {e.Message}");
+            }
+            else if (rule.Elements().Any(IsAction))
+            {
+                AddIfValid(document, rule, isMinioMode, lose);
+            }
+        }
+    }
+
+    /// <summary>Removes empty transitions, and those for whose class <paramref name="findProblem"/> returns a reason. Returns true if there were any.</summary>
+    private static bool RemoveTransitions(XElement rule, string? id, Action<string> lose, Func<string, string?> findProblem)
+    {
+        var count = rule.Elements().Count();
+        foreach (var action in rule.Elements().Where(element => Transitions.Contains(element.Name.LocalName, StringComparer.Ordinal)).ToList())
+        {
+            if (action.Value.Length == 0)
+            {
+                action.Remove();
+            }
+            else if (findProblem(action.Text("StorageClass") ?? "") is { } problem)
+            {
+                action.Remove();
+                lose($"The {action.Name} action of rule {id} {problem}.");
             }
         }
 
-        static bool IsAction(XElement element) => Actions.Contains(element.Name.LocalName, StringComparer.Ordinal);
+        return rule.Elements().Count() < count;
     }
 
     private static void RemoveUnsupported(XElement rule, string id, bool isMinioMode, Action<string> lose)

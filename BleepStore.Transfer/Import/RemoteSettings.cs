@@ -11,8 +11,8 @@ using BleepStore.Transfer.Remote;
 namespace BleepStore.Transfer.Import;
 
 /// <summary>The settings of a bucket on any S3 server, translated to the forms that BleepStore accepts.</summary>
-/// <param name="isMinioMode">Whether the target runs in the MinIO compatibility mode.</param>
-internal sealed class RemoteSettings(bool isMinioMode)
+/// <param name="server">Describes the target server.</param>
+internal sealed class RemoteSettings(SettingsResponse server)
 {
     private static readonly (string Subresource, string Title)[] Unsupported =
     [
@@ -46,10 +46,10 @@ internal sealed class RemoteSettings(bool isMinioMode)
 
     /// <summary>Reads all settings.</summary>
     /// <param name="targetName">The target bucket's name. It replaces the source bucket's name in the translated documents.</param>
-    /// <param name="isMinioMode">Whether the target runs in the MinIO compatibility mode.</param>
-    public static async Task<RemoteSettings> ReadAsync(RemoteBucket bucket, string targetName, bool isMinioMode, CancellationToken cancellationToken)
+    /// <param name="server">Describes the target server.</param>
+    public static async Task<RemoteSettings> ReadAsync(RemoteBucket bucket, string targetName, SettingsResponse server, CancellationToken cancellationToken)
     {
-        var settings = new RemoteSettings(isMinioMode);
+        var settings = new RemoteSettings(server);
 
         // Read the ACL first, because some other settings are translated differently for MinIO. The ACL identifies MinIO even if a proxy
         // hides the Server header.
@@ -143,7 +143,11 @@ internal sealed class RemoteSettings(bool isMinioMode)
         {
             case ImportedSetting.Lifecycle:
                 LifecycleTranslation.Apply(
-                    document, isMinioMode, loss => Losses.Add((setting.Title, loss)), change => Translations.Add((setting.Title, change)));
+                    document,
+                    server.IsMinioMode,
+                    loss => Losses.Add((setting.Title, loss)),
+                    change => Translations.Add((setting.Title, change)),
+                    server.TierClasses);
                 break;
             case ImportedSetting.Versioning when document.Element("ExcludedPrefixes") is not null || document.Text("ExcludeFolders") == "true":
                 Losses.Add((setting.Title, "This server cannot exclude prefixes or folders from versioning."));

@@ -16,12 +16,12 @@ internal sealed class TargetBucket(S3Endpoint endpoint, ImportRetries retries, s
     public Task<SettingsResponse> ApplyAsync(SettingsRequest request, CancellationToken cancellationToken)
         => ExchangeAsync(ImportProtocol.Settings, request, ImportJson.Default.SettingsRequest, ImportJson.Default.SettingsResponse, cancellationToken);
 
-    /// <summary>Returns whether the server runs in the MinIO compatibility mode. Writes nothing.</summary>
-    public async Task<bool> IsMinioModeAsync(CancellationToken cancellationToken)
+    /// <summary>Asks the server for its compatibility mode and its tiers. Writes nothing.</summary>
+    public Task<SettingsResponse> DescribeServerAsync(CancellationToken cancellationToken)
     {
         var probe = new SettingsRequest(
             Name, new(StringComparer.Ordinal), IsRestricted: false, IsDryRun: true, Scope: "", Checkpoint: null, IsTargetNamed: true);
-        return (await ApplyAsync(probe, cancellationToken)).IsMinioMode;
+        return ApplyAsync(probe, cancellationToken);
     }
 
     /// <summary>Lists versions in object key order. The versions of each key are listed newest first.</summary>

@@ -41,6 +41,15 @@ internal sealed class VersionCopier(
     {
         var (request, losses) = await DescribeAsync(plan, cancellationToken);
         var (stored, wanted) = (ImportMark.Parse(plan.Stored?.Mark), ImportMark.Parse(request.Version.ImportMark)!);
+
+        // A transition at the source changes only the class, which is no reason to copy the data again.
+        if (stored is not null && ObjectHeaders.StorageClasses.Any(
+            name => wanted.WithContent(request.Version with { StorageClass = name }).Content == stored.Content))
+        {
+            wanted = wanted with { Content = stored.Content };
+            request = request with { Version = request.Version with { ImportMark = wanted.ToString() } };
+        }
+
         if (stored == wanted)
         {
             return (ImportCount.Present, losses);

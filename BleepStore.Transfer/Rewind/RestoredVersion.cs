@@ -28,7 +28,10 @@ internal static class RestoredVersion
         Acl = AclOf(bucket, source),
     };
 
-    /// <summary>Returns whether a key already has the state that a rewind would give it. This makes a repeated rewind write nothing twice.</summary>
+    /// <summary>
+    /// Returns whether a key already has the state that a rewind would give it. This makes a repeated rewind write nothing twice. The storage
+    /// class does not count, because a transition changes it.
+    /// </summary>
     public static bool IsCurrent(BucketRecord bucket, KeyHistory key)
     {
         var (latest, target) = (key.Latest, key.Target);
@@ -38,8 +41,8 @@ internal static class RestoredVersion
         }
 
         return latest.Order == target.Order
-            || ((latest.Size, latest.ETag, latest.Checksum, latest.Headers, latest.StorageClass, latest.WebsiteRedirect)
-                    == (target.Size, target.ETag, target.Checksum, target.Headers, target.StorageClass, target.WebsiteRedirect)
+            || ((latest.Size, latest.ETag, latest.Checksum, latest.Headers, latest.WebsiteRedirect)
+                    == (target.Size, target.ETag, target.Checksum, target.Headers, target.WebsiteRedirect)
                 && (latest.Encryption?.Mode, latest.Encryption?.KeyId, latest.Encryption?.Context)
                     == (target.Encryption?.Mode, target.Encryption?.KeyId, target.Encryption?.Context)
                 && latest.UserMetadata.SequenceEqual(target.UserMetadata)

@@ -10,6 +10,7 @@ using BleepStore.S3.Operations.Uploads;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Rules.Notifications;
+using BleepStore.S3.Rules.Tiering;
 
 namespace BleepStore.Transfer.Rewind;
 
@@ -19,7 +20,7 @@ namespace BleepStore.Transfer.Rewind;
 /// </summary>
 internal sealed class RewindWriter(
     IMetadataStore metadata, ReaderRegistry readers, ObjectReader reader, ContentWriter blobs, ObjectKeys keys, EventIntents events, TimeProvider time,
-    ContentLinker linker, IDeletionObserver? deletions = null)
+    ContentLinker linker, StorageClassRules classes, IDeletionObserver? deletions = null)
 {
     private const string CopyEvent = "s3:ObjectCreated:Copy";
 
@@ -71,6 +72,7 @@ internal sealed class RewindWriter(
         }
 
         registration.KeepOnly(HeldContent.Of(source));
+        source = source with { StorageClass = classes.KeepOrStandard(source.StorageClass) };
         var copy = new Copy(bucket, latest, source, await FindKeyAsync(source, cancellationToken), onCopied);
         return source.UploadId is null ? await PutAsync(copy, cancellationToken) : await UploadAsync(copy, cancellationToken);
     }
@@ -180,7 +182,7 @@ internal sealed class RewindWriter(
         else
         {
             await using var content = await reader.OpenAsync(copy.Source, offset, length, copy.Key, cancellationToken);
-            written = await blobs.WriteAsync(bucket, key, content, length, isPart, copy.Key, cancellationToken);
+            written = await blobs.WriteAsync(bucket, key, copy.Source.StorageClass, content, length, isPart, copy.Key, cancellationToken);
         }
 
         copy.OnCopied(length);

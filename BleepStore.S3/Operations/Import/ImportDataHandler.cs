@@ -139,7 +139,7 @@ internal sealed class ImportDataHandler(
         // A cloud storage backend may store data under the object's own key, but only the current version belongs there. Multipart parts
         // are never stored under that key, so write a noncurrent version as if it were a part.
         var content = await blobs.WriteAsync(
-            bucket.Name, version.Key, body.Content, body.DeclaredLength, isPart: !sent.IsCurrent, encryption?.Key, cancellationToken);
+            bucket.Name, version.Key, version.StorageClass, body.Content, body.DeclaredLength, isPart: !sent.IsCurrent, encryption?.Key, cancellationToken);
         var md5 = Convert.ToHexStringLower(body.Md5);
         var checksum = new ChecksumRecord((int)body.Checksum.Algorithm, (int)ChecksumType.FullObject, body.Checksum.Value);
         if (FindMismatch(version, body.LengthBytes, md5, checksum) is { } mismatch)
@@ -160,6 +160,7 @@ internal sealed class ImportDataHandler(
         var staged = await StagedUpload.PrepareAsync(metadata, time, bucket, version.Key, UploadMark.Import(version.VersionId), cancellationToken);
         var started = staged.Describe(bucket.OwnerId, version) with
         {
+            StorageClass = version.StorageClass,
             ChecksumAlgorithm = version.Checksum?.Algorithm ?? 0,
             ChecksumType = version.Checksum?.Type ?? 0,
             Encryption = (await CreateKeyAsync(bucket, sent, cancellationToken))?.Record,
@@ -178,7 +179,8 @@ internal sealed class ImportDataHandler(
         var key = upload.Encryption is null ? null : await keys.TryUnwrapAsync(upload.Encryption, customerKey: null, cancellationToken);
         var algorithm = upload.ChecksumAlgorithm == 0 ? null : (ChecksumAlgorithm?)upload.ChecksumAlgorithm;
         using var body = request.OpenBody(new BodyRequirements(limits.MaxObjectBytes) { IsPart = true, Algorithm = algorithm });
-        var content = await blobs.WriteAsync(bucket.Name, upload.Key, body.Content, body.DeclaredLength, isPart: true, key, cancellationToken);
+        var content = await blobs.WriteAsync(
+            bucket.Name, upload.Key, upload.StorageClass, body.Content, body.DeclaredLength, isPart: true, key, cancellationToken);
         var part = new PartRecord
         {
             UploadId = upload.UploadId,

@@ -61,7 +61,11 @@ internal sealed record SettingsRequest(
 /// <param name="KmsKeys">The IDs of the server's KMS keys.</param>
 /// <param name="IsMinioMode">Whether the server runs in the MinIO compatibility mode.</param>
 internal sealed record SettingsResponse(
-    bool Exists, SettingResult[] Results, bool IsRestricted, bool HasLocalEncryption, string[] KmsKeys, ImportCheckpoint? Checkpoint, bool IsMinioMode);
+    bool Exists, SettingResult[] Results, bool IsRestricted, bool HasLocalEncryption, string[] KmsKeys, ImportCheckpoint? Checkpoint, bool IsMinioMode)
+{
+    /// <summary>The storage classes that a lifecycle transition can name. Null from a release without tiers.</summary>
+    public string[]? TierClasses { get; init; }
+}
 
 /// <summary>A setting that differs between the source and the target.</summary>
 /// <param name="IsLost">

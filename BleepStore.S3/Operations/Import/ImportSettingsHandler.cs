@@ -10,6 +10,7 @@ using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Rules.Notifications;
 using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Rules.Tiering;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Operations.Import;
@@ -25,6 +26,8 @@ internal sealed class ImportSettingsHandler(
     EventIntents events,
     EncryptionSettings encryption,
     StoreRegion region,
+    StorageClassRules classes,
+    TransitionTargets transitions,
     TimeProvider time,
     IConfigurationParser<NotificationConfiguration>? notifications = null,
     IConfigurationParser<LifecycleConfiguration>? lifecycles = null) : IS3Handler
@@ -93,7 +96,10 @@ internal sealed class ImportSettingsHandler(
             hasLocalEncryption,
             [.. encryption.KmsKeys.Keys.Select(key => key.Id)],
             checkpoint,
-            IsMinioMode: lifecycles is not null);
+            IsMinioMode: lifecycles is not null)
+        {
+            TierClasses = [.. classes.ListTierClasses(isMinio: lifecycles is not null)],
+        };
         return ImportProtocol.Respond(response, ImportJson.Default.SettingsResponse);
     }
 
@@ -124,6 +130,12 @@ internal sealed class ImportSettingsHandler(
         try
         {
             var wanted = document is null ? null : await ConvertAsync(merge, setting, document, losses, cancellationToken);
+            if (setting.Name == ImportedSetting.Lifecycle && wanted is not null
+                && await transitions.FindProblemAsync(LifecycleConfiguration.Document.Read(wanted), cancellationToken) is { } problem)
+            {
+                throw new S3Exception(problem);
+            }
+
             var current = setting.Read(merge.Bucket);
             var isFollowed = merge.State.Source == merge.Request.Source;
             var imported = isFollowed ? merge.State.Settings.GetValueOrDefault(setting.Name) : null;

@@ -62,7 +62,8 @@ internal sealed class ReplicaReceiver(
 
         // A cloud storage backend may store data under the object's own key, where only the current version belongs. It never stores a part there.
         var isOlder = (await metadata.FindLatestVersionAsync(bucket.BucketId, version.Key, cancellationToken))?.Order >= version.Order;
-        var content = await blobs.WriteAsync(bucket.Name, version.Key, body.Content, body.DeclaredLength, isPart: isOlder, encryption?.Key, cancellationToken);
+        var content = await blobs.WriteAsync(
+            bucket.Name, version.Key, version.StorageClass, body.Content, body.DeclaredLength, isPart: isOlder, encryption?.Key, cancellationToken);
         if (!expected.Matches(body))
         {
             await blobs.DiscardAsync(content);

@@ -9,6 +9,7 @@ using BleepStore.S3.Rules.Acl;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Rules.Locks;
 using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Rules.Tiering;
 using BleepStore.S3.Wire.Checksums;
 using BleepStore.S3.Wire.Protocol;
 using Commands = BleepStore.Metadata.Commands;
@@ -17,7 +18,8 @@ namespace BleepStore.S3.Operations.Replicas;
 
 /// <summary>Decides how a replica's owner, ACL, lock and encryption follow from those of its source and from the destination bucket.</summary>
 internal sealed class ReplicaRules(
-    IMetadataStore metadata, Authorizer authorizer, UploadAuthorizer uploads, ObjectKeys keys, EncryptionRules encryptions, TimeProvider time)
+    IMetadataStore metadata, Authorizer authorizer, UploadAuthorizer uploads, ObjectKeys keys, EncryptionRules encryptions, StorageClassRules classes,
+    TimeProvider time)
 {
     // MinIO allows more user metadata than S3, and an import keeps it.
     private const int MaxMetadataBytes = 16 << 10;
@@ -69,8 +71,7 @@ internal sealed class ReplicaRules(
             acl = AclRules.WithoutPublic(acl);
         }
 
-        // Clients do not download an object in an archive class, and RestoreObject is not supported.
-        if (!ObjectHeaders.StorageClasses.Contains(sent.StorageClass))
+        if (!classes.IsAccepted(sent.StorageClass, request.Incoming.Dialect.IsMinio))
         {
             losses.Add("A storage class that the destination cannot serve is stored as STANDARD.");
             sent = sent with { StorageClass = "STANDARD" };

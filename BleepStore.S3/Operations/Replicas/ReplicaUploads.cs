@@ -84,7 +84,8 @@ internal sealed class ReplicaUploads(
         var dataKey = upload.Encryption is null ? null : await keys.TryUnwrapAsync(upload.Encryption, customerKey: null, cancellationToken);
         var algorithm = upload.ChecksumAlgorithm == 0 ? null : (ChecksumAlgorithm?)upload.ChecksumAlgorithm;
         using var body = request.OpenBody(new BodyRequirements(limits.MaxObjectBytes) { IsPart = true, Algorithm = algorithm });
-        var content = await blobs.WriteAsync(bucket.Name, key, body.Content, body.DeclaredLength, isPart: true, dataKey, cancellationToken);
+        var content = await blobs.WriteAsync(
+            bucket.Name, key, upload.StorageClass, body.Content, body.DeclaredLength, isPart: true, dataKey, cancellationToken);
         if (!expected.Matches(body))
         {
             await blobs.DiscardAsync(content);
@@ -132,6 +133,7 @@ internal sealed class ReplicaUploads(
             UploadId = uploadId,
             PartCount = parts.Length,
             Checksum = checksum,
+            StorageClass = upload.StorageClass,
             Encryption = upload.Encryption,
             HasForeignETag = version.ETag != PartList.ComputeETag(parts),
         };

@@ -80,6 +80,8 @@ public sealed class ForeignSourceTests(ImportFixture fixture) : IClassFixture<Im
     [InlineData("<NoncurrentVersionExpiration><NewerNoncurrentVersions>2</NewerNoncurrentVersions></NoncurrentVersionExpiration>", "<NoncurrentDays>1</NoncurrentDays>", 0)]
     [InlineData("<Expiration><Days>9</Days><ExpiredObjectAllVersions>true</ExpiredObjectAllVersions></Expiration>", "<Expiration><Days>9</Days></Expiration>", 1)]
     [InlineData("<Transition><Days>1</Days><StorageClass>COLD</StorageClass></Transition>", "<LifecycleConfiguration />", 1)]
+    [InlineData("<Transition><Days>1</Days><StorageClass>GLACIER</StorageClass></Transition>", "<StorageClass>GLACIER</StorageClass>", 0)]
+    [InlineData("<Expiration><Days>1</Days></Expiration><Transition><Days>2</Days><StorageClass>GLACIER</StorageClass></Transition>", "</Expiration><Filter />", 1)]
     [InlineData("<Filter><Unknown>a</Unknown></Filter><Expiration><Days>1</Days></Expiration>", "<LifecycleConfiguration />", 1)]
     [InlineData("<Filter>tmp/</Filter><Expiration><Days>1</Days></Expiration>", "<LifecycleConfiguration />", 1)]
     [InlineData("<Filter/><Expiration>30</Expiration>", "<LifecycleConfiguration />", 1)]
@@ -88,7 +90,7 @@ public sealed class ForeignSourceTests(ImportFixture fixture) : IClassFixture<Im
         var document = S3Documents.Parse($"<LifecycleConfiguration><Rule><ID>r</ID><Status>Enabled</Status>{rule}</Rule><ExpiryUpdatedAt>now</ExpiryUpdatedAt></LifecycleConfiguration>");
         var lost = new List<string>();
 
-        LifecycleTranslation.Apply(document, isMinioMode: false, lost.Add, _ => { });
+        LifecycleTranslation.Apply(document, isMinioMode: false, lost.Add, _ => { }, tierClasses: ["GLACIER"]);
 
         S3Documents.Format(document).ShouldContain(expected);
         lost.Count.ShouldBe(losses);

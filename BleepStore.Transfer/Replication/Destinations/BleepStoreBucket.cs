@@ -135,7 +135,7 @@ internal sealed class BleepStoreBucket(IReplicaChannel channel, SourceVersions s
         {
             Version = version with
             {
-                StorageClass = job.StorageClass ?? version.StorageClass,
+                StorageClass = job.StorageClass ?? sources.GetReplicaClass(job.Version),
                 KmsKeyId = version.KmsKeyId is null ? null : job.KmsKeyId ?? version.KmsKeyId,
             },
         };

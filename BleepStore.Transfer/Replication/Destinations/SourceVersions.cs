@@ -6,6 +6,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Operations.Replicas;
 using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Tiering;
 using BleepStore.S3.Wire.Checksums;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
@@ -29,8 +30,12 @@ internal sealed record SourceRange(int Number, long Offset, long Length, string?
 
 /// <summary>Reads the versions that are to be replicated.</summary>
 internal sealed class SourceVersions(
-    IMetadataStore metadata, ReaderRegistry readers, ObjectReader reader, PartReader parts, ObjectKeys keys, ReplicaOrigin origin)
+    IMetadataStore metadata, ReaderRegistry readers, ObjectReader reader, PartReader parts, ObjectKeys keys, ReplicaOrigin origin, StorageClassRules classes)
 {
+    /// <summary>Returns the class of a version's replica, unless a rule names one. A tier's class only says where this store keeps the data.</summary>
+    public string GetReplicaClass(ObjectRecord version)
+        => StorageClassRules.Labels.Contains(version.StorageClass) && classes.FindTier(version.StorageClass) is null ? version.StorageClass : "STANDARD";
+
     /// <inheritdoc cref="ReplicaOrigin.IdentifyAsync"/>
     public ValueTask<string> IdentifyAsync(BucketRecord source, CancellationToken cancellationToken) => origin.IdentifyAsync(source.Name, cancellationToken);
 
