@@ -12,6 +12,7 @@ root.Subcommands.Add(new PeersCommand());
 root.Subcommands.Add(new JobsCommand());
 root.Subcommands.Add(new RebuildCommand());
 root.Subcommands.Add(new ReplicationCommand());
+root.Subcommands.Add(new TieringCommand());
 root.Subcommands.Add(new MicroCommand());
 root.Subcommands.Add(new SpikeCommand());
 root.Subcommands.Add(new PostgresCommand());

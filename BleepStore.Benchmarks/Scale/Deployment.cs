@@ -114,9 +114,12 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
     }
 
     /// <summary>Starts a single node with default settings.</summary>
-    public async Task<ScaleServer> StartSingleAsync(CancellationToken cancellationToken)
+    public Task<ScaleServer> StartSingleAsync(CancellationToken cancellationToken) => StartSingleAsync(new { }, cancellationToken);
+
+    /// <summary>Starts a single node with the given configuration sections.</summary>
+    public async Task<ScaleServer> StartSingleAsync(object configuration, CancellationToken cancellationToken)
     {
-        var server = await StartAsync(tested, new { }, cancellationToken);
+        var server = await StartAsync(tested, configuration, cancellationToken);
         server.CreateBucket();
         return server;
     }

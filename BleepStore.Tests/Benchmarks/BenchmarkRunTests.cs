@@ -116,6 +116,18 @@ public sealed class BenchmarkRunTests
     }
 
     [Fact]
+    [Release]
+    public async Task The_tiering_benchmark_prints_each_figure_beside_its_target()
+    {
+        TestRequirement.Program("minio", "conda-forge's minio-server");
+        TestRequirement.Program("mc", "conda-forge's minio-client");
+        var result = await ToolProcess.RunAsync(Command("tiering", "--objects", "50", "--large-size", "2MiB", "--due", "500"), Token);
+
+        result.ExitCode.ShouldBe(0, result.Describe());
+        result.StandardOutput.Split('\n').Count(line => line.Contains('≤', StringComparison.Ordinal) || line.Contains('≥', StringComparison.Ordinal)).ShouldBe(3);
+    }
+
+    [Fact]
     public async Task The_peer_comparison_names_a_missing_program()
     {
         using var directory = new TemporaryDirectory();
