@@ -28,6 +28,7 @@ internal sealed class PromiseRun(PromiseSource source, PromiseDestination destin
     private int _writes;
     private int _equal;
     private int _listed;
+    private int _moved;
     private bool _hasBackup;
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -40,7 +41,8 @@ internal sealed class PromiseRun(PromiseSource source, PromiseDestination destin
         Func<string, Task>[] deck =
         [
             CopyAsync, TagAsync, ExpireAsync, ExpireAsync, ExpireAtDestinationAsync, RewindAsync, ImportAsync, BackUpOrRestoreAsync, BackUpOrRestoreAsync,
-            EditRulesAsync, EditRulesAsync, SuspendAsync, BackfillAsync, ResyncAsync, PutInPartsAsync, TagAsync, FilterByTagAsync,
+            EditRulesAsync, EditRulesAsync, SuspendAsync, BackfillAsync, ResyncAsync, PutInPartsAsync, TagAsync, FilterByTagAsync, MoveAsync, MoveAsync,
+            MoveAsync,
         ];
         await Task.WhenAll(Keys.Take(3).Select(key => source.Own.PutAsync(PathOf(key), Encoding.UTF8.GetBytes(key + " unversioned"), Token)));
         await SetVersioningAsync(source.Own, "Enabled");
@@ -66,7 +68,7 @@ internal sealed class PromiseRun(PromiseSource source, PromiseDestination destin
         }
 
         await CheckRepairAsync();
-        return $"seed {seed}: {_trace.Count} steps, {_equal} equal objects, {_listed} listed differences";
+        return $"seed {seed}: {_trace.Count} steps, {_equal} equal objects, {_listed} listed differences, {_moved} moves";
     }
 
     // Listing a key is always safe, so only this shows that the status does not list keys which replication could have sent.
@@ -83,6 +85,7 @@ internal sealed class PromiseRun(PromiseSource source, PromiseDestination destin
         }
 
         _equal.ShouldBeGreaterThan(Rounds / 4);
+        _moved.ShouldBeGreaterThan(0);
     }
 
     private async Task<Dictionary<string, string>> CheckAsync()
@@ -223,6 +226,14 @@ internal sealed class PromiseRun(PromiseSource source, PromiseDestination destin
             // Unless the queue is paused, the source's current object may have arrived in between.
             _states[key].HasExpiredThere |= kind == ExpirationKind.Current && (before == _states[key].Content || (await Site.StatusAsync()).State != "paused");
         }
+    }
+
+    // Unlike a lifecycle rule, this also moves the versions that are still pending, as a recall does.
+    private async Task MoveAsync(string key)
+    {
+        var moved = await source.MoveAsync(key);
+        _trace.Add($"move {key}: {moved} versions");
+        _moved += moved;
     }
 
     private async Task RewindAsync(string key)

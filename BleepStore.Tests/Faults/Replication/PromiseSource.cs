@@ -2,7 +2,10 @@ using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
 using BleepStore.Api.CommandLine;
+using BleepStore.Maintenance.Tiering;
+using BleepStore.Metadata.Listing;
 using BleepStore.S3.Accounts;
+using BleepStore.Tests.EndToEnd.Tiers;
 using BleepStore.Tests.Faults.Crash;
 using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Servers;
@@ -22,14 +25,14 @@ internal sealed class PromiseSource : IAsyncDisposable
 {
     public const string Bucket = ReplicationSource.Bucket;
 
-    private readonly TemporaryDirectory _backups = new();
+    private readonly TemporaryDirectory _directory;
     private readonly ReplicationSource _site;
     private readonly TestServer _legacy;
 
-    private PromiseSource(TestServer server, TestServer legacy, PromiseDestination destination, int seed)
+    private PromiseSource(TestServer server, TestServer legacy, TemporaryDirectory directory, PromiseDestination destination, int seed)
     {
         var signer = new TestSigner(server.AccessKey, server.SecretKey);
-        (_site, _legacy) = (new ReplicationSource(server), legacy);
+        (_site, _legacy, _directory) = (new ReplicationSource(server), legacy, directory);
         Own = new CrashClient { Name = Bucket, Endpoint = server.Endpoint, Signer = signer };
         Legacy = new CrashClient { Name = "legacy", Endpoint = legacy.Endpoint, Signer = signer };
         Copy = new CrashClient { Name = $"copy-{seed}", Endpoint = destination.Endpoint, Signer = new TestSigner(destination.AccessKey, destination.SecretKey) };
@@ -43,14 +46,23 @@ internal sealed class PromiseSource : IAsyncDisposable
 
     public CrashClient Copy { get; }
 
-    public string Backups => _backups.Join("store");
+    public string Backups => _directory.Join("store");
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     public static async Task<PromiseSource> StartAsync(PromiseDestination destination, int seed)
     {
-        var server = await TestServer.StartAsync(options => options.Set("encryption.allow_customer_keys_over_http", "true").IsDurable = true);
-        var source = new PromiseSource(server, await TestServer.StartAsync(), destination, seed);
+        var directory = new TemporaryDirectory();
+        var server = await TestServer.StartAsync(options =>
+        {
+            // Only blobs move to a tier. The shortest bodies stay inline.
+            options.Set("encryption.allow_customer_keys_over_http", "true").Set("storage.inline_threshold", "8").IsDurable = true;
+            foreach (var (key, value) in TieredBucket.TierSettings("local", ("root_dir", directory.Join("tier"))))
+            {
+                options.Set(key, value);
+            }
+        });
+        var source = new PromiseSource(server, await TestServer.StartAsync(), directory, destination, seed);
         foreach (var client in new[] { source.Own, source.Legacy, source.Copy })
         {
             await client.CreateBucketAsync(Token);
@@ -94,6 +106,23 @@ internal sealed class PromiseSource : IAsyncDisposable
         return JsonNode.Parse(page)!["differences"]!.AsArray().ToDictionary(row => (string)row!["key"]!, row => (string)row!["cause"]!, StringComparer.Ordinal);
     }
 
+    /// <summary>Moves every version of a key to the tier, or back if it is there. Returns the number of versions moved.</summary>
+    public async Task<int> MoveAsync(string key)
+    {
+        var (bucket, moved) = ((await _site.Metadata.FindBucketAsync(Bucket, Token))!, 0);
+        var page = await _site.Metadata.ListVersionsAsync(bucket.BucketId, new VersionListQuery(key, "", null, null, 1000), Token);
+        using var budget = new MoveBudget(new BandwidthLimiter(bytesPerSecond: 0, TimeProvider.System));
+        foreach (var (version, isLatest) in page.Versions.Where(row => row.Version.Key == key && !row.Version.IsDeleteMarker))
+        {
+            var move = version.StorageClass == "STANDARD"
+                ? new VersionMove(bucket, version, isLatest, "cold", TieredBucket.Infrequent)
+                : new VersionMove(bucket, version, isLatest, Tier: null, "STANDARD");
+            moved += await _site.Server.Services.GetRequiredService<VersionMover>().MoveAsync(move, budget, Token) ? 1 : 0;
+        }
+
+        return moved;
+    }
+
     /// <summary>Runs a command that may skip objects, such as those with SSE-C. Returns its exit code and its last line.</summary>
     public async Task<string> RunAsync(params string[] arguments)
     {
@@ -113,6 +142,6 @@ internal sealed class PromiseSource : IAsyncDisposable
         Copy.Dispose();
         await _site.DisposeAsync();
         await _legacy.DisposeAsync();
-        _backups.Dispose();
+        _directory.Dispose();
     }
 }

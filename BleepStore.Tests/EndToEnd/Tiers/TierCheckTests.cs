@@ -1,0 +1,88 @@
+using System.Net;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.Storage;
+using BleepStore.Tests.Maintenance.Integrity;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace BleepStore.Tests.EndToEnd.Tiers;
+
+/// <summary>The checks of a store that has data in a tier.</summary>
+public sealed class TierCheckTests
+{
+    [Fact]
+    [Slow]
+    public async Task Checks_read_a_tier_only_on_request_and_then_find_its_faults()
+    {
+        await using var site = await TieredSite.StartAsync();
+        await site.Bucket.PutAsync("local");
+        await site.Bucket.PutAsync("lost", TieredBucket.Infrequent);
+        await site.Bucket.PutAsync("corrupt", "GLACIER", isEncrypted: true);
+        await site.ShouldPassFsckAsync();
+        await site.Store.StopAsync();
+        var (files, orphan) = (site.TierFiles, new BlobId(0, 1, 7).ToString());
+        File.Move(files[0], Path.Join(Directory.CreateDirectory(Path.Join(site.TierDirectory, orphan[^2..])).FullName, orphan));
+        IntegrityFixture.FlipBit(files[1], 100_000);
+
+        foreach (var check in (string[])["fsck", "scrub"])
+        {
+            (await site.Store.RunSuccessfullyAsync(check)).ShouldContain("2 objects and parts in tier cold were not read (add --tiers");
+        }
+
+        foreach (var output in (string[])[await site.FailAsync("scrub", "--tiers"), await site.FailAsync("fsck", "--tiers", "--deep", "--repair")])
+        {
+            output.ShouldContain("blob-missing: files/lost");
+            output.ShouldContain("blob-damaged: files/corrupt");
+            output.ShouldNotContain("not read");
+        }
+
+        (await site.FailAsync("fsck", "--tiers")).ShouldMatch($"blob-orphan: .*{orphan}.* in tier cold");
+        site.TierFiles.Length.ShouldBe(2);
+    }
+
+    [Fact]
+    [Slow]
+    public async Task An_unavailable_tier_fails_a_check_that_needs_it_but_is_no_damage()
+    {
+        await using var site = await TieredSite.StartAsync();
+        await site.Bucket.PutAsync("a", TieredBucket.Infrequent);
+        await site.Bucket.PutAsync("b", TieredBucket.Infrequent);
+        await site.SetTierDownAsync(isDown: true);
+
+        foreach (var check in (string[])["fsck", "scrub"])
+        {
+            await site.Store.RunSuccessfullyAsync(check, "--online");
+            var output = await site.FailAsync(check, "--online", "--tiers");
+            output.ShouldContain("The data in tier cold was not verified");
+            output.ShouldContain("2 objects and parts in tier cold were not read");
+            output.TrimEnd().ShouldEndWith("did not complete");
+        }
+
+        var checks = site.Store.Server.Services.GetRequiredService<IntegrityChecks>();
+        var scheduled = checks.TryStartScrub(bytesPerSecond: 0, withChecksums: false, fromStart: true, readsTiers: true, isScheduled: true)!;
+        await checks.Scrub.Completion;
+        scheduled.State.ShouldBe(CheckState.Done);
+        scheduled.Limitation.ShouldNotBeNull().ShouldContain("was not verified");
+        checks.FindProblem().ShouldBeNull();
+    }
+
+    [Fact]
+    [Slow]
+    public async Task A_scrub_that_skips_the_tier_does_not_clear_damage_found_there()
+    {
+        await using var site = await TieredSite.StartAsync();
+        await site.Bucket.PutAsync("lost", TieredBucket.Infrequent);
+        await site.Store.RunSuccessfullyAsync("backup", site.Backups);
+        File.Delete(site.TierFiles.ShouldHaveSingleItem());
+        (await site.Bucket.SendAsync("GET", "lost")).Status.ShouldBe(HttpStatusCode.InternalServerError);
+        var checks = site.Store.Server.Services.GetRequiredService<IntegrityChecks>();
+
+        (await site.FailAsync("scrub", "--online")).ShouldContain("blob-missing: files/lost");
+        checks.FindProblem().ShouldNotBeNull();
+
+        await site.Store.RunSuccessfullyAsync("restore", site.Backups, "--bucket", "files");
+        await site.Store.RunSuccessfullyAsync("scrub", "--online");
+        checks.FindProblem().ShouldBeNull();
+        site.TierFiles.ShouldHaveSingleItem();
+        await site.Bucket.ShouldBeIntactAsync(TieredBucket.Infrequent);
+    }
+}

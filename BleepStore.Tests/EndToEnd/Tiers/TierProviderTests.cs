@@ -1,0 +1,124 @@
+using Amazon.Runtime;
+using Amazon.S3;
+using Azure.Storage.Blobs;
+using BleepStore.Tests.Cluster;
+using BleepStore.Tests.Cluster.Database;
+using BleepStore.Tests.Faults.Replication;
+using BleepStore.Tests.Maintenance.Ownership;
+using BleepStore.Tests.Metadata.Servers;
+using BleepStore.Tests.Storage.Gateways;
+using BleepStore.Tests.Support.Servers;
+
+namespace BleepStore.Tests.EndToEnd.Tiers;
+
+/// <summary>Runs the <see cref="TierJourney"/> with each real provider, and on each kind of deployment.</summary>
+public sealed class TierProviderTests : IDisposable
+{
+    private readonly TemporaryDirectory _directory = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _directory.Dispose();
+
+    [Fact]
+    public async Task MinIO_serves_as_the_tier_of_a_pool()
+    {
+        var node = CreateNode("node");
+        foreach (var disk in Enumerable.Range(0, 3))
+        {
+            node.Settings[$"storage.disks.{disk}"] = Directory.CreateDirectory(_directory.Join($"disk{disk}")).FullName;
+        }
+
+        await RunWithMinioAsync([node]);
+    }
+
+    [Fact]
+    [Release]
+    public async Task Garage_serves_as_a_tier()
+    {
+        await using var garage = await GarageServer.StartAsync();
+        using var client = new AmazonS3Client(
+            new BasicAWSCredentials(GarageServer.AccessKey, GarageServer.SecretKey),
+            new AmazonS3Config { ServiceURL = garage.Endpoint.ToString(), ForcePathStyle = true, AuthenticationRegion = "us-east-1" });
+        await client.PutBucketAsync("blobs", Token);
+        await RunAsync(
+            [CreateNode("node")],
+            new TierProvider(
+                TieredBucket.S3TierSettings(garage.Endpoint, GarageServer.AccessKey, GarageServer.SecretKey),
+                () => ListAsync(client),
+                isDown => isDown ? Task.Run(garage.Kill, Token) : garage.RestartAsync()));
+    }
+
+    [Fact]
+    [Release]
+    public async Task Azurite_serves_as_a_tier()
+    {
+        await using var azurite = new Azurite();
+        await azurite.InitializeAsync();
+        azurite.Require();
+        await using var link = new FaultyLink(azurite.Port, seed: 1, new RunTrace());
+        var container = new BlobContainerClient(azurite.ConnectionString, azurite.Container);
+        await RunAsync(
+            [CreateNode("node")],
+            new TierProvider(
+                TieredBucket.TierSettings("azure", ("container", azurite.Container), ("connection_string", Azurite.ConnectionStringAt(link.Endpoint.Port))),
+                async () => await container.GetBlobsAsync(cancellationToken: Token).Select(blob => blob.Name).ToListAsync(Token),
+                isDown => Task.FromResult(link.IsCut = isDown)));
+    }
+
+    [Fact]
+    [Release]
+    public async Task A_Raft_cluster_has_a_tier()
+    {
+        await using var cluster = new InProcessCluster(count: 3);
+        await RunWithMinioAsync(cluster.Nodes);
+    }
+
+    [Fact]
+    [Release]
+    public async Task A_database_cluster_has_a_tier()
+    {
+        await using var cluster = await DatabaseCluster.CreateAsync(count: 3);
+        await RunWithMinioAsync(cluster.Nodes);
+    }
+
+    [Fact]
+    [Release]
+    public async Task Stateless_servers_have_a_tier()
+    {
+        await using var primary = await TestServer.StartAsync(_ => { });
+        var (postgres, schema, first) = (await SharedServers.GetPostgresAsync(), DatabaseCluster.NewSchema(), CreateNode("first"));
+        await first.UseProviderAsync(primary);
+        DatabaseCluster.UseDatabase(first, postgres.ConnectionString, schema);
+        TestDeployment[] nodes = [first, first.At(Directory.CreateDirectory(_directory.Join("second")).FullName)];
+        foreach (var node in nodes)
+        {
+            node.Variables["BLEEPSTORE_ROOT_KEY"] = new string('a', 64);
+        }
+
+        await RunWithMinioAsync(nodes);
+    }
+
+    private static async Task RunWithMinioAsync(TestDeployment[] nodes)
+    {
+        await using var minio = await MinioServer.StartAsync();
+        using var client = minio.Connect();
+        await RunAsync(
+            nodes,
+            new TierProvider(
+                TieredBucket.S3TierSettings(minio.Endpoint, MinioServer.AccessKey, MinioServer.SecretKey),
+                () => ListAsync(client),
+                isDown => isDown ? Task.Run(minio.Kill, Token) : minio.RestartAsync()));
+    }
+
+    private static async Task RunAsync(TestDeployment[] nodes, TierProvider provider)
+    {
+        await using var journey = new TierJourney(nodes, provider);
+        await journey.RunAsync();
+    }
+
+    private static async Task<IEnumerable<string>> ListAsync(AmazonS3Client client)
+        => ((await client.ListObjectsAsync("blobs", Token)).S3Objects ?? []).Select(found => found.Key);
+
+    private TestDeployment CreateNode(string name) => new(Directory.CreateDirectory(_directory.Join(name)).FullName);
+}
