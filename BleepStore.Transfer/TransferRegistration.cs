@@ -6,6 +6,7 @@ using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Rules.Replication;
 using BleepStore.ServiceDefaults;
 using BleepStore.Storage;
+using BleepStore.Storage.Tiers;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Buckets;
 using BleepStore.Transfer.Backups.Targets;
@@ -37,6 +38,7 @@ internal static class TransferRegistration
             provider.GetRequiredService<TimeProvider>())
         {
             Location = settings.Location,
+            Tiers = provider.GetRequiredService<StorageTiers>(),
             Jobs = provider.GetRequiredService<JobRunner>(),
             Ownership = provider.GetRequiredService<StorageOwnership>(),
             Writes = settings.IsWritable ? provider.GetRequiredService<WriteQueue>() : null,

@@ -52,6 +52,7 @@ internal static class BackupCommand
             {
                 Location = BackupLocations.LocationOf(options),
                 Ownership = store.Ownership,
+                Tiers = store.Tiers,
             };
             return await RunAsync("backup", report, BackUpAsync, signals.Stop);
 

@@ -101,7 +101,8 @@ internal static class CheckCommand
             var (reader, readers) = (new ObjectReader(store.Metadata, store.Storage, keys), new ReaderRegistry());
             if (arguments.Scrub is { } scrub)
             {
-                await new Scrubber(store.Metadata, reader, readers, time, store.Storage.Primary() as PoolObjectStorage).RunAsync(scrub, run, _ => { }, stop);
+                await new Scrubber(store.Metadata, reader, readers, time, store.Storage.Primary() as PoolObjectStorage)
+                    .RunAsync(scrub with { Tiers = store.Tiers }, run, _ => { }, stop);
             }
             else
             {

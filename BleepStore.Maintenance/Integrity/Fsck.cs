@@ -69,7 +69,7 @@ internal sealed class FsckScope(
 
     public GarbageIndex Garbage { get; } = new(metadata);
 
-    public TierReads Tiers { get; } = new(isRequested: settings.Tiers is not null);
+    public TierReads Tiers { get; } = new(settings.Tiers ?? StorageTiers.None, isRequested: settings.Tiers is not null);
 
     public SegmentProbe Probe
         => field ??= new(reader.WithInlineBodiesFrom(ReadAhead.FindInlineBodyAsync), new BandwidthLimiter(bytesPerSecond: 0, Time), Tiers);

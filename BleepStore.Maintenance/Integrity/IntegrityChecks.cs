@@ -83,7 +83,11 @@ internal sealed partial class IntegrityChecks : IHealthCondition
     /// <param name="isScheduled">True if an unavailable tier must not fail the scrub, which the schedule would then repeat within minutes.</param>
     public CheckRun? TryStartScrub(long bytesPerSecond, bool withChecksums, bool fromStart, bool readsTiers = false, bool isScheduled = false)
         => Scrub.TryStart((run, cancellationToken) => ScrubAsync(
-            new ScrubSettings(bytesPerSecond, withChecksums, fromStart ? null : ScrubbedUpTo?.Value, readsTiers) { IsSuspect = _corruption.Includes },
+            new ScrubSettings(bytesPerSecond, withChecksums, fromStart ? null : ScrubbedUpTo?.Value, readsTiers)
+            {
+                Tiers = _tiers,
+                IsSuspect = _corruption.Includes,
+            },
             isScheduled,
             run,
             cancellationToken));

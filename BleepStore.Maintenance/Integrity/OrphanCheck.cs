@@ -24,7 +24,7 @@ internal sealed class OrphanCheck(FsckScope scope)
             }
             catch (StorageUnavailableException e)
             {
-                scope.Tiers.RecordOutage(tier.Name, e.Message, isRead: false);
+                scope.Tiers.RecordOutage(tier.Name, e.Message);
             }
         }
     }

@@ -6,6 +6,7 @@ using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
+using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Maintenance.Integrity;
 
@@ -18,6 +19,8 @@ namespace BleepStore.Maintenance.Integrity;
 /// <param name="ReadsTiers">True to also read the blobs in tiers.</param>
 internal sealed record ScrubSettings(long BytesPerSecond = 0, bool WithChecksums = false, UInt128? After = null, bool ReadsTiers = false)
 {
+    public StorageTiers Tiers { get; init; } = StorageTiers.None;
+
     /// <summary>Selects the blobs in tiers that are read in any case, because they were found to be corrupt.</summary>
     public Func<BlobId, bool>? IsSuspect { get; init; }
 }
@@ -46,7 +49,7 @@ internal sealed class Scrubber(IMetadataStore metadata, ObjectReader reader, Rea
         var owners = new OwnerIndex(new StoreScanner(metadata, readers));
         var throttle = new BandwidthLimiter(settings.BytesPerSecond, time);
         var readAhead = new MetadataReadAhead(metadata, isFsck: false);
-        var tiers = new TierReads(settings.ReadsTiers, settings.IsSuspect);
+        var tiers = new TierReads(settings.Tiers, settings.ReadsTiers, settings.IsSuspect);
         var probe = new SegmentProbe(reader.WithInlineBodiesFrom(readAhead.FindInlineBodyAsync), throttle, tiers);
         var expected = (await metadata.CountAllAsync(cancellationToken)).Bytes;
         run.AddLimitation(_shards?.FindLimitation());

@@ -65,7 +65,7 @@ internal sealed class SegmentProbe(ObjectReader reader, BandwidthLimiter throttl
         }
         catch (StorageUnavailableException e) when (segment.Tier is { } tier)
         {
-            tiers.RecordOutage(tier, e.Message, isRead: true);
+            return await tiers.ExplainAsync(tier, e, token);
         }
 
         return null;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using BleepStore.Metadata.Records;
 using BleepStore.Storage;
+using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Maintenance.Integrity;
 
@@ -9,10 +10,10 @@ internal sealed class UnreadTierException(string message) : IOException(message)
 
 /// <summary>
 /// Decides which blobs in tiers a check reads, and accounts for the others. Providers charge for reads, so a tier is read only on request.
-/// A tier that fails is not read again in the same check. Not thread-safe.
+/// A tier that is unavailable is not read again in the same check. Not thread-safe.
 /// </summary>
 /// <param name="isSuspect">Selects the blobs to read even without a request.</param>
-internal sealed class TierReads(bool isRequested, Func<BlobId, bool>? isSuspect = null)
+internal sealed class TierReads(StorageTiers tiers, bool isRequested, Func<BlobId, bool>? isSuspect = null)
 {
     private readonly SortedDictionary<string, long> _unread = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, string> _outages = new(StringComparer.Ordinal);
@@ -32,14 +33,19 @@ internal sealed class TierReads(bool isRequested, Func<BlobId, bool>? isSuspect 
     public bool MayList(string tier) => !_outages.ContainsKey(tier);
 
     /// <summary>Records that a tier is unavailable, which says nothing about its data.</summary>
-    /// <param name="isRead">True if the read of a blob has failed, and false for a listing.</param>
-    public void RecordOutage(string tier, string reason, bool isRead)
+    public void RecordOutage(string tier, string reason) => _outages.TryAdd(tier, reason);
+
+    /// <summary>Handles a failed read. Returns the blob's error, or null if the whole tier is unavailable.</summary>
+    public async ValueTask<SegmentError?> ExplainAsync(string tier, StorageUnavailableException error, CancellationToken cancellationToken)
     {
-        _outages.TryAdd(tier, reason);
-        if (isRead)
+        if (!await tiers.IsOutageAsync(tier, error, cancellationToken))
         {
-            CountUnread(tier);
+            return new SegmentError(FindingKind.BlobUnreadable, error.Message);
         }
+
+        RecordOutage(tier, error.Message);
+        CountUnread(tier);
+        return null;
     }
 
     /// <summary>Adds what was not read to the check's result.</summary>

@@ -28,6 +28,18 @@ internal sealed class StorageTiers(ImmutableArray<StorageTier> all)
         return null;
     }
 
+    /// <summary>Tells whether a failed read means that the whole tier is unavailable. Otherwise, only that blob is unreadable.</summary>
+    public async ValueTask<bool> IsOutageAsync(string name, StorageUnavailableException error, CancellationToken cancellationToken)
+    {
+        if (error.IsThrottled || Find(name) is not { } tier)
+        {
+            return true;
+        }
+
+        await tier.CheckAsync(cancellationToken);
+        return !tier.IsOwned;
+    }
+
     /// <summary>Returns a tier that a blob refers to. A server that was started before the tier held data can lack it.</summary>
     /// <exception cref="StorageUnavailableException">This server lacks the tier.</exception>
     public StorageTier Require(string name)

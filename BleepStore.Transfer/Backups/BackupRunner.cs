@@ -8,6 +8,7 @@ using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
+using BleepStore.Storage.Tiers;
 using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups;
@@ -39,6 +40,8 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
     /// The server's write queue. Null if the store is open read-only. A backup of a read-only store saves no <see cref="BackupReceipt"/>.
     /// </summary>
     public WriteQueue? Writes { get; init; }
+
+    public StorageTiers Tiers { get; init; } = StorageTiers.None;
 
     /// <summary>Runs the renewal of the target's lock. Null outside a server.</summary>
     public JobRunner? Jobs { get; init; }
@@ -180,7 +183,7 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
         // From here on, garbage collection must keep only the blobs that have not been copied to the backup yet.
         reader.KeepOnly(new HeldContent { Others = id => writer.Missing.Contains(new BlobId(id)) });
         progress.Begin("objects", writer.MissingBytes);
-        var copier = new BlobCopier(catalog, run, metadata, storage, writer, new BandwidthLimiter(settings.BytesPerSecond, time));
+        var copier = new BlobCopier(catalog, run, metadata, storage, Tiers, writer, new BandwidthLimiter(settings.BytesPerSecond, time));
         await copier.CopyAsync(progress, cancellationToken);
         return (manifest with { Damaged = progress.GetTotals().Damaged - damagedBefore + copier.Postponed }, copier.DescribeOutage());
     }

@@ -8,6 +8,7 @@ using BleepStore.Metadata.Snapshots;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
+using BleepStore.Storage.Tiers;
 using BleepStore.Transfer.Backups.Targets;
 
 namespace BleepStore.Transfer.Backups;
@@ -17,7 +18,8 @@ namespace BleepStore.Transfer.Backups;
 /// into files called packs. Unreadable blobs are reported and skipped.
 /// </summary>
 internal sealed class BlobCopier(
-    PackCatalog catalog, string run, IMetadataStore metadata, IObjectStorage storage, SnapshotWriter snapshot, BandwidthLimiter throttle)
+    PackCatalog catalog, string run, IMetadataStore metadata, IObjectStorage storage, StorageTiers tiers, SnapshotWriter snapshot,
+    BandwidthLimiter throttle)
 {
     private const int ConcurrentPacks = 4;
 
@@ -145,13 +147,15 @@ internal sealed class BlobCopier(
             await content.ReadExactlyAsync(pack.GetMemory(length), cancellationToken);
             pack.Add(key, offset, length);
         }
-        catch (StorageUnavailableException e) when (segment.Tier is { } tier)
-        {
-            _outages.TryAdd(tier, e.Message);
-            _postponed.Add(blob.Id);
-        }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
+            if (e is StorageUnavailableException failure && segment.Tier is { } tier && await tiers.IsOutageAsync(tier, failure, cancellationToken))
+            {
+                _outages.TryAdd(tier, e.Message);
+                _postponed.Add(blob.Id);
+                return;
+            }
+
             if (e is BlobCorruptException missing && await DeletedBlobs.ExplainsAsync(metadata, missing, cancellationToken))
             {
                 throw new BackupTargetException(

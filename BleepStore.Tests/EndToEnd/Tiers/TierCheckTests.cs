@@ -67,6 +67,31 @@ public sealed class TierCheckTests
 
     [Fact]
     [Slow]
+    public async Task One_unreadable_blob_is_no_outage_of_its_tier()
+    {
+        await using var site = await TieredSite.StartAsync();
+        await site.Bucket.PutAsync("bad", TieredBucket.Infrequent);
+        await site.Bucket.PutAsync("good", TieredBucket.Infrequent);
+        await site.Store.RunSuccessfullyAsync("backup", site.Backups);
+        var file = site.TierFiles[0];
+        File.Delete(file);
+
+        // A link to itself fails with an I/O error, even for root.
+        File.CreateSymbolicLink(file, file);
+
+        foreach (var output in (string[])[await site.FailAsync("scrub", "--online", "--tiers"), await site.FailAsync("backup", site.Join("second"))])
+        {
+            output.ShouldContain("blob-unreadable: files/bad");
+            output.TrimEnd().ShouldEndWith("1 damaged");
+            output.ShouldNotContain("were not");
+        }
+
+        await site.Store.RunSuccessfullyAsync("restore", site.Backups, "--bucket", "files");
+        await site.Bucket.ShouldBeIntactAsync(TieredBucket.Infrequent);
+    }
+
+    [Fact]
+    [Slow]
     public async Task A_scrub_that_skips_the_tier_does_not_clear_damage_found_there()
     {
         await using var site = await TieredSite.StartAsync();

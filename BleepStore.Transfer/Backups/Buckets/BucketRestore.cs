@@ -28,7 +28,7 @@ internal sealed class BucketRestore(
     private const int ConcurrentSmallKeys = 32;
     private const int ConcurrentLargeKeys = 3;
 
-    private readonly RestorePlanner _planner = new(metadata, reader);
+    private readonly RestorePlanner _planner = new(metadata, reader, backups.Tiers);
 
     public async Task RunAsync(
         IBackupTarget target, BucketRestoreSettings settings, BucketRestoreReport report, CheckRun progress, CancellationToken cancellationToken)

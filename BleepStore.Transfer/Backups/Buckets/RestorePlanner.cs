@@ -5,6 +5,7 @@ using BleepStore.Metadata.Snapshots;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage;
+using BleepStore.Storage.Tiers;
 
 namespace BleepStore.Transfer.Backups.Buckets;
 
@@ -17,7 +18,7 @@ namespace BleepStore.Transfer.Backups.Buckets;
 internal readonly record struct RestoreStep(RestoreMode Mode, long Order, long? LatestOrder, string? StorageClass = null);
 
 /// <summary>Compares a version in a snapshot with the store's versions of the same object, and decides what to write.</summary>
-internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reader)
+internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reader, StorageTiers tiers)
 {
     /// <summary>
     /// Returns the writes to perform. <c>IsConflict</c> is true if fully restoring the version would replace data that differs from the
@@ -92,15 +93,26 @@ internal sealed class RestorePlanner(IMetadataStore metadata, ObjectReader reade
     // the version no longer exists and does nothing.
     private async Task<bool> IsCorruptAsync(ObjectRecord version, CancellationToken cancellationToken)
     {
+        string? tier = null;
         try
         {
             await foreach (var (segment, _, _) in reader.SegmentsAsync(version, 0, version.Size, cancellationToken))
             {
+                tier = segment.Tier;
                 await using var content = await reader.OpenStoredAsync(segment, 0, ContentWriter.ToBlob(segment).Length, cancellationToken);
                 await content.CopyToAsync(Stream.Null, cancellationToken);
             }
 
             return false;
+        }
+        catch (StorageUnavailableException e) when (tier is not null)
+        {
+            if (await tiers.IsOutageAsync(tier, e, cancellationToken))
+            {
+                throw;
+            }
+
+            return true;
         }
         catch (Exception e) when (e is BlobCorruptException or InvalidDataException)
         {
