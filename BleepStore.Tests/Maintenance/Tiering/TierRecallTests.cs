@@ -74,6 +74,8 @@ public sealed class TierRecallTests : IAsyncLifetime
             await TestTimeout.UntilAsync(async () => (await RecallAsync(ExitCodes.Success, tier)).Contains("You can remove it", StringComparison.Ordinal));
         }
 
+        await TestTimeout.UntilAsync(async ()
+            => JsonNode.Parse(await _store.RunAsync(ExitCodes.Success, "tier", "list"))!["tiers"]!.AsArray().Count(tier => (bool)tier!["removable"]!) == 2);
         await _store.StopAsync(isClean: true);
         _store.Settings.Keys.Where(key => key.StartsWith("storage.tiers", StringComparison.Ordinal)).ToList().ForEach(key => _store.Settings.Remove(key));
         (await Should.ThrowAsync<Exception>(_store.StartAsync)).Message.ShouldContain("No storage tier serves the storage class GLACIER_IR");
