@@ -75,6 +75,9 @@ internal sealed class TierCommands(CommandBuilder cli)
                 : request.Bucket is not null ? null
                 : summary.Removable ? $"Tier {tier} holds no data. You can remove it from storage.tiers, after "
                     + $"'bleepstore orphans purge --tier {tier}' has deleted any copies that a crash left there."
+                : summary.DeletionProblem is { } cause ? $"No object uses tier {tier}, but its old copies cannot be deleted. {LogText.EscapeControls(cause)}\n"
+                    + "If another copy of the store uses that location, do not claim it. Give the tier an empty location, restart the server, and run "
+                    + $"'bleepstore storage claim --tier {tier} --force'."
                 : $"No object uses tier {tier}, but keep it in storage.tiers until garbage collection has deleted the old copies, which waits for "
                     + "storage.delete_grace_period. 'bleepstore tier list' then shows it as removable.",
         ];

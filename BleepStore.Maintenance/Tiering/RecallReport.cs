@@ -37,4 +37,8 @@ internal sealed record RecallProgress(string Phase, long Versions, long TotalVer
 /// <param name="Problems">Why the recall did not start or is incomplete.</param>
 internal sealed record RecallSummary(
     bool Complete, string StorageClass, long MovedVersions, long MovedBytes, long RemainingVersions, long RemainingBytes, long AbortedUploads, bool Removable,
-    string[] Problems);
+    string[] Problems)
+{
+    /// <summary>Why this store cannot delete the old copies from the tier now, or null.</summary>
+    public string? DeletionProblem { get; init; }
+}

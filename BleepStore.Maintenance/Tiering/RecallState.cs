@@ -86,7 +86,10 @@ internal sealed class RecallState(RecallSettings settings, BandwidthLimiter limi
         {
             string[] problems = isComplete ? [] : [.. _causes, .. _failures];
             return new(
-                isComplete, settings.StorageClass, _moved.Versions, _moved.Bytes, _remaining.Versions, _remaining.Bytes, AbortedUploads, isRemovable, problems);
+                isComplete, settings.StorageClass, _moved.Versions, _moved.Bytes, _remaining.Versions, _remaining.Bytes, AbortedUploads, isRemovable, problems)
+            {
+                DeletionProblem = settings.Source.IsOwned ? null : settings.Source.Problem,
+            };
         }
     }
 

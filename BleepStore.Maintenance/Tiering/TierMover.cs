@@ -145,7 +145,7 @@ internal sealed partial class TierMover(
         {
             if (e is StorageFullException or MetadataFullException)
             {
-                pass.IsOutOfSpace = true;
+                pass.CountOutOfSpace();
             }
 
             pass.Failed.AddOrUpdate(bucket, new VersionTotal(1, bytes), (_, failed) => failed.Plus(bytes));
@@ -171,6 +171,7 @@ internal sealed partial class TierMover(
         private long _versions;
         private long _bytes;
         private long _failures;
+        private int _outOfSpace;
 
         public StorageTier Tier => tier;
 
@@ -182,16 +183,19 @@ internal sealed partial class TierMover(
         /// <summary>The versions that remain due, by bucket.</summary>
         public ConcurrentDictionary<string, VersionTotal> Failed { get; } = new(StringComparer.Ordinal);
 
-        /// <summary>Ends the pass, because every further version would be copied in vain.</summary>
-        public bool IsOutOfSpace { get; set; }
+        /// <summary>Ends the pass, because further versions would be copied in vain. A single version may only be too large.</summary>
+        public bool IsOutOfSpace => Volatile.Read(ref _outOfSpace) >= 2 * MoveBudget.Versions;
 
         public VersionTotal Moved => new(_versions, _bytes);
 
         public void CountMoved(long bytes)
         {
+            Volatile.Write(ref _outOfSpace, 0);
             Interlocked.Increment(ref _versions);
             Interlocked.Add(ref _bytes, bytes);
         }
+
+        public void CountOutOfSpace() => Interlocked.Increment(ref _outOfSpace);
 
         public long CountFailure() => Interlocked.Increment(ref _failures);
 

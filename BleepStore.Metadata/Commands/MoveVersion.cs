@@ -112,13 +112,14 @@ internal sealed record MoveVersion : MetadataCommand<WriteOutcome>
         var owner = stored.UploadId is null
             ? new BlobOwner(BlobId: 0, BucketId, stored.Key, stored.Order, UploadId: null, PartNumber: 0)
             : new BlobOwner(BlobId: 0, BucketId: 0, Key: null, Order: 0, stored.UploadId, PartNumber);
-        transaction.AttachData([.. Copies.Select(copy => copy.Copy)], inlineBody: default, owner);
         var replaced = segments.ToBuilder();
         for (var index = 0; index < segments.Length; index++)
         {
             var blobId = segments[index].BlobId;
             if (Copies.FirstOrDefault(copy => copy.Source == blobId) is { } found)
             {
+                transaction.AttachData([found.Copy], inlineBody: default, owner, isContinuation: index > 0);
+
                 // Release the stored segment, not the one that the caller read: the disk pool may have moved its shards since.
                 transaction.AddGarbage(GarbageKind.Segment, segments[index], stored.UploadId);
                 replaced[index] = found.Copy;

@@ -15,8 +15,10 @@ internal static class TransactionSteps
     /// the disk pool is also queued for repair if <see cref="PoolSteps.NeedsRepair"/> returns true for it.
     /// </summary>
     /// <param name="isAccepted">True if the data was acknowledged earlier, so that it is linked wherever its shards are.</param>
+    /// <param name="isContinuation">True if other segments of the version or part precede these.</param>
     public static void AttachData(
-        this IMetadataTransaction transaction, ImmutableArray<Segment> segments, ReadOnlyMemory<byte> inlineBody, BlobOwner owner, bool isAccepted = false)
+        this IMetadataTransaction transaction, ImmutableArray<Segment> segments, ReadOnlyMemory<byte> inlineBody, BlobOwner owner, bool isAccepted = false,
+        bool isContinuation = false)
     {
         foreach (var segment in segments)
         {
@@ -32,7 +34,7 @@ internal static class TransactionSteps
                     transaction.RequireOpenDisks(segment);
                 }
 
-                var isFirst = segment.BlobId == segments[0].BlobId;
+                var isFirst = !isContinuation && segment.BlobId == segments[0].BlobId;
                 transaction.PutBlobOwner(owner.StoredAs(segment.Backend, segment.StoredLength, isFirst) with { BlobId = segment.BlobId });
                 if (transaction.NeedsRepair(segment))
                 {

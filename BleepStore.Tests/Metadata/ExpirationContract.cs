@@ -208,6 +208,21 @@ public abstract class ExpirationContract<TEngine> : StoreTest<TEngine>
         (await GarbageAsync()).Select(entry => (entry.Kind, entry.UploadId)).ShouldBe([(GarbageKind.Segment, "upload"), (GarbageKind.Segment, "upload")]);
     }
 
+    [Fact]
+    public async Task A_version_whose_segments_move_in_several_commits_counts_once()
+    {
+        await ConfigureAsync();
+        await ExecuteAsync(Put("key", 90, "etag", [.. Enumerable.Range(0, 9).Select(_ => NewBlob())]));
+        var seen = (await FindAsync("key"))!;
+
+        foreach (var segment in seen.Segments)
+        {
+            (await ExecuteAsync(Move(seen, segment) with { StorageClass = null })).IsDone.ShouldBeTrue();
+        }
+
+        (await Store.ListTierUsageAsync(Cancellation))["cold"].ShouldBe(new TierUsage(9, 1, 9 * 42));
+    }
+
     private MoveVersion Move(ObjectRecord version, Segment source) => new()
     {
         Time = Now(),
