@@ -33,6 +33,7 @@ internal sealed class ShardIndexCheck(FsckScope scope)
         var (pages, seen, expected) = (new Dictionary<DiskId, IndexPage>(), 0L, scope.Run.GetTotals().Blobs);
         await foreach (var batch in ranges.ToAsyncEnumerable().SelectMany(range => _catalog.ScanAsync(range, cancellationToken)))
         {
+            var missed = new List<StoredBlob>();
             foreach (var (blob, (disk, shard)) in batch.Blobs.SelectMany(blob => IndexPage.ShardsOf(blob), (blob, place) => (blob, place)))
             {
                 if (pages.GetValueOrDefault(disk) is not { } page || page.Number != IndexPage.NumberOf(blob.Id))
@@ -43,7 +44,15 @@ internal sealed class ShardIndexCheck(FsckScope scope)
                 if (!page.Contains(shard) && await IsMissingAsync(_catalog, blob, disk, shard, cancellationToken))
                 {
                     await ReportAsync(disk, shard, cancellationToken);
+                    missed.Add(blob);
                 }
+            }
+
+            // A rebuild may already have skipped these blobs.
+            foreach (var blob in missed.Distinct().Where(_ => scope.Settings.MayRepair))
+            {
+                var placement = Placement.Parse(blob.Id, blob.Locator);
+                await _catalog.RelocateAsync(blob, (placement with { Epoch = 0, Revision = placement.Revision + 1 }).ToString(), [], cancellationToken);
             }
 
             scope.Run.Advance(seen += batch.Blobs.Length, expected);

@@ -38,12 +38,17 @@ internal sealed class LifecycleRest(
         }
 
         (_scanning, _pages) = (_resting.GetValueOrDefault(bucket.BucketId) == basis ? null : (bucket.BucketId, basis), 0);
+        if (_scanning is not null)
+        {
+            _resting.Remove(bucket.BucketId);
+        }
+
         return _scanning is not null;
     }
 
     public void OnPage() => _pages++;
 
-    /// <summary>Records that the scan is complete. One action can make another due, so only a scan without actions earns a rest.</summary>
+    /// <summary>Records that the scan is complete. One action can make another due, so only a scan with nothing due earns a rest.</summary>
     public void OnEnd(bool hasActions)
     {
         if (_pages >= MinPages && !hasActions && _scanning is var (bucketId, basis))

@@ -72,6 +72,9 @@ internal sealed class LifecycleScan
     /// <summary>The number of versions and uploads acted on.</summary>
     public int ActionCount { get; private set; }
 
+    /// <summary>True if an expiration was due, even if a lock or a concurrent change prevented it.</summary>
+    public bool HadDueExpirations { get; private set; }
+
     /// <summary>The checkpoint: the position in the bucket up to which all due actions have been applied.</summary>
     public LifecyclePlace Checkpoint { get; private set; }
 
@@ -249,6 +252,7 @@ internal sealed class LifecycleScan
         while (_due.Count > 0)
         {
             var batch = _due.Take(RowsPerCommand).ToList();
+            HadDueExpirations = true;
             await ExpireAsync(batch, cancellationToken);
             batch.ForEach(_ => _due.Dequeue());
         }

@@ -89,7 +89,7 @@ internal sealed partial class LifecycleWorker(
             _rest?.OnPage();
             if (!hasMore)
             {
-                _rest?.OnEnd(hasActions: scan.ActionCount > 0);
+                _rest?.OnEnd(hasActions: scan.ActionCount > 0 || scan.HadDueExpirations);
             }
 
             return hasMore;

@@ -84,13 +84,14 @@ internal sealed class MetadataIndexCatalog(IMetadataStore metadata, TimeProvider
         ReadConsistency.IsLocal = false;
         var after = first == UInt128.Zero ? null : PoolIndexRows.Format(first - 1);
         var rows = await metadata.ListPropertiesAsync(PrefixOf(disk), after, limit, cancellationToken);
-        return [.. rows.Select(row => ToPage(disk, PoolIndexRows.Parse(row.Key), row.Value))];
+        return [.. await Task.WhenAll(rows.Select(row => ToPageAsync(disk, PoolIndexRows.Parse(row.Key), row.Value, cancellationToken)))];
     }
 
     public async ValueTask<IndexPage> ReadPageAsync(DiskId disk, UInt128 number, CancellationToken cancellationToken)
     {
         ReadConsistency.IsLocal = false;
-        return ToPage(disk, number, await metadata.FindPropertyAsync(PrefixOf(disk) + PoolIndexRows.Format(number), cancellationToken));
+        var stored = await metadata.FindPropertyAsync(PrefixOf(disk) + PoolIndexRows.Format(number), cancellationToken);
+        return await ToPageAsync(disk, number, stored, cancellationToken);
     }
 
     public ValueTask<bool> TryWritePageAsync(IndexPage page, CancellationToken cancellationToken)
@@ -127,13 +128,15 @@ internal sealed class MetadataIndexCatalog(IMetadataStore metadata, TimeProvider
 
     private static string PrefixOf(DiskId disk) => $"{PoolIndexRows.PagePrefix}{disk}/";
 
-    private static IndexPage ToPage(DiskId disk, UInt128 number, string? stored)
+    private async Task<IndexPage> ToPageAsync(DiskId disk, UInt128 number, string? stored, CancellationToken cancellationToken)
     {
         var content = stored is null ? "" : PoolIndexRows.ContentOf(stored);
         var bytes = new byte[content.Length];
         if (!Convert.TryFromBase64String(content, bytes, out var length) || length % sizeof(uint) != 0)
         {
-            throw new MetadataFormatException($"Page {PoolIndexRows.Format(number)} of the shard index of disk {disk} is invalid.");
+            var name = PrefixOf(disk) + PoolIndexRows.Format(number);
+            await metadata.ExecuteAsync(new DiscardIndexPage(name, stored!) { Time = time.GetUtcNow() }, cancellationToken);
+            throw new IOException($"The shard index of disk {disk} had an invalid page, and will be built again. Retry the operation.");
         }
 
         var entries = Enumerable.Range(0, length / sizeof(uint)).Select(i => BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(i * sizeof(uint))));

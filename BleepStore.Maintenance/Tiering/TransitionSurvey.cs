@@ -74,7 +74,8 @@ internal sealed partial class TransitionSurvey(
             }
         }
 
-        _rest.OnEnd(hasActions: totals.Count > 0);
+        // A version that waits for its replication becomes due at any time.
+        _rest.OnEnd(hasActions: totals.Count > 0 || ReplicationPlan.Of(bucket) is not null);
         foreach (var tier in tiers.All)
         {
             backlog.Set(tier.Name, bucket.Name, totals.GetValueOrDefault(tier.Name));

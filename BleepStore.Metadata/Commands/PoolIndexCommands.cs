@@ -11,13 +11,38 @@ internal sealed record BeginIndexTerm : MetadataCommand<uint>
     public override uint Apply(IMetadataTransaction transaction)
     {
         var boot = transaction.HighestBoot(node: 0);
-        if (transaction.FindProperty(PoolIndexRows.Term) is { } value && PoolIndexRows.DecodeTerm(value) is var term && term.LatestBoot == boot)
+        var value = transaction.FindProperty(PoolIndexRows.Term);
+        var term = value is null ? default : PoolIndexRows.DecodeTerm(value);
+        if (value is null || term.LatestBoot != boot)
         {
-            return term.Number;
+            term = term.Next(boot);
+            transaction.PutProperty(PoolIndexRows.Term, PoolIndexRows.Encode(term));
         }
 
-        transaction.PutProperty(PoolIndexRows.Term, PoolIndexRows.Encode(new IndexTerm(boot, boot)));
-        return boot;
+        return term.Number;
+    }
+}
+
+/// <summary>Deletes an invalid index page and begins a new term, so that the blobs are scanned until the index has been built again.</summary>
+internal sealed record DiscardIndexPage(string Name, string Stored) : MetadataCommand<bool>
+{
+    public override bool FreesSpace => true;
+
+    public override bool Apply(IMetadataTransaction transaction)
+    {
+        if (transaction.FindProperty(Name) != Stored)
+        {
+            return false;
+        }
+
+        transaction.PutProperty(Name, value: null);
+        if (transaction.FindProperty(PoolIndexRows.Term) is { } value)
+        {
+            var term = PoolIndexRows.DecodeTerm(value);
+            transaction.PutProperty(PoolIndexRows.Term, PoolIndexRows.Encode(term.Next(term.LatestBoot)));
+        }
+
+        return true;
     }
 }
 

@@ -33,7 +33,8 @@ internal static class PoolIndexSteps
         if (transaction.FindProperty(PoolIndexRows.Term) is { } value)
         {
             var term = PoolIndexRows.DecodeTerm(value);
-            transaction.PutProperty(PoolIndexRows.Term, PoolIndexRows.Encode(new IndexTerm(term.LatestBoot == previousBoot ? term.Number : boot, boot)));
+            term = term.LatestBoot == previousBoot ? term with { LatestBoot = boot } : term.Next(boot);
+            transaction.PutProperty(PoolIndexRows.Term, PoolIndexRows.Encode(term));
         }
     }
 }

@@ -9,9 +9,12 @@ namespace BleepStore.Metadata.Records;
 internal readonly record struct IndexMark(UInt128 Fence, uint Term, UInt128 Sealed);
 
 /// <summary>Records since when every server has maintained the shard index.</summary>
-/// <param name="Number">The boot at which the term began.</param>
+/// <param name="Number">Increases with each term.</param>
 /// <param name="LatestBoot">The latest boot of the term. A higher boot is one of an earlier release, and ends the term.</param>
-internal readonly record struct IndexTerm(uint Number, uint LatestBoot);
+internal readonly record struct IndexTerm(uint Number, uint LatestBoot)
+{
+    public IndexTerm Next(uint boot) => new(Math.Max(boot, Number + 1), boot);
+}
 
 /// <summary>
 /// The names and formats of the properties that hold the shard index, which lists the blobs on each disk of the pool (ADR 53). They are

@@ -136,6 +136,25 @@ public sealed class ShardIndexTests : PoolTest
     }
 
     [Fact]
+    public async Task An_invalid_page_fails_one_search_and_voids_the_index()
+    {
+        await StartAsync("....", "1+2");
+        await FillAsync(8, large: Small);
+        await SettleAsync();
+        var name = $"{PoolIndexRows.PagePrefix}{Disks[0].Id}/{PoolIndexRows.Format(IndexPage.NumberOf(Ids.Issued.Last))}";
+        await ExecuteAsync(new UpdateProperty { Time = Now(), Name = name, Expected = await Store.FindPropertyAsync(name, Cancellation), Value = "1 ?" });
+
+        await Should.ThrowAsync<IOException>(() => Pool.Inventory.RecheckAsync(Cancellation));
+
+        (await Index.ReadCoverageAsync(Cancellation)).Sealed.ShouldBeEmpty();
+        await Pool.Inventory.RecheckAsync(Cancellation);
+        Clock.Advance(TimeSpan.FromMinutes(1));
+        await IndexAsync();
+        (await Index.ReadCoverageAsync(Cancellation)).Contains(Ids.Issued.Last).ShouldBeTrue();
+        await ShouldListEveryDiskAsync();
+    }
+
+    [Fact]
     public async Task A_search_finds_a_truncated_shard_of_an_indexed_blob()
     {
         await StartAsync("...", "2+1");
