@@ -11,7 +11,7 @@ namespace BleepStore.Api.Admin;
 internal sealed class StorageSummaryRoutes(
     BleepStoreOptions options, IMetadataStore metadata, ReaderRegistry readers, BucketQuotas quotas, HealthMonitor health) : IAdminRoutes
 {
-    private static readonly string[] ObjectDataChecks = ["storage_ownership", "object_data", "disks", "replicas", "lost_blobs"];
+    private static readonly string[] ObjectDataChecks = ["storage_ownership", "object_data", "disks", "replicas", "lost_blobs", "tiers"];
 
     public IEnumerable<AdminRoute> Routes =>
     [

@@ -225,13 +225,13 @@ public sealed class TierOwnershipTests : IAsyncLifetime
         await provider.Client.PutBucketAsync("archive", Token);
         await using var cluster = new InProcessCluster(count: 2);
         var (first, second) = (cluster.Nodes[0], cluster.Nodes[1]);
-        AddTier(first);
+        AddTier(first, provider);
         await cluster.StartAsync();
         await TierOf(first).CheckAsync(Token);
         TierOf(first).IsMissingOnPeer.ShouldBeTrue();
         await Should.ThrowAsync<StorageUnavailableException>(() => WriteAsync(first));
 
-        AddTier(second);
+        AddTier(second, provider);
         await second.StartAsync();
         await TestTimeout.UntilAsync(
             async () =>
@@ -248,16 +248,44 @@ public sealed class TierOwnershipTests : IAsyncLifetime
 
         await second.DeleteAsync("key");
         await TestTimeout.UntilAsync(async () => !await TierOf(first).ListAsync(Token).AnyAsync(Token), "the blob to be collected");
+    }
 
-        void AddTier(TestDeployment node)
-        {
-            node.Settings["storage.tiers.0.name"] = "cold";
-            node.Settings["storage.tiers.0.backend"] = "aws";
-            node.Settings["storage.tiers.0.aws.bucket"] = "archive";
-            node.Settings["storage.tiers.0.aws.endpoint_url"] = provider.Endpoint.ToString();
-            node.Settings["storage.tiers.0.aws.access_key_id"] = provider.AccessKey;
-            node.Settings["storage.tiers.0.aws.secret_access_key"] = provider.SecretKey;
-        }
+    [Fact]
+    [Slow]
+    public async Task A_provider_that_never_answers_holds_up_neither_startup_nor_local_deletions()
+    {
+        await using var provider = await TestServer.StartAsync();
+        await provider.Client.PutBucketAsync("archive", Token);
+        await using var proxy = new SilentProxy(provider.Endpoint.Port);
+        await using var store = new TestDeployment(_store.Home);
+        AddTier(store, provider, proxy.Endpoint);
+        await store.StartAsync();
+        await PutTieredAsync(store, "key");
+        await store.StopAsync();
+
+        proxy.DropEverything();
+        await store.StartAsync();
+        await store.PutAsync("local", Body);
+        await store.DeleteAsync("local");
+        await store.RunMaintenanceAsync();
+        (await store.ListBlobsAsync()).ShouldBeEmpty();
+        (await store.GetHealthAsync()).ShouldBe("degraded");
+
+        proxy.Heal();
+        proxy.Reset();
+        await TierOf(store).CheckAsync(Token);
+        await store.ShouldHaveAsync("key", Body);
+        TierOf(store).Problem.ShouldBeNull();
+    }
+
+    private static void AddTier(TestDeployment store, TestServer provider, Uri? endpoint = null)
+    {
+        store.Settings["storage.tiers.0.name"] = "cold";
+        store.Settings["storage.tiers.0.backend"] = "aws";
+        store.Settings["storage.tiers.0.aws.bucket"] = "archive";
+        store.Settings["storage.tiers.0.aws.endpoint_url"] = (endpoint ?? provider.Endpoint).ToString();
+        store.Settings["storage.tiers.0.aws.access_key_id"] = provider.AccessKey;
+        store.Settings["storage.tiers.0.aws.secret_access_key"] = provider.SecretKey;
     }
 
     private static void SetTier(TestDeployment store, int index, string name, string directory)
