@@ -21,6 +21,9 @@ internal sealed class TierOwnership(TierDefinition tier, TierConnector connect, 
     // An exact copy of the metadata passes as the owner until the next renewal.
     private static readonly TimeSpan IdleRenewal = TimeSpan.FromMinutes(1);
 
+    // A running owner renews its token several times within this period.
+    private static readonly TimeSpan OwnerSilence = TimeSpan.FromMinutes(5);
+
     private readonly SemaphoreSlim _gate = new(1);
     private readonly TierWriters _writers = new(metadata, tier.Name, time);
     private volatile Connection? _connection;
@@ -28,6 +31,7 @@ internal sealed class TierOwnership(TierDefinition tier, TierConnector connect, 
     private volatile bool _hasWrites;
     private volatile uint _recordedBoot;
     private (OwnershipToken? Token, long Since)? _renewal;
+    private (OwnershipToken? Token, long? ChangedAt) _foreign;
 
     public IObjectStorage? Storage => _storage;
 
@@ -35,6 +39,8 @@ internal sealed class TierOwnership(TierDefinition tier, TierConnector connect, 
 
     /// <summary>True if blobs were written since the token was last replaced.</summary>
     public bool HasWrites => _hasWrites;
+
+    private bool HasRunningOwner => _foreign.ChangedAt is { } changedAt && time.GetElapsedTime(changedAt) < OwnerSilence;
 
     private string ClaimCommand => $"bleepstore storage claim --tier {tier.Name}";
 
@@ -79,6 +85,12 @@ internal sealed class TierOwnership(TierDefinition tier, TierConnector connect, 
             if (await FindLocationProblemAsync(acceptsEmpty, cancellationToken) is { } problem)
             {
                 return problem;
+            }
+
+            if (HasRunningOwner)
+            {
+                return $"Another copy of the store has used {tier.Location} within five minutes, and a claim would let this one delete its data. "
+                    + "See docs/reference/tiering.md#leave-a-shared-tier.";
             }
 
             // Another copy of the metadata may reference blobs that these boots wrote.
@@ -152,7 +164,9 @@ internal sealed class TierOwnership(TierDefinition tier, TierConnector connect, 
             return $"{tier.Location} is the location of {user}. Each tier needs its own location, and keeps its name.";
         }
 
-        if (ownership.Marker.Token != OwnershipToken.None || acceptsEmpty)
+        var token = ownership.Marker.Token;
+        _foreign = isOwned ? default : (token, _foreign.Token is null || _foreign.Token == token ? _foreign.ChangedAt : time.GetTimestamp());
+        if (token != OwnershipToken.None || acceptsEmpty)
         {
             return null;
         }
@@ -174,7 +188,8 @@ internal sealed class TierOwnership(TierDefinition tier, TierConnector connect, 
     private string? FindMismatch()
         => primary.Mismatch is not null ? "This metadata does not own the primary storage, so the tier is only read. Run 'bleepstore storage status'."
             : _connection!.Ownership.Cause is { } cause
-                ? $"{cause} The tier is only read. If no other copy of the store uses {tier.Location}, run '{ClaimCommand}'."
+                ? $"{cause} The tier is only read. If no other copy of the store needs the data in {tier.Location}, run '{ClaimCommand}'. "
+                    + "Otherwise, see docs/reference/tiering.md#leave-a-shared-tier."
             : null;
 
     private async ValueTask RenewIfDueAsync(Connection connection, CancellationToken cancellationToken)
@@ -244,7 +259,7 @@ internal sealed class TierOwnership(TierDefinition tier, TierConnector connect, 
     private async ValueTask DisconnectAsync()
     {
         var connection = _connection;
-        (_storage, _connection, _renewal) = (null, null, null);
+        (_storage, _connection, _renewal, _foreign) = (null, null, null, default);
         await (connection?.Location.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 

@@ -84,6 +84,21 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         (await client.DeleteAsync(key, Token)).Expect(HttpStatusCode.NoContent);
     }
 
+    // Once every server has this release, a large copy is a link, which the previous release could not read.
+    private static async Task RenameAsync(CrashClient client, CrashClient[] readers)
+    {
+        byte[] body = [.. Enumerable.Range(0, 3 << 20).Select(index => (byte)(index % 251))];
+        (await client.PutAsync("before-rename", body, Token)).Expect(HttpStatusCode.OK);
+        (await client.CopyAsync("renamed", "before-rename", Token)).Expect(HttpStatusCode.OK);
+        (await client.DeleteAsync("before-rename", Token)).Expect(HttpStatusCode.NoContent);
+        foreach (var reader in readers)
+        {
+            (await reader.GetAsync("renamed", Token)).ShouldBe(body);
+        }
+
+        (await client.DeleteAsync("renamed", Token)).Expect(HttpStatusCode.NoContent);
+    }
+
     private async Task UpgradeAsync(ServerProcess[] servers, Func<ServerProcess, Task> waitUntilHealthy)
     {
         var clients = servers.Select(server => new CrashClient { Endpoint = server.S3Url }).ToArray();
@@ -103,6 +118,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
             var before = workload.Acknowledged;
             workload.Start(Token);
             await UndeleteAsync(client, "undeleted");
+            await RenameAsync(client, clients);
             await workload.WaitForAsync(ChangesPerStep);
             await workload.EndAsync();
             (workload.Acknowledged - before).ShouldBeGreaterThanOrEqualTo(ChangesPerStep);

@@ -125,6 +125,28 @@ public sealed class TierOwnershipTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_clone_cannot_claim_the_tier_of_a_running_store()
+    {
+        await using var provider = await TestServer.StartAsync();
+        await provider.Client.PutBucketAsync("archive", Token);
+        await using var original = new TestDeployment(_store.Home);
+        AddTier(original, provider);
+        await original.StartAsync();
+        await TierOf(original).CheckAsync(Token);
+        await original.StopAsync();
+        await using var clone = original.At(_directory.Join("clone"));
+        TestDeployment.CopyDirectory(original.Home, clone.Home);
+        await clone.StartAsync();
+        await TierOf(clone).CheckAsync(Token);
+        await original.StartAsync();
+        await TierOf(original).CheckAsync(Token);
+
+        (await clone.RunAsync("storage", "claim", "--tier", "cold", "--force")).Output.ShouldContain("within five minutes");
+
+        await original.RunSuccessfullyAsync("storage", "status");
+    }
+
+    [Fact]
     public async Task Outdated_metadata_needs_its_own_claim_of_the_tier_and_keeps_the_later_blobs()
     {
         await _store.StartAsync();
@@ -260,6 +282,7 @@ public sealed class TierOwnershipTests : IAsyncLifetime
         await using var store = new TestDeployment(_store.Home);
         AddTier(store, provider, proxy.Endpoint);
         await store.StartAsync();
+        await TierOf(store).CheckAsync(Token);
         await PutTieredAsync(store, "key");
         await store.StopAsync();
 
