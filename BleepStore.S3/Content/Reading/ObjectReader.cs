@@ -12,7 +12,7 @@ namespace BleepStore.S3.Content.Reading;
 /// segment is stored either as a blob in the storage backend or inline in the metadata store.
 /// </summary>
 /// <param name="keys">Supplies decryption keys for integrity checks (scrub and fsck). Null if no keys are available.</param>
-internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage storage, ObjectKeys? keys = null)
+internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage storage, ObjectKeys? keys = null, StorageTiers? tiers = null)
 {
     private const int PartsPerPage = 100;
 
@@ -23,7 +23,7 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
     /// load inline data in batches.
     /// </summary>
     public ObjectReader WithInlineBodiesFrom(Func<UInt128, CancellationToken, ValueTask<ReadOnlyMemory<byte>?>> find)
-        => new(metadata, storage, keys) { _findInlineBody = find };
+        => new(metadata, storage, keys, tiers) { _findInlineBody = find };
 
     /// <summary>Opens a range with checksum verification, reusing any inline data that was loaded with the record.</summary>
     /// <param name="dataKey">The decryption key, or null if the object is unencrypted.</param>
@@ -54,7 +54,7 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
             return await OpenSegmentAsync(only, offset, length, dataKey, cancellationToken);
         }
 
-        if (storage is TieredStorage { Tiers: var tiers } && tiers.All.Any(tier => tier.Problem is not null))
+        if (tiers is { IsEmpty: false } && tiers.All.Any(tier => tier.Problem is not null))
         {
             await ProbeTiersAsync(tiers, SegmentsAsync(record, offset, length, cancellationToken), cancellationToken);
         }
@@ -143,11 +143,11 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
     }
 
     // A version that is being moved has parts in two places. During an outage, fail before the caller sends the first of them.
-    private async ValueTask ProbeTiersAsync(StorageTiers tiers, IAsyncEnumerable<SegmentSlice> slices, CancellationToken cancellationToken)
+    private async ValueTask ProbeTiersAsync(StorageTiers configured, IAsyncEnumerable<SegmentSlice> slices, CancellationToken cancellationToken)
     {
         await foreach (var (segment, _, _) in slices.WithCancellation(cancellationToken))
         {
-            if (segment.Tier is { } tier && tiers.Require(tier).Problem is not null)
+            if (segment.Tier is { } tier && configured.Require(tier).Problem is not null)
             {
                 await using var probe = await OpenStoredAsync(segment, offset: 0, length: 1, cancellationToken);
                 return;

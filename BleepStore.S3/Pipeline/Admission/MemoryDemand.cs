@@ -51,9 +51,6 @@ internal sealed record BufferSizes(long WriteBytes, long ReadBytes)
     /// <summary>The maximum size of a tier's buffers for one write, or 0 without tiers.</summary>
     public long TierWriteBytes { get; init; }
 
-    /// <summary>The sizes for a write that may go to a tier.</summary>
-    public BufferSizes ForTiers() => TierWriteBytes > WriteBytes ? this with { WriteBytes = TierWriteBytes } : this;
-
     public MemoryDemand ForUpload(long length, bool isHttp2)
     {
         var readAhead = Math.Min(length, isHttp2 ? StreamWindowBytes : ReadAheadBytes);

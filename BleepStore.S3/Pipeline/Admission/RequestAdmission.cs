@@ -1,6 +1,7 @@
 using BleepStore.S3.Authentication.Forms;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Tiering;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
 using Microsoft.AspNetCore.Http.Features;
@@ -11,7 +12,8 @@ namespace BleepStore.S3.Pipeline.Admission;
 /// Applies the rate limits and the memory budget to requests. The reservation for a transfer is stored in <see cref="Exchange.Memory"/>, and
 /// <see cref="S3Pipeline"/> releases it when the request ends.
 /// </summary>
-internal sealed class RequestAdmission(MemoryBudget budget, BufferSizes buffers, ThrottleCounts counts, TimeProvider time, RateLimits? rates = null)
+internal sealed class RequestAdmission(
+    MemoryBudget budget, BufferSizes buffers, ThrottleCounts counts, TimeProvider time, RateLimits? rates = null, StorageClassRules? classes = null)
 {
     public static readonly S3Error NoMemory = S3Errors.SlowDown.WithMessage(
         "Too many transfers are in progress. Retry later, or send fewer requests at once.");
@@ -78,12 +80,21 @@ internal sealed class RequestAdmission(MemoryBudget budget, BufferSizes buffers,
     /// <summary>Reserves memory for an upload or a copy. Returns SlowDown if the memory is not available.</summary>
     public ValueTask<S3Error?> AdmitRequestAsync(
         Exchange exchange, S3OperationDefinition definition, AuthorizedRecords records, CancellationToken cancellationToken)
+        => buffers.TierWriteBytes > buffers.WriteBytes && definition is { Method: "PUT" } or { TakesForm: true }
+            ? AdmitByClassAsync(exchange, definition, records, cancellationToken)
+            : AdmitAsync(exchange, definition, records, buffers, cancellationToken);
+
+    private async ValueTask<S3Error?> AdmitByClassAsync(
+        Exchange exchange, S3OperationDefinition definition, AuthorizedRecords records, CancellationToken cancellationToken)
     {
-        // The class of a part or a form upload is not known yet.
-        var sizes = buffers.TierWriteBytes > 0
-            && (definition.IsMultipart || definition.TakesForm || exchange.Incoming?.Header("x-amz-storage-class") is not (null or "STANDARD"))
-                ? buffers.ForTiers()
-                : buffers;
+        var isTiered = classes is not null && exchange.Incoming is { } incoming && await classes.SelectsTierAsync(incoming, records.Bucket, cancellationToken);
+        var sizes = isTiered ? buffers with { WriteBytes = buffers.TierWriteBytes } : buffers;
+        return await AdmitAsync(exchange, definition, records, sizes, cancellationToken);
+    }
+
+    private ValueTask<S3Error?> AdmitAsync(
+        Exchange exchange, S3OperationDefinition definition, AuthorizedRecords records, BufferSizes sizes, CancellationToken cancellationToken)
+    {
         if (records.SourceObject is { Size: > BufferSizes.ExemptBytes } source)
         {
             return ReserveAsync(exchange, sizes.ForCopy(source.Size), body: null, cancellationToken);

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage.Tiers;
 
 namespace BleepStore.S3.Rules.Tiering;
@@ -24,6 +25,15 @@ internal sealed class StorageClassRules(StorageTiers tiers, IMetadataStore metad
     public StorageTier? FindTier(string storageClass)
         => tiers.IsEmpty ? null
             : tiers.ForClass(storageClass) ?? (Labels.Contains(storageClass) ? null : tiers.All.FirstOrDefault(tier => MinioNameOf(tier) == storageClass));
+
+    /// <summary>Returns whether a tier serves the class of a request that uploads or copies data. A part has the class of its upload.</summary>
+    public async ValueTask<bool> SelectsTierAsync(IncomingRequest request, BucketRecord? bucket, CancellationToken cancellationToken)
+    {
+        var storageClass = request.Query["uploadId"] is { } uploadId && bucket is not null
+            ? (await metadata.FindUploadAsync(bucket.BucketId, request.Key ?? "", uploadId, cancellationToken))?.StorageClass
+            : request.Header("x-amz-storage-class");
+        return storageClass is not null && FindTier(storageClass) is not null;
+    }
 
     /// <summary>Lists the classes that a client can use to select a tier.</summary>
     public IEnumerable<string> ListTierClasses(bool isMinio)

@@ -6,6 +6,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Pipeline.Admission;
 using BleepStore.Storage.Tiers;
 using BleepStore.Tests.S3.Encryption;
 using BleepStore.Tests.Support.Http;
@@ -35,6 +36,7 @@ public sealed class TieredObjectTests : IAsyncLifetime
         _host = await S3TestHost.StartAsync(TestEngines.Memory, services =>
         {
             TestTier.AddTo(services, _tier);
+            services.AddSingleton(BufferSizes.Local with { TierWriteBytes = 16 << 20 });
             services.AddSingleton(new FreeSpaceGuard(() => new(_free.Data, 1L << 41), () => new(_free.Metadata, 1L << 41), minFree: 1000, _spaceClock));
         });
         _bucket = await TestBucket.CreateAsync(_host);
@@ -86,6 +88,24 @@ public sealed class TieredObjectTests : IAsyncLifetime
         (await _bucket.CopyAsync("cold", "back")).Status.ShouldBe(200);
         (await _bucket.CopyAsync("cold", "label", ("x-amz-storage-class", "ONEZONE_IA"))).Status.ShouldBe(200);
         (await CountAsync()).ShouldBe((3, 1));
+    }
+
+    [Theory]
+    [InlineData("STANDARD", false)]
+    [InlineData("STANDARD_IA", true)]
+    public async Task A_part_reserves_the_buffers_of_a_tier_only_if_its_upload_goes_there(string storageClass, bool isTiered)
+    {
+        var budget = _host.Services.GetRequiredService<MemoryBudget>();
+        var request = _bucket.Request("PUT", "key", $"partNumber=1&uploadId={await _bucket.CreateUploadAsync("key", ("x-amz-storage-class", storageClass))}");
+        request.Body = FirstPart;
+        request.With("Expect", "100-continue");
+        TestBucket.Signer().SignHeader(request, TimeProvider.System.GetUtcNow());
+        using var connection = await RawConnection.OpenAsync(_host.Endpoint, Token);
+
+        await connection.WriteAsync(request.ToBytes().AsMemory(..^FirstPart.Length), Token);
+        await connection.ReadUntilAsync("100 Continue"u8.ToArray(), Token);
+
+        (budget.ReservedBytes >= FirstPart.Length).ShouldBe(isTiered);
     }
 
     [Fact]
