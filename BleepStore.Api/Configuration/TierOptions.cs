@@ -83,7 +83,7 @@ internal sealed record TierOptions(TierDefinition Definition, StorageOptions Sto
     private static bool Contains(string directory, string path)
         => (path + Path.DirectorySeparatorChar).StartsWith(directory + Path.DirectorySeparatorChar, StringComparison.Ordinal);
 
-    private (string Field, string Reason)? FindConflict(IReadOnlyList<TierOptions> earlier, BleepStoreOptions options)
+    private (string Field, string Reason)? FindConflict(ImmutableArray<TierOptions>.Builder earlier, BleepStoreOptions options)
     {
         var (name, classes, kind, _) = Definition;
         var asClass = name.ToUpperInvariant();

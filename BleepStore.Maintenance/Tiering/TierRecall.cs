@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using BleepStore.Common;
-using BleepStore.Events.Messages;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;

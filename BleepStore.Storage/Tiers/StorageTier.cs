@@ -67,7 +67,7 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard) :
     public static string? NameIn(string backend) => backend.StartsWith(BackendPrefix, StringComparison.Ordinal) ? backend[BackendPrefix.Length..] : null;
 
     /// <summary>Updates <see cref="Problem"/> by a check that begins after this call. Concurrent callers share one. Throws only if canceled.</summary>
-    public Task CheckAsync(CancellationToken cancellationToken) => StartCheck().WaitAsync(cancellationToken);
+    public Task CheckAsync(CancellationToken cancellationToken) => StartCheckAsync().WaitAsync(cancellationToken);
 
     /// <summary>Proves anew that blobs may be deleted. Fails at once during a known outage, so that it delays no other deletions.</summary>
     /// <exception cref="StorageUnavailableException">Nothing may be deleted.</exception>
@@ -190,7 +190,7 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard) :
     private static bool IsOutage(Exception e)
         => e is UnauthorizedAccessException or ObjectDisposedException or (IOException and not (BlobCorruptException or StorageFullException));
 
-    private Task StartCheck()
+    private Task StartCheckAsync()
     {
         lock (_gate)
         {
@@ -254,7 +254,7 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard) :
     // One failed blob proves no outage, so a check decides.
     private StorageUnavailableException OnFailed(Exception error)
     {
-        _ = Problem is null ? StartCheck() : null;
+        _ = Problem is null ? StartCheckAsync() : null;
         return error as StorageUnavailableException ?? new($"Tier {Name} is unavailable. {error.Message}", isThrottled: false, error);
     }
 }

@@ -1,5 +1,4 @@
 using BleepStore.Api.Configuration;
-using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Api.Configuration;
 

@@ -88,7 +88,7 @@ public abstract class LinkedCopyTest : IAsyncDisposable
         return await CompleteAsync(key, id, parts);
     }
 
-    protected async Task<string> CompleteAsync(string key, string uploadId, List<PartETag> parts)
+    private protected async Task<string> CompleteAsync(string key, string uploadId, List<PartETag> parts)
         => (await S3.CompleteMultipartUploadAsync(new CompleteMultipartUploadRequest { BucketName = Bucket, Key = key, UploadId = uploadId, PartETags = parts }, Token)).ETag;
 
     protected Task<CopyObjectResponse> CopyAsync(string source, string key, Action<CopyObjectRequest>? configure = null)
@@ -109,7 +109,7 @@ public abstract class LinkedCopyTest : IAsyncDisposable
     protected async Task ShouldReadAsync(string key, byte[] expected) => (await GetAsync(key)).AsSpan().SequenceEqual(expected).ShouldBeTrue(key);
 
     /// <summary>Lists the blobs of a key's current version, in order.</summary>
-    protected async Task<List<BlobId>> BlobsOfAsync(string key)
+    private protected async Task<List<BlobId>> BlobsOfAsync(string key)
     {
         var metadata = Server.Services.GetRequiredService<IMetadataStore>();
         var bucket = (await metadata.FindBucketAsync(Bucket, Token)).ShouldNotBeNull();
@@ -119,7 +119,7 @@ public abstract class LinkedCopyTest : IAsyncDisposable
     }
 
     /// <summary>Lists the files of all blobs and shards that are not in packs.</summary>
-    protected List<string> ListFiles()
+    private protected List<string> ListFiles()
         => [.. Directory.GetDirectories(_directory.Path).Append(PathOf("data/objects")).Where(Directory.Exists).SelectMany(Directory.GetDirectories)
             .Where(path => Path.GetFileName(path).Length == 2).SelectMany(Directory.GetFiles).Order(StringComparer.Ordinal)];
 

@@ -185,7 +185,7 @@ public sealed class TierRaceTests : IAsyncDisposable
         await _site.RunAsync("backup", "verify", _site.PathOf("backups"));
     }
 
-    private Task DrainAsync() => _site.RunAsync("disk", "drain", _site.PathOf("disk-d"));
+    private async Task DrainAsync() => await _site.RunAsync("disk", "drain", _site.PathOf("disk-d"));
 
     private async Task RecallAsync()
     {

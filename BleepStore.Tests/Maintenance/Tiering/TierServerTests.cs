@@ -66,7 +66,7 @@ public sealed class TierServerTests : IAsyncLifetime
             DeleteMarkerReplication = new() { Status = DeleteMarkerReplicationStatus.Disabled },
             Destination = new() { BucketArn = "arn:aws:s3:::copy" },
         };
-        await client.PutBucketReplicationAsync(new PutBucketReplicationRequest { BucketName = Bucket, Configuration = new() { Role = "role", Rules = [rule] } }, Token);
+        await client.PutBucketReplicationAsync(new PutBucketReplicationRequest { BucketName = Bucket, Configuration = new() { Role = "arn:aws:iam::123456789012:role/unused", Rules = [rule] } }, Token);
         await store.RunSuccessfullyAsync("replication", "pause");
         await store.PutAsync("a", Body);
         await PutRuleAsync(store);
