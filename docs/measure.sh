@@ -2,7 +2,7 @@
 # Builds the server like a release, and prints the measurements in docs/reference/performance.md. Takes about two hours.
 #   docs/measure.sh                 Run all parts.
 #   docs/measure.sh single pool     Run some of them: single, pool, cluster, cluster-default, jobs-single, jobs-pool, jobs-cluster,
-#                                   jobs-cluster-default, process, stateless, database-cluster, garbage, rebuild, replication.
+#                                   jobs-cluster-default, process, stateless, database-cluster, garbage, rebuild, replication, tiering.
 # Requires Linux, an idle host, and 100 GB on a real disk in TMPDIR. Run ./test.sh --release once to install MinIO, Garage, s5cmd, etcd and PostgreSQL.
 # Environment variables:
 #   SERVER=FILE         Measure this bleepstore executable instead of building one.
@@ -33,8 +33,9 @@ declare -A commands=(
     [garbage]="scale --only pool-backlog --size 64KiB --delay 160 --long-seconds 180"
     [rebuild]="rebuild"
     [replication]="replication"
+    [tiering]="tiering"
 )
-[[ $# -gt 0 ]] || set -- single pool cluster cluster-default jobs-{single,pool,cluster,cluster-default} process stateless database-cluster garbage rebuild replication
+[[ $# -gt 0 ]] || set -- single pool cluster cluster-default jobs-{single,pool,cluster,cluster-default} process stateless database-cluster garbage rebuild replication tiering
 for part in "$@"; do
     [[ -n $part && -n ${commands[$part]:-} ]] || { echo "Unknown part '$part'. See --help." >&2; exit 2; }
 done

@@ -146,7 +146,7 @@ public sealed class MetadataSnapshotTests
         var opened = store.Server.Services.GetRequiredService<OpenedStore>();
         var (metadata, protection) = (opened.Metadata, opened.Protection!);
         var bucket = (await metadata.FindBucketAsync(PoolDeployment.Bucket, Token))!;
-        var (small, count, costs) = (RunLength.Of(500, release: 20_000, "BLEEPSTORE_INDEX_OBJECTS"), 0, new List<long>());
+        var (small, count, costs) = (RunLength.Of(500, release: 20_000, "BLEEPSTORE_TEST_INDEX_OBJECTS"), 0, new List<long>());
         foreach (var size in new[] { small, 10 * small })
         {
             while (count < size)

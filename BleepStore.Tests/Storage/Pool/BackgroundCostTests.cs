@@ -21,7 +21,7 @@ namespace BleepStore.Tests.Storage.Pool;
 
 /// <summary>
 /// Counts the database traffic of background work in two stores, of which one has ten times the objects of the other.
-/// <c>BLEEPSTORE_INDEX_OBJECTS</c> sets the size of the smaller one.
+/// <c>BLEEPSTORE_TEST_INDEX_OBJECTS</c> sets the size of the smaller one.
 /// </summary>
 public sealed class BackgroundCostTests(ITestOutputHelper output)
 {
@@ -31,7 +31,7 @@ public sealed class BackgroundCostTests(ITestOutputHelper output)
     [Slow]
     public async Task Background_work_costs_what_it_touches()
     {
-        var objects = RunLength.Of(2000, release: 20_000, "BLEEPSTORE_INDEX_OBJECTS");
+        var objects = RunLength.Of(2000, release: 20_000, "BLEEPSTORE_TEST_INDEX_OBJECTS");
         var (small, large) = (await MeasureAsync(objects, fixedShards: objects / 10), await MeasureAsync(10 * objects, fixedShards: objects / 10));
 
         foreach (var (name, cost) in small)
