@@ -69,7 +69,7 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard) :
     /// <summary>Updates <see cref="Problem"/> by a check that begins after this call. Concurrent callers share one. Throws only if canceled.</summary>
     public Task CheckAsync(CancellationToken cancellationToken) => StartCheckAsync().WaitAsync(cancellationToken);
 
-    /// <summary>Proves anew that blobs may be deleted. Fails at once during a known outage, so that it delays no other deletions.</summary>
+    /// <summary>Checks again that blobs may be deleted. Fails at once during a known outage, so that it delays no other deletions.</summary>
     /// <exception cref="StorageUnavailableException">Nothing may be deleted.</exception>
     public async ValueTask VerifyOwnershipAsync(CancellationToken cancellationToken)
     {
