@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Collections.Immutable;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
@@ -15,6 +14,8 @@ internal sealed class MetadataIndexCatalog(IMetadataStore metadata, TimeProvider
     private const int FeatureLevel = 3;
     private const int RowsPerQuery = 1000;
     private const int RowsPerCommand = 256;
+
+    private readonly IndexPageRows _pages = new(metadata, time);
 
     public async ValueTask<IndexCoverage> ReadCoverageAsync(CancellationToken cancellationToken)
     {
@@ -79,33 +80,16 @@ internal sealed class MetadataIndexCatalog(IMetadataStore metadata, TimeProvider
     public async ValueTask SealAsync(uint term, BlobId through, CancellationToken cancellationToken)
         => await metadata.ExecuteAsync(new AdvanceIndexMark { Time = time.GetUtcNow(), Through = through.Value, SealedInTerm = term }, cancellationToken);
 
-    public async ValueTask<ImmutableArray<IndexPage>> ListPagesAsync(DiskId disk, UInt128 first, int limit, CancellationToken cancellationToken)
-    {
-        ReadConsistency.IsLocal = false;
-        var after = first == UInt128.Zero ? null : PoolIndexRows.Format(first - 1);
-        var rows = await metadata.ListPropertiesAsync(PrefixOf(disk), after, limit, cancellationToken);
-        return [.. await Task.WhenAll(rows.Select(row => ToPageAsync(disk, PoolIndexRows.Parse(row.Key), row.Value, cancellationToken)))];
-    }
+    public ValueTask<ImmutableArray<IndexPage>> ListPagesAsync(DiskId disk, UInt128 first, int limit, CancellationToken cancellationToken)
+        => _pages.ListAsync(disk, first, limit, cancellationToken);
 
-    public async ValueTask<IndexPage> ReadPageAsync(DiskId disk, UInt128 number, CancellationToken cancellationToken)
-    {
-        ReadConsistency.IsLocal = false;
-        var stored = await metadata.FindPropertyAsync(PrefixOf(disk) + PoolIndexRows.Format(number), cancellationToken);
-        return await ToPageAsync(disk, number, stored, cancellationToken);
-    }
+    public ValueTask<IndexPage> ReadPageAsync(DiskId disk, UInt128 number, CancellationToken cancellationToken)
+        => _pages.ReadAsync(disk, number, cancellationToken);
 
-    public ValueTask<bool> TryWritePageAsync(IndexPage page, CancellationToken cancellationToken)
-    {
-        var bytes = new byte[page.Entries.Length * sizeof(uint)];
-        for (var i = 0; i < page.Entries.Length; i++)
-        {
-            BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(i * sizeof(uint)), page.Entries[i]);
-        }
+    public ValueTask AddEntriesAsync(DiskId disk, UInt128 number, IEnumerable<uint> entries, CancellationToken cancellationToken)
+        => _pages.AddAsync(disk, number, [.. entries], cancellationToken);
 
-        var name = PrefixOf(page.Disk) + PoolIndexRows.Format(page.Number);
-        var change = new IndexRowChange(name, page.Stored, bytes.Length == 0 ? null : Convert.ToBase64String(bytes));
-        return metadata.ExecuteAsync(new SwapIndexRows { Time = time.GetUtcNow(), Rows = [change] }, cancellationToken);
-    }
+    public ValueTask<bool> TryWritePageAsync(IndexPage page, CancellationToken cancellationToken) => _pages.TryWriteAsync(page, cancellationToken);
 
     public async ValueTask<ImmutableArray<LooseBlob>> ListLooseAsync(BlobId? after, int limit, CancellationToken cancellationToken)
     {
@@ -124,23 +108,6 @@ internal sealed class MetadataIndexCatalog(IMetadataStore metadata, TimeProvider
         {
             await metadata.ExecuteAsync(new SwapIndexRows { Time = time.GetUtcNow(), Rows = [.. rows] }, cancellationToken);
         }
-    }
-
-    private static string PrefixOf(DiskId disk) => $"{PoolIndexRows.PagePrefix}{disk}/";
-
-    private async Task<IndexPage> ToPageAsync(DiskId disk, UInt128 number, string? stored, CancellationToken cancellationToken)
-    {
-        var content = stored is null ? "" : PoolIndexRows.ContentOf(stored);
-        var bytes = new byte[content.Length];
-        if (!Convert.TryFromBase64String(content, bytes, out var length) || length % sizeof(uint) != 0)
-        {
-            var name = PrefixOf(disk) + PoolIndexRows.Format(number);
-            await metadata.ExecuteAsync(new DiscardIndexPage(name, stored!) { Time = time.GetUtcNow() }, cancellationToken);
-            throw new IOException($"The shard index of disk {disk} had an invalid page, and will be built again. Retry the operation.");
-        }
-
-        var entries = Enumerable.Range(0, length / sizeof(uint)).Select(i => BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(i * sizeof(uint))));
-        return new IndexPage(disk, number, [.. entries], stored);
     }
 
     private async ValueTask<uint?> FindTermAsync(CancellationToken cancellationToken)

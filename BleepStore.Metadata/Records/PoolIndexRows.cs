@@ -31,6 +31,9 @@ internal static class PoolIndexRows
     /// <summary>The prefix of the index pages, which the disk's ID and the page number follow.</summary>
     public const string PagePrefix = "pool/index/disk/";
 
+    /// <summary>The prefix of the rows that hold the few entries that were added to a page since it was written. They are named like the pages.</summary>
+    public const string AdditionsPrefix = "pool/index/added/";
+
     /// <summary>The first ID of the series that follows no order.</summary>
     public static UInt128 FirstUnordered => UInt128.One << 96;
 

@@ -37,7 +37,12 @@ internal interface IIndexCatalog
     /// <summary>Returns a page, which is empty if its row does not exist.</summary>
     ValueTask<IndexPage> ReadPageAsync(DiskId disk, UInt128 number, CancellationToken cancellationToken);
 
-    /// <summary>Stores a page. Returns false if its row has been written since it was read.</summary>
+    /// <summary>Adds entries to a page. A few entries cost the same however large the page is.</summary>
+    ValueTask AddEntriesAsync(DiskId disk, UInt128 number, IEnumerable<uint> entries, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Stores a page. Returns false if it has been stored since it was read. Entries that were added in between are kept, even if this page lacks them.
+    /// </summary>
     ValueTask<bool> TryWritePageAsync(IndexPage page, CancellationToken cancellationToken);
 
     ValueTask<ImmutableArray<LooseBlob>> ListLooseAsync(BlobId? after, int limit, CancellationToken cancellationToken);

@@ -4,7 +4,7 @@ using BleepStore.Storage.Pool.Layout;
 namespace BleepStore.Storage.Pool.Indexing;
 
 /// <summary>
-/// One row of the shard index: the shards that one disk holds of <see cref="Size"/> consecutive blob IDs. Each entry is a blob's offset in
+/// One page of the shard index: the shards that one disk holds of <see cref="Size"/> consecutive blob IDs. Each entry is a blob's offset in
 /// the page, followed by a digest of the shard's index, locator and length. The digest reveals a shard that is outdated or truncated.
 /// The entries are persisted.
 /// </summary>
@@ -19,6 +19,9 @@ internal sealed record IndexPage(DiskId Disk, UInt128 Number, ImmutableArray<uin
 
     // A prime, so that truncating a shard by a round number of bytes always changes the digest.
     private const uint Digests = (1 << DigestBits) - 1;
+
+    /// <summary>The value that the row of the page's additions had when it was read, or null if it did not exist.</summary>
+    public string? StoredAdditions { get; init; }
 
     public static UInt128 NumberOf(BlobId blob) => blob.Value >> OffsetBits;
 

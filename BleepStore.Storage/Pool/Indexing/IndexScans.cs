@@ -130,9 +130,9 @@ internal static class IndexScans
             while (next.TryPeek(out _, out var number))
             {
                 var ids = new HashSet<BlobId>();
-                while (next.TryPeek(out var source, out var other) && other == number)
+                while (next.TryPeek(out _, out var other) && other == number)
                 {
-                    ids.UnionWith(source.Current.Entries.Select(entry => IndexPage.BlobOf(number, entry)));
+                    ids.UnionWith(next.Peek().Current.Entries.Select(entry => IndexPage.BlobOf(number, entry)));
                     await AdvanceAsync(next, next.Dequeue());
                 }
 

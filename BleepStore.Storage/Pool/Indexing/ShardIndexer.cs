@@ -1,4 +1,5 @@
 using BleepStore.Storage.Pool.Repair;
+using BleepStore.Storage.Pool.Status;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Storage.Pool.Indexing;
@@ -116,7 +117,7 @@ internal sealed partial class ShardIndexer(PoolContext pool, BlobIdSource ids)
                 }
             }
 
-            await AddAsync(blobs, cancellationToken);
+            await AddAsync(blobs.SelectMany(blob => IndexPage.ShardsOf(blob)), cancellationToken);
             await _index.SealAsync(work.Term, through, cancellationToken);
             (work.Cursor, count, cost) = (through, count + blobs.Count, cost + Math.Max(blobs.Count, BlobScans.PageSize));
             if (through.Value == whole.Last)
@@ -128,19 +129,13 @@ internal sealed partial class ShardIndexer(PoolContext pool, BlobIdSource ids)
         return count;
     }
 
-    private Task AddAsync(List<StoredBlob> blobs, CancellationToken cancellationToken) => Parallel.ForEachAsync(
-        blobs.SelectMany(blob => IndexPage.ShardsOf(blob))
-            .GroupBy(place => (place.Disk, Number: IndexPage.NumberOf(place.Shard.Blob)), place => IndexPage.EntryOf(place.Shard)),
+    private Task AddAsync(IEnumerable<(DiskId Disk, Shard Shard)> shards, CancellationToken cancellationToken) => Parallel.ForEachAsync(
+        shards.GroupBy(place => (place.Disk, Number: IndexPage.NumberOf(place.Shard.Blob)), place => IndexPage.EntryOf(place.Shard)),
         BlobRepairer.Concurrency(cancellationToken),
         async (entries, token) =>
         {
-            IndexPage page;
-            do
-            {
-                page = await _index.ReadPageAsync(entries.Key.Disk, entries.Key.Number, token);
-                JobState.Current?.ReportProgress();
-            }
-            while (!await _index.TryWritePageAsync(page.Add(entries), token));
+            await _index.AddEntriesAsync(entries.Key.Disk, entries.Key.Number, entries, token);
+            JobState.Current?.ReportProgress();
         });
 
     /// <summary>Returns true if more loose rows may remain.</summary>
@@ -154,10 +149,13 @@ internal sealed partial class ShardIndexer(PoolContext pool, BlobIdSource ids)
 
         await Parallel.ForEachAsync(rows.GroupBy(row => IndexPage.NumberOf(row.Id)), BlobRepairer.Concurrency(cancellationToken), async (loose, token) =>
         {
-            var disks = loose.SelectMany(row => row.Disks).Distinct();
-            var pages = await Task.WhenAll(disks.Select(disk => _index.ReadPageAsync(disk, loose.Key, token).AsTask()));
+            // An active disk only gains entries here, which needs no read of its page. Its next search removes the outdated ones.
+            var disks = loose.SelectMany(row => row.Disks).Distinct().ToLookup(disk => pool.Layout.Map.Find(disk) is { State: DiskState.Active, IsGone: false });
+            var pages = await Task.WhenAll(disks[false].Select(disk => _index.ReadPageAsync(disk, loose.Key, token).AsTask()));
             var changed = loose.Select(row => row.Id).ToHashSet();
             var blobs = await pool.Catalog.FindBlobsAsync(loose.Select(row => row.Id), token);
+            var named = loose.SelectMany(row => row.Disks.Intersect(disks[true]), (row, disk) => (row.Id, disk)).ToHashSet();
+            await AddAsync(blobs.SelectMany(blob => IndexPage.ShardsOf(blob).Where(place => named.Contains((blob.Id, place.Disk)))), token);
 
             // An unchanged page is written too, so that the swap of a server that has read older locators fails.
             var results = await Task.WhenAll(pages.Select(page => _index.TryWritePageAsync(page.Replace(changed, blobs), token).AsTask()));

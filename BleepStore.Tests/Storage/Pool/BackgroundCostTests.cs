@@ -40,11 +40,10 @@ public sealed class BackgroundCostTests(ITestOutputHelper output)
             output.WriteLine($"{name}, large: {large[name]}");
         }
 
-        // The rebuilt shards are scattered over all index pages, each of which is rewritten whole. That costs bytes, but few rows.
         foreach (var (name, limit) in new[] { ("drain", 1.2), ("rebuild", 1.5), ("idle hour", 1.5), ("stopped node", 1.5) })
         {
             large[name].Rows.ShouldBeLessThan((long)(limit * small[name].Rows), name);
-            large[name].Bytes.ShouldBeLessThan((long)((name == "rebuild" ? 3.5 : limit) * small[name].Bytes), name);
+            large[name].Bytes.ShouldBeLessThan((long)(limit * small[name].Bytes), name);
         }
 
         large["search of one node"].Bytes.ShouldBeLessThan(2 * small["search of one node"].Bytes);

@@ -135,6 +135,42 @@ public sealed class ShardIndexTests : PoolTest
         await ShouldListEveryDiskAsync();
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(IndexPageRows.MaxAdditions + 1)]
+    public async Task Storing_a_page_never_removes_entries_that_were_added_again_after_it_was_read(int count)
+    {
+        await StartAsync("...");
+        var (disk, entries) = (Disks[0].Id, Enumerable.Range(1, count).Select(entry => (uint)entry).ToList());
+        await Index.AddEntriesAsync(disk, 7, entries, Cancellation);
+        var outdated = await Index.ReadPageAsync(disk, 7, Cancellation);
+        await Index.AddEntriesAsync(disk, 7, entries, Cancellation);
+
+        await Index.TryWritePageAsync(outdated with { Entries = [] }, Cancellation);
+
+        (await Index.ReadPageAsync(disk, 7, Cancellation)).Entries.ShouldBe(entries);
+    }
+
+    [Fact]
+    public async Task Pages_are_listed_in_order_with_their_additions()
+    {
+        await StartAsync("...");
+        var disk = Disks[0].Id;
+        foreach (var number in (uint[])[2, 3, 5])
+        {
+            await Index.TryWritePageAsync(new IndexPage(disk, number, [20], Stored: null), Cancellation);
+        }
+
+        foreach (var number in (uint[])[1, 3, 4, 6])
+        {
+            await Index.AddEntriesAsync(disk, number, [10], Cancellation);
+        }
+
+        var pages = await Index.ListPagesAsync(disk, first: 2, limit: 3, Cancellation);
+
+        pages.Select(page => $"{page.Number}: {string.Join(' ', page.Entries)}").ShouldBe(["2: 20", "3: 10 20", "4: 10"]);
+    }
+
     [Fact]
     public async Task An_invalid_page_fails_one_search_and_voids_the_index()
     {
