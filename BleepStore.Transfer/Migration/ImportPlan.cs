@@ -15,6 +15,9 @@ internal sealed record MetadataImportOptions(bool Replace, bool SkipMissing, Roo
 internal sealed record ImportPlan(
     ExportFile Export, ImportWorkspace Workspace, ImportReport Report, MetadataImportOptions Options, ImportState State, bool HasServed, DateTimeOffset Now)
 {
+    /// <summary>The most segments that a record can have in the target database.</summary>
+    public required int MaxSegments { get; init; }
+
     /// <summary>Returns true if a database row was imported from an earlier export, but the current export no longer contains it.</summary>
     public bool WasDeletedAtSource(RowPair pair, string section, DateTimeOffset createdAt)
         => pair.Exported is null && Export.Sections.Contains(section) && createdAt < State.Baseline

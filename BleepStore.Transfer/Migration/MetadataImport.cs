@@ -85,7 +85,7 @@ internal sealed class MetadataImport
         }
 
         var isStorageChecked = storage is not null && await ImportBlobCheck.TryRunAsync(workspace, storage, tiers, report, cancellationToken);
-        var plan = new ImportPlan(export, workspace, report, options, state, HasServed: highestBoot > 0, now);
+        var plan = new ImportPlan(export, workspace, report, options, state, HasServed: highestBoot > 0, now) { MaxSegments = metadata.MaxSegments };
         new IdentityImportPlanner(plan).Run();
         var lastOrder = new ObjectImportPlanner(plan, isStorageChecked).Run(cancellationToken);
         return new MetadataImport(metadata, plan, storedState, highestBoot, lastOrder);
