@@ -14,6 +14,9 @@ public readonly record struct BlobAddress(string Bucket, string Key, BlobId Id, 
 
     /// <summary>The name of the tier to write to, or null for primary storage.</summary>
     internal string? Tier { get; init; }
+
+    /// <summary>Whether the caller reads the blob back and compares it before using it, which makes a check in transit redundant.</summary>
+    internal bool IsReadBack { get; init; }
 }
 
 /// <summary>A reference to a stored blob. It is kept in the metadata and has everything the backend needs to locate the blob.</summary>

@@ -17,6 +17,7 @@ internal sealed class TieringCommand : Command
     private readonly ByteSizeOption _largeSize = new("--large-size", "64MiB") { Description = "Size of the eight large objects" };
     private readonly PositiveOption<int> _due = new("--due", "Number of versions in the large backlog. The small one has a tenth", 200_000);
     private readonly Option<bool> _noReadBack = new("--no-read-back") { Description = "Do not read each copy back from the tier, which MinIO never does" };
+    private readonly Option<bool> _tls = new("--tls") { Description = "Connect both servers to the tier with TLS" };
 
     public TieringCommand()
         : base("tiering", "Move objects to a tier with BleepStore and with MinIO, with their data in TMPDIR. Exits 1 if a request fails.")
@@ -24,7 +25,7 @@ internal sealed class TieringCommand : Command
         Option[] options =
         [
             _server.AcceptExistingOnly(), _minio.AcceptExistingOnly(), _mc.AcceptExistingOnly(), _only.AcceptOnlyFromAmong("speed", "memory"),
-            _objects, _largeSize, _due, _noReadBack,
+            _objects, _largeSize, _due, _noReadBack, _tls,
         ];
         foreach (var option in options)
         {
@@ -44,9 +45,9 @@ internal sealed class TieringCommand : Command
         {
             // Both servers move their objects to the same tier, which is another MinIO.
             await using var peers = new PeerDeployment(nodes: 1);
-            await using var deployment = new Deployment(program);
             var minio = parsed.GetValue(_minio)?.FullName ?? "minio";
-            var tier = await peers.StartMinioAsync(minio, hasPool: false, hasTls: false, cancellationToken);
+            var tier = await peers.StartMinioAsync(minio, hasPool: false, parsed.GetValue(_tls), cancellationToken);
+            await using var deployment = new Deployment(program) { TrustedCertificateFile = peers.CertificateFile };
             await output.WriteLineAsync($"MinIO: {tier.Version}");
             await scenarios.CompareAsync(
                 await TieringServer.StartBleepStoreAsync(deployment, tier.Nodes[0].Endpoint, readsBack, cancellationToken),

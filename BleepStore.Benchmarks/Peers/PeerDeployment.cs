@@ -42,6 +42,9 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
     private readonly string _directory = Directory.CreateTempSubdirectory("bleepstore-peers-").FullName;
     private readonly List<ChildServer> _processes = [];
 
+    /// <summary>The certificate of the MinIO with TLS, if one has started. A later MinIO without TLS trusts it.</summary>
+    public string? CertificateFile { get; private set; }
+
     /// <summary>Starts MinIO with one drive per node. Three nodes use 2+1 erasure coding, and must run in a <see cref="PrivateNetwork"/>.</summary>
     /// <param name="hasPool">True to give a single node the drives and the parity of <see cref="Deployment.StartPoolAsync"/>.</param>
     /// <param name="hasTls">True to encrypt the traffic between the nodes. MinIO has one port, so its clients must then use TLS too.</param>
@@ -64,6 +67,15 @@ internal sealed partial class PeerDeployment(int nodes) : IAsyncDisposable
             ["MINIO_CI_CD"] = "on",
             ["HOME"] = _directory,
         };
+        if (hasTls)
+        {
+            CertificateFile = Path.Combine(certificates, "public.crt");
+        }
+        else if (CertificateFile is not null)
+        {
+            variables["SSL_CERT_FILE"] = CertificateFile;
+        }
+
         if (hasPool)
         {
             drives = [.. Enumerable.Range(1, Deployment.PoolDisks).Select(number => Text($"{_directory}/minio-drive{number}"))];

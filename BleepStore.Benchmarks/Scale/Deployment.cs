@@ -49,6 +49,9 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
     private WebApplication? _provider;
     private int _started;
 
+    /// <summary>A certificate that the servers trust.</summary>
+    public string? TrustedCertificateFile { get; init; }
+
     /// <summary>True if the scenario reads objects back. Otherwise, the <see cref="StubProvider"/> discards their data.</summary>
     public bool ReadsObjects { get; init; }
 
@@ -255,6 +258,11 @@ internal sealed class Deployment(string tested, TimeSpan delay = default) : IAsy
             ["AWS_EC2_METADATA_DISABLED"] = "true",
             ["BLEEPSTORE_ROOT_KEY"] = new string('5', 64),
         };
+        if (TrustedCertificateFile is not null)
+        {
+            variables["SSL_CERT_FILE"] = TrustedCertificateFile;
+        }
+
         if (!isTiered)
         {
             variables["DOTNET_TieredCompilation"] = "0";

@@ -54,7 +54,7 @@ internal sealed class TieringServer(ScaleServer server, string storageClass, str
         {
             await RunAsync("alias", "set", "source", local.Url.ToString(), local.AccessKey, local.SecretKey);
             await RunAsync(
-                "ilm", "tier", "add", "minio", "source", "COLD", "--endpoint", $"http://{tier.Host}", "--access-key", tier.AccessKey,
+                "ilm", "tier", "add", "minio", "source", "COLD", "--endpoint", $"{tier.Url.Scheme}://{tier.Host}", "--access-key", tier.AccessKey,
                 "--secret-key", tier.SecretKey, "--bucket", tier.Bucket, "--prefix", "minio/");
         }
         finally

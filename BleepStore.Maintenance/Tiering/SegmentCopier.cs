@@ -28,7 +28,8 @@ internal sealed class SegmentCopier(
         }
 
         await using var content = new HashedStream(await reader.OpenStoredAsync(source, 0, length, cancellationToken), budget);
-        var blob = await pending.WriteAsync(storage, address with { IsEncrypted = !source.KeySalt.IsEmpty }, content, length, cancellationToken);
+        address = address with { IsEncrypted = !source.KeySalt.IsEmpty, IsReadBack = settings.ReadsCopiesBack };
+        var blob = await pending.WriteAsync(storage, address, content, length, cancellationToken);
         var copy = new Segment(SegmentKind.Blob, blob.Id.Value, blob.Backend, blob.Locator, source.Length, blob.StoredLength)
         {
             // Release 0.2 ignores the origin, but finds the ID in the salt. Recalled data thus survives a downgrade.

@@ -50,7 +50,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
         var request = new InitiateMultipartUploadRequest { BucketName = bucket, Key = prefix + target.Name };
         Tag(request.Metadata, target);
         var initiated = await client.InitiateMultipartUploadAsync(request, cancellationToken);
-        return new Upload(client, _conditions, bucket, prefix + target.Name, initiated.UploadId, target.MustBeNew);
+        return new Upload(client, _conditions, bucket, prefix + target.Name, initiated.UploadId, target.MustBeNew) { IsUnsigned = IsUnsigned(target) };
     }
 
     public async Task<ProviderContent> GetAsync(ObjectName name, long offset, long length, CancellationToken cancellationToken)
@@ -200,6 +200,10 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
         },
     };
 
+    // Signing costs both sides a SHA-256 of the data. Without TLS, it is the only protection against tampering.
+    private bool IsUnsigned(NewObject target)
+        => target.IsReadBack && client.Config.ServiceURL?.StartsWith("http:", StringComparison.OrdinalIgnoreCase) != true;
+
     private async Task<string> PutAsync(NewObject target, Part content, string? ifNoneMatch, CancellationToken cancellationToken)
     {
         content.Position = 0;
@@ -211,6 +215,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
             AutoCloseStream = false,
             // Sign the whole payload instead of each chunk, because every S3 server verifies a whole-payload signature.
             UseChunkEncoding = false,
+            DisablePayloadSigning = IsUnsigned(target),
             IfNoneMatch = ifNoneMatch,
         };
         Tag(request.Metadata, target);
@@ -240,6 +245,8 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
     {
         private readonly List<PartETag> _parts = [];
 
+        public bool IsUnsigned { get; init; }
+
         public async Task AddAsync(int number, Part part, bool isLast, CancellationToken cancellationToken)
         {
             var response = await client.UploadPartAsync(
@@ -252,6 +259,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
                     InputStream = part,
                     PartSize = part.Length,
                     UseChunkEncoding = false,
+                    DisablePayloadSigning = IsUnsigned,
                 },
                 cancellationToken);
             _parts.Add(new PartETag(number, response.ETag));

@@ -1,3 +1,5 @@
+using System.Buffers;
+
 namespace BleepStore.Storage.Gateways;
 
 /// <summary>
@@ -90,6 +92,7 @@ internal sealed class BlobUpload(IBlobProvider provider, ProviderRetryPolicy cal
 
         if (filled == 0)
         {
+            ArrayPool<byte>.Shared.Return(frame);
             return null;
         }
 

@@ -133,7 +133,7 @@ public sealed class GatewayObjectStorage : IObjectStorage
     public async ValueTask<StoredBlob> WriteAsync(BlobAddress address, Stream content, long? length, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        var target = TargetOf(address);
+        var target = TargetOf(address) with { IsReadBack = address.IsReadBack };
         BlobEncoder encoder = target.Blob is null ? new FramedEncoder(address.Id) : new PlainEncoder();
         var written = await new BlobUpload(_provider, _calls, target, encoder, length).RunAsync(content, cancellationToken);
         return Describe(address.Id, written.Length, written.Object, encoder.Format);

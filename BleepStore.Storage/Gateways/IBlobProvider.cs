@@ -106,6 +106,9 @@ internal readonly record struct NewObject(string Name, bool MustBeNew = true, Bl
     /// <summary>The object metadata key that holds <see cref="Blob"/>.</summary>
     public const string BlobTag = "bleepstore_blob";
 
+    /// <inheritdoc cref="BlobAddress.IsReadBack"/>
+    public bool IsReadBack { get; init; }
+
     /// <summary>Parses a <see cref="BlobTag"/> value. Returns null if it is missing or invalid.</summary>
     public static BlobId? ReadTag(string? value) => BlobId.TryParse(value, out var id) ? id : null;
 }
