@@ -1,6 +1,8 @@
 using Amazon.Runtime;
 using Amazon.S3;
 using Azure.Storage.Blobs;
+using BleepStore.Emulators;
+using BleepStore.Storage.Gcp;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.Cluster.Database;
 using BleepStore.Tests.Faults.Replication;
@@ -63,6 +65,21 @@ public sealed class TierProviderTests : IDisposable
             new TierProvider(
                 TieredBucket.TierSettings("azure", ("container", azurite.Container), ("connection_string", Azurite.ConnectionStringAt(link.Endpoint.Port))),
                 async () => await container.GetBlobsAsync(cancellationToken: Token).Select(blob => blob.Name).ToListAsync(Token),
+                isDown => Task.FromResult(link.IsCut = isDown)));
+    }
+
+    [Fact]
+    [Release]
+    public async Task The_emulator_of_Google_Cloud_Storage_serves_as_a_tier()
+    {
+        await using var server = await GcsServer.StartAsync();
+        await using var link = new FaultyLink(server.Endpoint.Port, seed: 1, new RunTrace());
+        await using var client = GcsObjectStorage.Connect(credentialsFile: null, server.Endpoint.ToString(), GcsServer.Bucket, prefix: "");
+        await RunAsync(
+            [CreateNode("node")],
+            new TierProvider(
+                TieredBucket.TierSettings("gcp", ("bucket", GcsServer.Bucket), ("endpoint_url", link.Endpoint.ToString())),
+                async () => (await client.ListAsync(next: null, Token)).Objects.Select(found => found.Name),
                 isDown => Task.FromResult(link.IsCut = isDown)));
     }
 

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.EndToEnd.Formats;
+using BleepStore.Tests.EndToEnd.Tiers;
 using BleepStore.Tests.Faults.Crash;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
@@ -45,13 +46,20 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
     {
         var previous = await PreviousRelease.GetExecutableAsync();
         await using var upstream = await ServerProcess.StartAsync(
-            new ServerProcessOptions { Environment = new Dictionary<string, string?> { ["BLEEPSTORE__SERVER__BUCKETS"] = "blobs" } }, Token);
+            new ServerProcessOptions { Environment = new Dictionary<string, string?> { ["BLEEPSTORE__SERVER__BUCKETS"] = "blobs,archive" } }, Token);
         var settings = TwoServers.Settings((await SharedServers.GetPostgresAsync()).ConnectionString, SharedEngines.NewName("upgrade"), upstream);
         var options = new ServerProcessOptions { Executable = previous, Environment = settings };
         await using var first = await ServerProcess.StartAsync(options, Token);
         await using var second = await ServerProcess.StartAsync(options, Token);
 
-        await UpgradeAsync([first, second], _ => Task.CompletedTask);
+        var tier = TieredBucket.S3TierSettings(upstream.S3Url, ServerProcess.AccessKey, ServerProcess.SecretKey, prefix: "");
+        tier["storage.tiers.0.aws.bucket"] = "archive";
+        using var archive = new CrashClient { Endpoint = upstream.S3Url, Name = "archive" };
+
+        await UpgradeAsync(
+            [first, second],
+            server => UseTierAsync(server, [first, second], archive),
+            tier.ToDictionary(setting => "BLEEPSTORE__" + setting.Key.Replace(".", "__", StringComparison.Ordinal).ToUpperInvariant(), string? (setting) => setting.Value));
     }
 
     private static Task<string> RunAsync(ServerProcess server, params string[] arguments)
@@ -99,7 +107,28 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         (await client.DeleteAsync("renamed", Token)).Expect(HttpStatusCode.NoContent);
     }
 
-    private async Task UpgradeAsync(ServerProcess[] servers, Func<ServerProcess, Task> waitUntilHealthy)
+    // The previous release cannot read a tier, so data goes there only after the last server has been upgraded.
+    private static async Task UseTierAsync(ServerProcess upgraded, ServerProcess[] servers, CrashClient archive)
+    {
+        const string Rules = """
+            <LifecycleConfiguration><Rule><Status>Enabled</Status><Filter/><Transition><Days>30</Days><StorageClass>STANDARD_IA</StorageClass></Transition></Rule></LifecycleConfiguration>
+            """;
+        var (isLast, body) = (upgraded == servers[^1], SeededBytes.Create(300_000, seed: 1));
+        using var client = new CrashClient { Endpoint = upgraded.S3Url };
+        (await client.SendAsync("PUT", $"/{CrashClient.Bucket}?lifecycle", Encoding.UTF8.GetBytes(Rules), Token)).Expect(isLast ? HttpStatusCode.OK : HttpStatusCode.BadRequest);
+        await TestTimeout.UntilAsync(async () =>
+            (await client.SendAsync("PUT", $"/{CrashClient.Bucket}/tiered", body, Token, ("x-amz-storage-class", TieredBucket.Infrequent))).Status == HttpStatusCode.OK
+            && (await archive.ListAsync(Token)).Exists(name => !name.EndsWith(".json", StringComparison.Ordinal)) == isLast);
+        foreach (var server in servers)
+        {
+            using var reader = new CrashClient { Endpoint = server.S3Url };
+            (await reader.GetAsync("tiered", Token)).ShouldBe(body);
+        }
+
+        (await client.DeleteAsync("tiered", Token)).Expect(HttpStatusCode.NoContent);
+    }
+
+    private async Task UpgradeAsync(ServerProcess[] servers, Func<ServerProcess, Task> finishStep, Dictionary<string, string?>? newSettings = null)
     {
         var clients = servers.Select(server => new CrashClient { Endpoint = server.S3Url }).ToArray();
         await CreateBucketsAsync(clients[0]);
@@ -109,7 +138,11 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
             workload.Start(Token);
             await workload.WaitForAsync(ChangesPerStep);
             (await server.StopAsync(Token)).ShouldBe(0, server.Log.Tail(20));
-            await server.RestartAsync(Token, options => options with { Executable = RepositoryPaths.ServerExecutable });
+            await server.RestartAsync(Token, options => options with
+            {
+                Executable = RepositoryPaths.ServerExecutable,
+                Environment = options.Environment.Concat(newSettings ?? []).ToDictionary(),
+            });
             client.Endpoint = server.S3Url;
             await workload.EndAsync();
             await workload.VerifyAsync(Token);
@@ -123,7 +156,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
             await workload.EndAsync();
             (workload.Acknowledged - before).ShouldBeGreaterThanOrEqualTo(ChangesPerStep);
             await workload.VerifyAsync(Token);
-            await waitUntilHealthy(server);
+            await finishStep(server);
         }
 
         await RunAsync(servers[0], "replication", "status", "--wait", "--timeout", "180s");

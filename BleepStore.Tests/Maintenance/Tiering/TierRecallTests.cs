@@ -89,16 +89,51 @@ public sealed class TierRecallTests : IAsyncLifetime
     public async Task A_recall_moves_the_other_versions_and_fails_if_one_is_corrupt_in_the_tier()
     {
         await _store.Server.Client.DeleteLifecycleConfigurationAsync(Bucket, Token);
-        var blob = Directory.GetDirectories(_store.CreateDirectory("cold"), "??").SelectMany(Directory.GetFiles).Single(path => new FileInfo(path).Length > 400_000);
-        var bytes = await File.ReadAllBytesAsync(blob, Token);
-        bytes[300_000] ^= 1;
-        await File.WriteAllBytesAsync(blob, bytes, Token);
+        await CorruptTierAsync();
 
         var output = await RecallAsync(ExitCodes.Failure, "cold");
 
         output.ShouldContain("Failed to move files/a/large");
         output.ShouldContain("incomplete, with 1 version");
         (await ListClassesAsync()).ShouldBe("STANDARD GLACIER_IR STANDARD");
+    }
+
+    [Fact]
+    public async Task Recalls_and_transitions_keep_to_their_rate_limits()
+    {
+        await _store.StopAsync(isClean: true);
+        _store.Settings["lifecycle.transition_rate"] = "100KiB";
+        await _store.StartAsync();
+        var started = TimeProvider.System.GetTimestamp();
+        await _store.PutAsync("c", 400_000);
+        await TestTimeout.UntilAsync(async () => await ListClassesAsync() == "GLACIER_IR GLACIER_IR GLACIER_IR GLACIER_IR");
+
+        // Each limit allows a burst of one second.
+        TimeProvider.System.GetElapsedTime(started).TotalSeconds.ShouldBeGreaterThan(2.5);
+        await _store.Server.Client.DeleteLifecycleConfigurationAsync(Bucket, Token);
+        started = TimeProvider.System.GetTimestamp();
+        await RecallAsync(ExitCodes.Success, "cold", "--rate", "200KiB");
+        TimeProvider.System.GetElapsedTime(started).TotalSeconds.ShouldBeGreaterThan(2.5);
+    }
+
+    [Fact]
+    public async Task A_scheduled_scrub_finds_corruption_in_a_tier_if_it_is_told_to_read_tiers()
+    {
+        await _store.StopAsync(isClean: true);
+        await CorruptTierAsync();
+        (_store.Settings["scrub.interval"], _store.Settings["scrub.tiers"]) = ("1s", "true");
+
+        await _store.StartAsync();
+
+        await TestTimeout.UntilAsync(async () => (string?)JsonNode.Parse(await _store.GetAsync("/health"))!["checks"]?["object_data"]?["status"] == "degraded");
+    }
+
+    private async Task CorruptTierAsync()
+    {
+        var blob = Directory.GetDirectories(_store.CreateDirectory("cold"), "??").SelectMany(Directory.GetFiles).Single(path => new FileInfo(path).Length > 400_000);
+        var bytes = await File.ReadAllBytesAsync(blob, Token);
+        bytes[300_000] ^= 1;
+        await File.WriteAllBytesAsync(blob, bytes, Token);
     }
 
     private Task<string> RecallAsync(int exitCode, params string[] arguments) => _store.RunAsync(exitCode, ["tier", "recall", .. arguments]);
