@@ -6,7 +6,6 @@ using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Presence;
 using BleepStore.Maintenance.Tiering;
-using BleepStore.Maintenance.Tiers;
 using BleepStore.Metadata;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Pipeline;

@@ -6,7 +6,7 @@ using BleepStore.Api.Store;
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Snapshots;
-using BleepStore.Maintenance.Tiers;
+using BleepStore.Maintenance.Tiering;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Status;

@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Maintenance.Ownership;
-using BleepStore.Maintenance.Tiers;
+using BleepStore.Maintenance.Tiering;
 using BleepStore.Metadata;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;

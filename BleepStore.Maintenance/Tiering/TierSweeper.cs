@@ -8,7 +8,7 @@ using BleepStore.Metadata;
 using BleepStore.Storage;
 using BleepStore.Storage.Tiers;
 
-namespace BleepStore.Maintenance.Tiers;
+namespace BleepStore.Maintenance.Tiering;
 
 /// <summary>
 /// Deletes the orphans that a crash has left in a tier, after the same quarantine as <see cref="BlobSweeper"/>. Each tier keeps its own

@@ -2,7 +2,7 @@ using System.Net;
 using System.Text.Json.Nodes;
 using Amazon.S3;
 using BleepStore.Api.Startup;
-using BleepStore.Maintenance.Tiers;
+using BleepStore.Maintenance.Tiering;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
@@ -13,7 +13,7 @@ using BleepStore.Tests.Maintenance.Ownership;
 using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace BleepStore.Tests.Maintenance.Tiers;
+namespace BleepStore.Tests.Maintenance.Tiering;
 
 /// <summary>Outages, clones, outdated metadata and wrong locations never lose or leak a tier's data.</summary>
 public sealed class TierOwnershipTests : IAsyncLifetime

@@ -3,7 +3,7 @@ using BleepStore.Maintenance.Presence;
 using BleepStore.ServiceDefaults;
 using BleepStore.Storage.Tiers;
 
-namespace BleepStore.Maintenance.Tiers;
+namespace BleepStore.Maintenance.Tiering;
 
 /// <summary>
 /// Checks each tier on every server, and sweeps it on the leader. A tier's problem degrades health. The report omits the cause, which can

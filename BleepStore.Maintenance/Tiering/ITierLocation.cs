@@ -1,6 +1,6 @@
 using BleepStore.Storage;
 
-namespace BleepStore.Maintenance.Tiers;
+namespace BleepStore.Maintenance.Tiering;
 
 /// <summary>An open connection to the directory or bucket of a tier.</summary>
 internal interface ITierLocation : IAsyncDisposable

@@ -4,7 +4,7 @@ using BleepStore.Metadata;
 using BleepStore.Storage;
 using BleepStore.Storage.Tiers;
 
-namespace BleepStore.Maintenance.Tiers;
+namespace BleepStore.Maintenance.Tiering;
 
 /// <summary>
 /// Proves that a tier's location belongs to this metadata, with an ownership token of its own (ADR 52). A clone or an outdated copy of the

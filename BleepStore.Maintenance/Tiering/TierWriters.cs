@@ -3,7 +3,7 @@ using BleepStore.Maintenance.Background;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 
-namespace BleepStore.Maintenance.Tiers;
+namespace BleepStore.Maintenance.Tiering;
 
 /// <summary>
 /// Records the boots (runs of a server) that have written to a tier and may have left orphans there. Providers charge for listings, so a
