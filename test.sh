@@ -25,7 +25,7 @@ if [[ -n ${BLEEPSTORE_TEST_RESULTS:-} ]]; then
     mkdir -p "$(dirname "$results")" && : > "$results" || exit 1
 else
     results=$(mktemp)
-    trap 'rm -f "$results"' EXIT
+    trap 'rm -f "$results" "$results-release.xml"' EXIT
 fi
 
 cd "$(dirname "${BASH_SOURCE[0]}")" || exit 1
@@ -181,7 +181,7 @@ install_conda_packages() {
 # finish PASSED FAILED SKIPPED: prints the summary and exits.
 finish() {
     echo "$1 passed, $2 failed, $3 skipped"
-    [[ $2 == 0 && ${exit_code:-0} == 0 ]] || exit 1
+    [[ $2 == 0 ]] || exit 1
     exit 0
 }
 
@@ -232,29 +232,47 @@ fi
 
 echo "Built in $((SECONDS / 60)) min $((SECONDS % 60)) s"
 
-arguments=(-noLogo -xml "$results")
+arguments=(-noLogo)
 [[ -t 1 ]] || arguments+=(-noColor)
 [[ " $* " == *" -reporter "* ]] || arguments+=(-reporter areas)
 [[ ${CI:-} == true ]] && arguments+=(-failSkips)
-# Many tests wait for a process, so use more threads than cores.
-[[ " $* " == *" -maxThreads "* ]] || arguments+=(-maxThreads 3x)
 # In CI, report a hang before the job itself times out.
 limit=()
 [[ ${CI:-} == true && " $* " != *" --release "* ]] && command -v timeout > /dev/null && limit=(timeout --signal=KILL 65m)
-echo "Testing${*:+ ($*)}"
-# The bash of macOS treats an empty array as unset.
 TIMEFORMAT='Tested in %0lR, with %0lU of user and %0lS of system CPU time'
-time ${limit[@]+"${limit[@]}"} "BleepStore.Tests/bin/$configuration/net10.0/BleepStore.Tests" "${arguments[@]}" "$@"
-exit_code=$?
-[[ $exit_code == 137 ]] && echo "The test runner was killed because it timed out or ran out of memory."
+passed=0 failed=0 skipped=0
 
-# Reads a total from the results. Errors outside a test, such as in a fixture, count as failures.
+# total FILE NAME: reads a total from the results.
 total() {
     local value
-    value=$(grep -o "<assembly [^>]*" "$results" | grep -o " $1=\"[0-9]*\"" | head -n 1 | tr -dc 0-9)
+    value=$(grep -o "<assembly [^>]*" "$1" | grep -o " $2=\"[0-9]*\"" | head -n 1 | tr -dc 0-9)
     echo "${value:-0}"
 }
-failed=$(($(total failed) + $(total errors)))
-# Also fail if the runner crashed or the filter matched no tests.
-[[ $failed == 0 && ($exit_code != 0 || $(total total) == 0) ]] && failed=1
-finish "$(total passed)" "$failed" "$(total skipped)"
+
+# run_tests RESULTS THREADS ARGUMENT...: runs the tests, and adds their results to the totals.
+run_tests() {
+    local file=$1 options=("${arguments[@]}" -xml "$1") status failures
+    [[ " $* " == *" -maxThreads "* ]] || options+=(-maxThreads "$2")
+    shift 2
+    : > "$file"
+    echo "Testing${*:+ ($*)}"
+    # The bash of macOS treats an empty array as unset.
+    time ${limit[@]+"${limit[@]}"} "BleepStore.Tests/bin/$configuration/net10.0/BleepStore.Tests" "${options[@]}" "$@"
+    status=$?
+    [[ $status == 137 ]] && echo "The test runner was killed because it timed out or ran out of memory."
+
+    # Errors outside a test, such as in a fixture, count as failures. So does a runner that crashed, or a filter that matched no tests.
+    failures=$(($(total "$file" failed) + $(total "$file" errors)))
+    [[ $failures == 0 && ($status != 0 || $(total "$file" total) == 0) ]] && failures=1
+    passed=$((passed + $(total "$file" passed))) failed=$((failed + failures)) skipped=$((skipped + $(total "$file" skipped)))
+}
+
+# Many tests wait for a process, so they get more threads than cores. The release checks compile the server and run whole clusters. Beside
+# so many other tests, those would miss their timeouts.
+if [[ $* == --release ]]; then
+    run_tests "${results%.xml}-release.xml" 1x --release -trait Suite=Release
+    run_tests "$results" 3x --release -trait- Suite=Release
+else
+    run_tests "$results" 3x "$@"
+fi
+finish "$passed" "$failed" "$skipped"
