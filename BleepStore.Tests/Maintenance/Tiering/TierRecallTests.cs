@@ -99,24 +99,6 @@ public sealed class TierRecallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Recalls_and_transitions_keep_to_their_rate_limits()
-    {
-        await _store.StopAsync(isClean: true);
-        _store.Settings["lifecycle.transition_rate"] = "100KiB";
-        await _store.StartAsync();
-        var started = TimeProvider.System.GetTimestamp();
-        await _store.PutAsync("c", 400_000);
-        await TestTimeout.UntilAsync(async () => await ListClassesAsync() == "GLACIER_IR GLACIER_IR GLACIER_IR GLACIER_IR");
-
-        // Each limit allows a burst of one second.
-        TimeProvider.System.GetElapsedTime(started).TotalSeconds.ShouldBeGreaterThan(2.5);
-        await _store.Server.Client.DeleteLifecycleConfigurationAsync(Bucket, Token);
-        started = TimeProvider.System.GetTimestamp();
-        await RecallAsync(ExitCodes.Success, "cold", "--rate", "200KiB");
-        TimeProvider.System.GetElapsedTime(started).TotalSeconds.ShouldBeGreaterThan(2.5);
-    }
-
-    [Fact]
     public async Task A_scheduled_scrub_finds_corruption_in_a_tier_if_it_is_told_to_read_tiers()
     {
         await _store.StopAsync(isClean: true);

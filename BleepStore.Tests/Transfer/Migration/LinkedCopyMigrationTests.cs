@@ -28,7 +28,7 @@ public sealed class LinkedCopyMigrationTests : MigrationTest
         });
         var (backup, restored) = (Path.Combine(Root, "backup"), new MigrationStore(Path.Combine(Root, "restored"), "restored"));
         await Source.RunAsync(0, "meta", "export", ExportPath);
-        await Source.RunAsync(0, "backup", backup);
+        await Source.RunAsync(0, "backup", backup, "--with-root-key");
         await Target.UseEngineAsync("dynamodb");
         await restored.UseEngineAsync("dynamodb");
 
