@@ -65,9 +65,14 @@ internal sealed class ObjectReader(IMetadataStore metadata, IObjectStorage stora
     /// <summary>Opens the result of <see cref="SegmentsAsync"/>, or a part of it, as one stream.</summary>
     /// <param name="dataKey">The decryption key, or null if the object is unencrypted.</param>
     public async ValueTask<Stream> OpenAsync(IReadOnlyList<SegmentSlice> slices, DataKey? dataKey, CancellationToken cancellationToken)
-        => slices is [var only]
-            ? await OpenSegmentAsync(only.Segment, only.Offset, only.Length, dataKey, cancellationToken)
-            : new SegmentedStream(this, slices.ToAsyncEnumerable(), dataKey);
+    {
+        if (slices is [var only])
+        {
+            return await OpenSegmentAsync(only.Segment, only.Offset, only.Length, dataKey, cancellationToken);
+        }
+
+        return new SegmentedStream(this, slices.ToAsyncEnumerable(), dataKey);
+    }
 
     /// <summary>Enumerates, in order, the segment slices that cover a range.</summary>
     public async IAsyncEnumerable<SegmentSlice> SegmentsAsync(
