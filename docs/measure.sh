@@ -33,7 +33,7 @@ declare -A commands=(
     [garbage]="scale --only pool-backlog --size 64KiB --delay 160 --long-seconds 180"
     [rebuild]="rebuild"
     [replication]="replication"
-    [tiering]="tiering"
+    [tiering]="tiering --tls"
 )
 [[ $# -gt 0 ]] || set -- single pool cluster cluster-default jobs-{single,pool,cluster,cluster-default} process stateless database-cluster garbage rebuild replication tiering
 for part in "$@"; do

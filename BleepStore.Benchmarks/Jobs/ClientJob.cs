@@ -12,6 +12,9 @@ internal sealed record ClientJob(string Title, double? NodeTarget, double? Clust
     /// <summary>True if the job writes <see cref="JobFiles.Downloads"/>.</summary>
     public bool DownloadsTree { get; private init; }
 
+    /// <summary>True if the target is a ratio to MinIO, even if another peer is faster.</summary>
+    public bool IsComparedWithMinio { get; private init; }
+
     /// <summary>Returns the jobs in the order in which they must run.</summary>
     public static ClientJob[] CreateAll(JobFiles files) =>
     [
@@ -19,7 +22,7 @@ internal sealed record ClientJob(string Title, double? NodeTarget, double? Clust
         new("Download them", 1.3, 1.3, static url => ["cp", $"{url}/tree/*", $"{JobFiles.Downloads}/"]) { DownloadsTree = true },
         new(FormattableString.Invariant($"Upload {files.LargeBytes >> 20:n0} MiB"), 1.1, 1, static url => ["cp", JobFiles.Large, $"{url}/large"]),
         new("Download it", 1.1, 1, static url => ["cat", $"{url}/large"]),
-        new("Copy it", 1.5, 1, static url => ["cp", $"{url}/large", $"{url}/copy"]),
+        new("Copy it", 1.5, 1, static url => ["cp", $"{url}/large", $"{url}/copy"]) { IsComparedWithMinio = true },
     ];
 
     public double? TargetOf(StoreShape shape) => shape == StoreShape.Cluster ? ClusterTarget : NodeTarget;

@@ -42,7 +42,7 @@ internal sealed class JobComparison(IReadOnlyList<ComparedStore> stores, StoreSh
         WriteJob($"{jobs[0].Title}, first after startup", [.. times[0].Select(timings => timings[..1])], ClientJob.StartupTarget);
         foreach (var (job, results) in jobs.Zip(times))
         {
-            WriteJob(job.Title, results, job.TargetOf(shape));
+            WriteJob(job.Title, results, job.TargetOf(shape), job.IsComparedWithMinio);
         }
 
         WriteHeader("Resident memory per node in MiB");
@@ -98,11 +98,12 @@ internal sealed class JobComparison(IReadOnlyList<ComparedStore> stores, StoreSh
         return timing;
     }
 
-    private void WriteJob(string title, List<Timing>[] results, double? target)
+    private void WriteJob(string title, List<Timing>[] results, double? target, bool isComparedWithMinio = false)
     {
         var medians = results.Select(timings => Median(timings.Select(timing => timing.Seconds))).ToArray();
         var ratio = medians.Skip(1).Min() / medians[0];
-        var verdict = target is null ? "" : Text($"≥ {target}{(ratio < target ? " (**missed**)" : "")}");
+        var (judged, peer) = isComparedWithMinio ? (medians[1] / medians[0], " × MinIO") : (ratio, "");
+        var verdict = target is null ? "" : Text($"≥ {target}{peer}{(judged < target ? " (**missed**)" : "")}");
         WriteRow([title, .. results.Zip(medians, Format), Text($"{ratio:0.00}"), verdict]);
     }
 
