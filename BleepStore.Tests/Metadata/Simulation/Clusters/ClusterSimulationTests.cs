@@ -11,16 +11,26 @@ public sealed class ClusterSimulationTests(ITestOutputHelper output)
     [Fact]
     public async Task Random_runs_keep_every_guarantee_and_a_seed_repeats_its_trace_in_another_process()
     {
-        var seeds = RunLength.Of(UsualSeeds, release: 2000, "BLEEPSTORE_CLUSTER_SEEDS");
+        var seeds = RunLength.Of(UsualSeeds, release: UsualSeeds, "BLEEPSTORE_CLUSTER_SEEDS");
         var lines = await SimulateAsync(TimeSpan.FromSeconds(300 + (5 * seeds)), string.Create(CultureInfo.InvariantCulture, $"1-{seeds}"));
-        lines[..^1].Where(line => !line.EndsWith(": passed", StringComparison.Ordinal)).ShouldBeEmpty();
-        lines.Length.ShouldBe(seeds + 1);
+        ShouldHavePassed(lines, seeds);
 
         // The runs prove nothing unless the oracle has had something to check.
         string[] expected = seeds < UsualSeeds ? [] : ["Acknowledged", "Claim", "Get", "Indexed", "Link", "Removable"];
         expected.ShouldAllBe(outcome => lines.Last().Contains($"[{outcome},", StringComparison.Ordinal));
 
         (await SimulateAsync(TimeSpan.FromMinutes(5), seeds.ToString(CultureInfo.InvariantCulture)))[0].ShouldBe(lines[^2]);
+    }
+
+    // A process simulates on one thread.
+    [Fact]
+    [Release]
+    public Task Two_thousand_runs_keep_every_guarantee()
+    {
+        var seeds = RunLength.Of(2000, release: 2000, "BLEEPSTORE_CLUSTER_SEEDS");
+        return Task.WhenAll(Enumerable.Range(1, seeds).Chunk((seeds / Environment.ProcessorCount) + 1).Select(async share => ShouldHavePassed(
+            await SimulateAsync(TimeSpan.FromSeconds(300 + (10 * share.Length)), string.Create(CultureInfo.InvariantCulture, $"{share[0]}-{share[^1]}")),
+            share.Length)));
     }
 
     [Fact]
@@ -32,6 +42,12 @@ public sealed class ClusterSimulationTests(ITestOutputHelper output)
         {
             lines.Last(line => line.StartsWith($"without {rule},", StringComparison.Ordinal)).ShouldMatch($"broke ({GuaranteesOf(rule)}):");
         }
+    }
+
+    private static void ShouldHavePassed(string[] lines, int seeds)
+    {
+        lines[..^1].Where(line => !line.EndsWith(": passed", StringComparison.Ordinal)).ShouldBeEmpty();
+        lines.Length.ShouldBe(seeds + 1);
     }
 
     private static string GuaranteesOf(PoolRule rule) => rule switch
