@@ -95,11 +95,17 @@ internal sealed class MetadataIndexCatalog(IMetadataStore metadata, TimeProvider
     {
         ReadConsistency.IsLocal = false;
         var rows = await metadata.ListPropertiesAsync(PoolIndexRows.LoosePrefix, after?.ToString(), limit, cancellationToken);
-        return [.. rows.Select(row => new LooseBlob(new BlobId(PoolIndexRows.Parse(row.Key)), [.. ParseDisks(row.Value)], row.Value))];
+        return [.. rows.Select(row => ToLoose(new BlobId(PoolIndexRows.Parse(row.Key)), row.Value))];
+
+        static LooseBlob ToLoose(BlobId id, string value)
+        {
+            var disks = PoolIndexRows.ContentOf(value).Split(' ');
+            return new LooseBlob(id, [.. Parse(disks)], [.. Parse(disks.Where(disk => disk.EndsWith(PoolIndexRows.LossSuffix)))], value);
+        }
 
         // The row copies the disks from a locator, which may be malformed.
-        static IEnumerable<DiskId> ParseDisks(string value)
-            => PoolIndexRows.ContentOf(value).Split(' ').Select(text => DiskId.TryParse(text, out var disk) ? disk : default).Where(disk => !disk.IsNone);
+        static IEnumerable<DiskId> Parse(IEnumerable<string> disks)
+            => disks.Select(text => DiskId.TryParse(text.TrimEnd(PoolIndexRows.LossSuffix), out var disk) ? disk : default).Where(disk => !disk.IsNone).Distinct();
     }
 
     public async ValueTask RemoveLooseAsync(IEnumerable<LooseBlob> blobs, CancellationToken cancellationToken)

@@ -28,6 +28,9 @@ internal static class PoolIndexRows
     /// <summary>The prefix of the rows that name a blob and the disks whose pages may be wrong about it.</summary>
     public const string LoosePrefix = "pool/index/loose/";
 
+    /// <summary>Follows the ID of a disk that has lost a shard, in a loose row.</summary>
+    public const char LossSuffix = '-';
+
     /// <summary>The prefix of the index pages, which the disk's ID and the page number follow.</summary>
     public const string PagePrefix = "pool/index/disk/";
 
@@ -66,13 +69,13 @@ internal static class PoolIndexRows
     /// <summary>Reverses <see cref="Stamp"/>.</summary>
     public static string ContentOf(string value) => value[(value.IndexOf(' ', StringComparison.Ordinal) + 1)..];
 
-    /// <summary>Returns the IDs of the disks that gain or lose a shard when a segment changes. A null segment has no shards.</summary>
+    /// <summary>
+    /// Returns the IDs of the disks that gain a shard when a segment changes, and with <see cref="LossSuffix"/> of those that lose one.
+    /// A null segment has no shards.
+    /// </summary>
     public static IEnumerable<string> ChangedDisks(Segment? before, Segment? after)
-    {
-        var changed = ShardsOf(before).ToHashSet();
-        changed.SymmetricExceptWith(ShardsOf(after));
-        return changed.Select(shard => shard.Slot.Split('@')[0]);
-    }
+        => ShardsOf(after).Except(ShardsOf(before)).Select(shard => shard.Slot.Split('@')[0])
+            .Concat(ShardsOf(before).Except(ShardsOf(after)).Select(shard => shard.Slot.Split('@')[0] + LossSuffix));
 
     public static MetadataFormatException Malformed(string value) => new($"A record of the shard index has the invalid value '{value}'.");
 

@@ -4,8 +4,9 @@ namespace BleepStore.Storage.Pool.Indexing;
 
 /// <summary>A blob that was moved, or attached after its ID had been sealed, and whose index pages have not been updated yet.</summary>
 /// <param name="Disks">The disks that gained or lost a shard.</param>
+/// <param name="Losing">Those of the disks that lost one.</param>
 /// <param name="Stored">The value that the row had when it was read.</param>
-internal sealed record LooseBlob(BlobId Id, ImmutableArray<DiskId> Disks, string Stored);
+internal sealed record LooseBlob(BlobId Id, ImmutableArray<DiskId> Disks, ImmutableArray<DiskId> Losing, string Stored);
 
 /// <summary>
 /// The rows of the shard index (ADR 53). Each shard of a blob in use has an unsealed ID, a loose row that names its disk, or an entry in

@@ -1,5 +1,4 @@
 using BleepStore.Storage.Pool.Repair;
-using BleepStore.Storage.Pool.Status;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Storage.Pool.Indexing;
@@ -149,13 +148,13 @@ internal sealed partial class ShardIndexer(PoolContext pool, BlobIdSource ids)
 
         await Parallel.ForEachAsync(rows.GroupBy(row => IndexPage.NumberOf(row.Id)), BlobRepairer.Concurrency(cancellationToken), async (loose, token) =>
         {
-            // An active disk only gains entries here, which needs no read of its page. Its next search removes the outdated ones.
-            var disks = loose.SelectMany(row => row.Disks).Distinct().ToLookup(disk => pool.Layout.Map.Find(disk) is { State: DiskState.Active, IsGone: false });
-            var pages = await Task.WhenAll(disks[false].Select(disk => _index.ReadPageAsync(disk, loose.Key, token).AsTask()));
+            // The page of a disk that has only gained shards need not be read.
+            var losing = loose.SelectMany(row => row.Losing).Distinct().ToList();
+            var pages = await Task.WhenAll(losing.Select(disk => _index.ReadPageAsync(disk, loose.Key, token).AsTask()));
             var changed = loose.Select(row => row.Id).ToHashSet();
             var blobs = await pool.Catalog.FindBlobsAsync(loose.Select(row => row.Id), token);
-            var named = loose.SelectMany(row => row.Disks.Intersect(disks[true]), (row, disk) => (row.Id, disk)).ToHashSet();
-            await AddAsync(blobs.SelectMany(blob => IndexPage.ShardsOf(blob).Where(place => named.Contains((blob.Id, place.Disk)))), token);
+            var gained = loose.SelectMany(row => row.Disks.Except(losing), (row, disk) => (row.Id, disk)).ToHashSet();
+            await AddAsync(blobs.SelectMany(blob => IndexPage.ShardsOf(blob).Where(place => gained.Contains((blob.Id, place.Disk)))), token);
 
             // An unchanged page is written too, so that the swap of a server that has read older locators fails.
             var results = await Task.WhenAll(pages.Select(page => _index.TryWritePageAsync(page.Replace(changed, blobs), token).AsTask()));

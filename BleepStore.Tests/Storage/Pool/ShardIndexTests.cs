@@ -135,6 +135,22 @@ public sealed class ShardIndexTests : PoolTest
         await ShouldListEveryDiskAsync();
     }
 
+    // The search for surplus shards skips those that the index lists.
+    [Fact]
+    public async Task A_fold_removes_the_entry_of_a_moved_shard_that_is_still_on_its_old_disk()
+    {
+        await StartAsync("...", "1+1");
+        await PutAsync("key", Small);
+        await SettleAsync();
+        var (source, target) = await MoveAsync("key");
+
+        await IndexAsync();
+
+        source.Shards.ShouldHaveSingleItem();
+        (await Index.ListPagesAsync(source.Id, UInt128.Zero, 1, Cancellation)).ShouldBeEmpty();
+        (await Index.ListPagesAsync(target.Id, UInt128.Zero, 1, Cancellation)).ShouldHaveSingleItem().Entries.ShouldHaveSingleItem();
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(IndexPageRows.MaxAdditions + 1)]
