@@ -12,6 +12,9 @@ internal sealed class ImportedMoves(ImportPlan plan, Func<SnapshotRow, bool> has
 {
     private bool IsDatabaseLater => plan.HasServed || plan.Export.ExportedAt < plan.State.Baseline;
 
+    /// <summary>Returns true if only the storage can tell which side of a pair is later. A database that has served may still be the older one.</summary>
+    public bool IsAmbiguous(RowPair pair) => plan.HasServed && pair is { Exported: { } inExport, Stored: { } inDatabase } && IsMoved(inExport, inDatabase);
+
     /// <summary>Gives one of a pair's rows the blobs and the storage class of the later side.</summary>
     public SnapshotRow Follow(RowPair pair, SnapshotRow row)
     {

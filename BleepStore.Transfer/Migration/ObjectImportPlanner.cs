@@ -222,10 +222,11 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
         }
 
         // A version or upload that exists on only one side (the export or the database) may have been deleted on the other side. In that
-        // case, its data may be gone from storage too.
+        // case, its data may be gone from storage too. A move to or from a tier also deletes the old data.
         var isOnlyStored = parent.Exported is null && plan.Export.StoreId is not null && plan.Export.Sections.Contains(section);
         var mayBeDeleted = (isOnlyStored && plan.Export.ExportedAt != plan.State.Baseline)
-            || (parent.Stored is null && (plan.HasServed || plan.Export.ExportedAt < plan.State.Baseline));
+            || (parent.Stored is null && (plan.HasServed || plan.Export.ExportedAt < plan.State.Baseline))
+            || rows.Exists(entry => Moves.IsAmbiguous(entry.Pair));
         var segments = rows.SelectMany(entry => entry.Row.Segments).ToList();
         if (!isStorageChecked && mayBeDeleted && segments.Exists(segment => segment.Kind == SegmentKind.Blob))
         {
