@@ -28,6 +28,9 @@ const ruleOf = node => ({
   keep: number(text(all(node, 'NoncurrentVersionExpiration')[0], 'NewerNoncurrentVersions')),
   uploadDays: number(text(node, 'DaysAfterInitiation')),
   transitions: transitionsOf(node),
+  // MinIO's extensions, which the form does not show.
+  allVersions: text(node, 'ExpiredObjectAllVersions') === 'true',
+  markerDays: number(text(all(node, 'DelMarkerExpiration')[0], 'Days')),
 });
 
 function written(rule) {
@@ -49,8 +52,12 @@ function written(rule) {
     element('Filter', tests.length > 1 ? [element('And', tests)] : tests),
     element('Status', rule.isOn ? 'Enabled' : 'Disabled'),
     ...rule.transitions.map(writeTransition),
-    element('Expiration', expiration && [expiration]),
-    element('NoncurrentVersionExpiration', rule.oldDays ? [element('NoncurrentDays', rule.oldDays), element('NewerNoncurrentVersions', rule.keep)] : undefined),
+    element('Expiration', expiration && [expiration, element('ExpiredObjectAllVersions', rule.days && rule.allVersions ? 'true' : undefined)]),
+    element('DelMarkerExpiration', rule.markerDays ? [element('Days', rule.markerDays)] : undefined),
+    element(
+      'NoncurrentVersionExpiration',
+      rule.oldDays || rule.keep ? [element('NoncurrentDays', rule.oldDays || undefined), element('NewerNoncurrentVersions', rule.keep)] : undefined,
+    ),
     element('AbortIncompleteMultipartUpload', rule.uploadDays ? [element('DaysAfterInitiation', rule.uploadDays)] : undefined),
   ]);
 }
@@ -74,9 +81,11 @@ export function sentences(rule) {
     .join('')}`;
   return [
     ...rule.transitions.map(t => describeTransition(t, which)),
-    rule.days && `Deletes ${which} ${count(rule.days, 'day')} after upload.`,
+    rule.days && `Deletes ${rule.allVersions ? 'all versions of ' : ''}${which} ${count(rule.days, 'day')} after upload.`,
     rule.date && `Deletes ${which} starting ${day(rule.date)}.`,
     rule.oldDays && `Removes noncurrent versions of ${which} after ${count(rule.oldDays, 'day')}${rule.keep ? `, but keeps the newest ${rule.keep}` : ''}.`,
+    !rule.oldDays && rule.keep && `Removes noncurrent versions of ${which}, but keeps the newest ${rule.keep}.`,
+    rule.markerDays && `Removes all versions of ${which} ${count(rule.markerDays, 'day')} after their deletion.`,
     rule.uploadDays && `Aborts uploads ${rule.prefix ? `to ${rule.prefix} ` : ''}that are incomplete after ${count(rule.uploadDays, 'day')}.`,
     rule.markers && `Removes expired delete markers for ${which}.`,
   ].filter(Boolean);
@@ -106,7 +115,9 @@ function askRule(rule, classes, save, free) {
       title: rule ? 'Edit rule' : 'New rule',
       action: 'Save',
       send: () => {
-        if (![expires, removes, aborts, clears].some(t => t.isOn) && !old.date && !moves.read().length) throw new Error('Select at least one action.');
+        const keepsOnly = old.oldDays ? undefined : old.keep;
+        if (![expires, removes, aborts, clears].some(t => t.isOn) && !old.date && !keepsOnly && !old.markerDays && !moves.read().length)
+          throw new Error('Select at least one action.');
         if (expires.isOn && clears.isOn)
           throw new Error('A rule that deletes files already removes expired delete markers. Select only one of these actions.');
         if ((tag.value || larger.value || smaller.value) && (aborts.isOn || clears.isOn))
@@ -123,9 +134,11 @@ function askRule(rule, classes, save, free) {
           date: expires.isOn || clears.isOn ? undefined : old.date,
           markers: clears.isOn,
           oldDays: removes.isOn ? +oldDays.value : undefined,
-          keep: (removes.isOn && +keep.value) || undefined,
+          keep: (removes.isOn ? +keep.value : keepsOnly) || undefined,
           uploadDays: aborts.isOn ? +uploadDays.value : undefined,
           transitions: moves.read(),
+          allVersions: old.allVersions,
+          markerDays: old.markerDays,
         });
       },
     },
