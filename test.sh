@@ -22,7 +22,7 @@ if [[ -n ${BLEEPSTORE_TEST_RESULTS:-} ]]; then
     results=$BLEEPSTORE_TEST_RESULTS
     [[ $results == /* ]] || results=$PWD/$results
     # Truncate the file so that a crashed run cannot report the previous run's totals.
-    mkdir -p "$(dirname "$results")" && : > "$results" || exit 1
+    mkdir -p "$(dirname "$results")" && : > "$results" && rm -f "${results%.xml}-release.xml" || exit 1
 else
     results=$(mktemp)
     trap 'rm -f "$results" "$results-release.xml"' EXIT
@@ -270,6 +270,7 @@ run_tests() {
 # Many tests wait for a process, so they get more threads than cores. The release checks compile the server and run whole clusters. Beside
 # so many other tests, those would miss their timeouts.
 if [[ $* == --release ]]; then
+    trap 'exit 130' INT
     run_tests "${results%.xml}-release.xml" 1x --release -trait Suite=Release
     run_tests "$results" 3x --release -trait- Suite=Release
 else
