@@ -1,4 +1,5 @@
 using System.Net;
+using System.Security.Cryptography;
 using System.Text;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.EndToEnd.Formats;
@@ -115,7 +116,9 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
             """;
         var (isLast, body) = (upgraded == servers[^1], SeededBytes.Create(300_000, seed: 1));
         using var client = new CrashClient { Endpoint = upgraded.S3Url };
-        (await client.SendAsync("PUT", $"/{CrashClient.Bucket}?lifecycle", Encoding.UTF8.GetBytes(Rules), Token)).Expect(isLast ? HttpStatusCode.OK : HttpStatusCode.BadRequest);
+        var rules = Encoding.UTF8.GetBytes(Rules);
+        var response = await client.SendAsync("PUT", $"/{CrashClient.Bucket}?lifecycle", rules, Token, ("x-amz-checksum-sha256", Convert.ToBase64String(SHA256.HashData(rules))));
+        Encoding.UTF8.GetString(response.Expect(isLast ? HttpStatusCode.OK : HttpStatusCode.BadRequest).Body).ShouldContain(isLast ? "" : "Upgrade every server");
         await TestTimeout.UntilAsync(async () =>
             (await client.SendAsync("PUT", $"/{CrashClient.Bucket}/tiered", body, Token, ("x-amz-storage-class", TieredBucket.Infrequent))).Status == HttpStatusCode.OK
             && (await archive.ListAsync(Token)).Exists(name => !name.EndsWith(".json", StringComparison.Ordinal)) == isLast);
