@@ -105,7 +105,8 @@ internal sealed class MetadataIndexCatalog(IMetadataStore metadata, TimeProvider
 
         // The row copies the disks from a locator, which may be malformed.
         static IEnumerable<DiskId> Parse(IEnumerable<string> disks)
-            => disks.Select(text => DiskId.TryParse(text.TrimEnd(PoolIndexRows.LossSuffix), out var disk) ? disk : default).Where(disk => !disk.IsNone).Distinct();
+            => disks.Select(text => DiskId.TryParse(text.TrimEnd(PoolIndexRows.LossSuffix), out var disk) ? disk : default)
+                .Where(disk => !disk.IsNone).Distinct();
     }
 
     public async ValueTask RemoveLooseAsync(IEnumerable<LooseBlob> blobs, CancellationToken cancellationToken)
