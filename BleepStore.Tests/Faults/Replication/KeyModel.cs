@@ -85,7 +85,8 @@ internal sealed class KeyModel(string key, bool replicatesDeletes)
 
         (Checked, LeftOut) = (changes.Count(change => change.CommittedBy < recoveryPoint), 0);
         var kept = versions.Where(version => kind == DestinationKind.BleepStore || (kind == DestinationKind.Versioned && !version.IsMarker));
-        foreach (var version in kept.Where(version => version.IsCovered))
+        var undone = replicatesDeletes ? [] : FindUndoneMarkers(changes);
+        foreach (var version in kept.Where(version => version.IsCovered && !undone.Contains(version.Serial)))
         {
             var copies = stored.FindAll(copy => (version.IsMarker || copy.Serial == version.Serial)
                 && (kind != DestinationKind.BleepStore || copy.VersionId == version.First.VersionId));
@@ -96,6 +97,23 @@ internal sealed class KeyModel(string key, bool replicatesDeletes)
         if (JudgeCurrent(versions, current, hasAttributes: kind != DestinationKind.Unversioned) is { } outdated)
             problems.Add(outdated);
         return problems;
+    }
+
+    // An undelete is always replicated, so a destination may remove the markers above a version that has become current again.
+    private static HashSet<int> FindUndoneMarkers(ImmutableList<Change> changes)
+    {
+        var (live, markers, undone) = (new SortedSet<int>(), new HashSet<int>(), new HashSet<int>());
+        foreach (var change in changes)
+        {
+            if (change.Kind == ChangeKind.Mark)
+                markers.Add(change.Serial);
+            if (change.AddsVersion)
+                live.Add(change.Serial);
+            else if (change.Kind == ChangeKind.Remove && live.Remove(change.Serial) && live.Count > 0 && !markers.Contains(live.Max))
+                undone.UnionWith(markers.Where(serial => serial > live.Max));
+        }
+
+        return undone;
     }
 
     private string? JudgeVersion(ModelVersion version, List<StoredVersion> copies)
