@@ -15,8 +15,11 @@ internal sealed record PromoteReplica(string Bucket, long BucketId, string Key, 
     /// <summary>The IDs of versions that the sender knows to be superseded or withdrawn, wherever they were written.</summary>
     public ImmutableArray<string> Supersedes { get; init; } = [];
 
-    /// <summary>Whether delete markers above the version may be removed, so that both sites keep the same history.</summary>
-    public bool RemovesMarkers { get; init; }
+    /// <summary>
+    /// Delete markers above the version that were written by this time are removed, so that both sites keep the same history. A later one has
+    /// overtaken the request, and still exists at the sender. Null keeps all markers.
+    /// </summary>
+    public DateTimeOffset? RemovesMarkersUntil { get; init; }
 
     /// <summary>Returns whether a version is a replica from a sender. A BleepStore replica whose origin was not recorded counts for every sender.</summary>
     public static bool IsFrom(string? origin, ObjectRecord version)
@@ -60,8 +63,8 @@ internal sealed record PromoteReplica(string Bucket, long BucketId, string Key, 
 
         // A marker that was written before the version belongs to the history of both sites.
         var latest = hiding;
-        for (var left = RemovesMarkers ? MaxRemovedMarkers : 0;
-            left > 0 && latest.IsDeleteMarker && latest.LastModified >= version.LastModified && MayHide(latest);
+        for (var left = MaxRemovedMarkers;
+            left > 0 && latest.IsDeleteMarker && latest.LastModified >= version.LastModified && latest.LastModified <= RemovesMarkersUntil && MayHide(latest);
             left--)
         {
             transaction.RemoveFromHistory(BucketId, latest, current: null);

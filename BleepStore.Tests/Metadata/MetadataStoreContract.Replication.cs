@@ -96,6 +96,37 @@ public abstract partial class MetadataStoreContract<TEngine>
         }
     }
 
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(-1, true)]
+    public async Task A_promotion_keeps_a_delete_marker_that_has_overtaken_it(int secondsAfterMarker, bool isKept)
+    {
+        await ReplicateAsync();
+        var ids = new[] { Start.UtcTicks - 2, Start.UtcTicks - 1 }.Select(order => VersionIds.Of(order, salt: 1)).ToArray();
+        var state = ReplicationState.Replica with { Origin = "sender" };
+        var version = Put("key").Object with { VersionId = ids[0], IsNull = false, Order = Start.UtcTicks - 2, LastModified = Start, Replication = state };
+        var marker = new ObjectRecord
+        {
+            Key = "key",
+            VersionId = ids[1],
+            Order = Start.UtcTicks - 1,
+            IsDeleteMarker = true,
+            LastModified = Start,
+            Acl = version.Acl,
+            Replication = state,
+        };
+        foreach (var replica in new[] { version, marker })
+        {
+            (await ExecuteAsync(new AddReplica { Time = Now(), Bucket = Bucket, BucketId = BucketId, Version = replica })).IsDone.ShouldBeTrue();
+        }
+
+        await ExecuteAsync(
+            new PromoteReplica(Bucket, BucketId, "key", ids[0], "sender") { Time = Now(), RemovesMarkersUntil = Start.AddSeconds(secondsAfterMarker) });
+
+        (await FindAsync("key")).ShouldNotBeNull().VersionId.ShouldBe(ids[0]);
+        (await Store.FindVersionAsync(BucketId, "key", ids[1], Cancellation) is not null).ShouldBe(isKept);
+    }
+
     [Fact]
     public async Task A_skipped_deletion_stays_skipped_until_it_is_replayed()
     {

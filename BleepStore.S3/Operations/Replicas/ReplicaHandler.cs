@@ -80,7 +80,7 @@ internal sealed class ReplicaHandler(
             ReplicaProtocol.Marker => await receiver.AddMarkerAsync(request, version, cancellationToken),
             ReplicaProtocol.Update => await receiver.UpdateAsync(request, version, keepsAcl: false, cancellationToken),
             ReplicaProtocol.Find => await receiver.FindAsync(request.Bucket, version, cancellationToken),
-            ReplicaProtocol.Promote => await receiver.PromoteAsync(request, version, message.Supersedes ?? [], cancellationToken),
+            ReplicaProtocol.Promote => await receiver.PromoteAsync(request, version, message, cancellationToken),
             ReplicaProtocol.StartUpload => await uploads.StartAsync(request, version, cancellationToken),
             _ when message.UploadId is { } uploadId => await uploads.CompleteAsync(request, version, uploadId, message.PartCount, cancellationToken),
             _ => await receiver.AddAsync(request, version, RequireDigest(message.Md5, message.Version.Checksum), cancellationToken),

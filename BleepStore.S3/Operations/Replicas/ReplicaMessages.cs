@@ -29,6 +29,9 @@ internal sealed record ReplicaMessage
     /// <summary>The IDs of the versions that a promotion may hide, in addition to the sender's own replicas.</summary>
     public string[]? Supersedes { get; init; }
 
+    /// <summary>The sender's time when it found the version of a promotion to be the latest.</summary>
+    public DateTimeOffset? LatestAt { get; init; }
+
     /// <summary>The key after which a listing continues.</summary>
     public string? KeyMarker { get; init; }
 

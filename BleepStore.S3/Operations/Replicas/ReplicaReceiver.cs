@@ -133,7 +133,7 @@ internal sealed class ReplicaReceiver(
             : new ReplicaReply { IsMissing = true };
 
     /// <inheritdoc cref="ReplicaProtocol.Promote"/>
-    public async Task<ReplicaReply> PromoteAsync(S3Request request, ObjectRecord sent, string[] supersedes, CancellationToken cancellationToken)
+    public async Task<ReplicaReply> PromoteAsync(S3Request request, ObjectRecord sent, ReplicaMessage message, CancellationToken cancellationToken)
     {
         var bucket = request.Bucket;
         await RequireReadyAsync(bucket, cancellationToken);
@@ -145,8 +145,8 @@ internal sealed class ReplicaReceiver(
         var command = new Commands.PromoteReplica(bucket.Name, bucket.BucketId, stored.Key, stored.VersionId, sent.Replication?.Origin)
         {
             Time = time.GetUtcNow(),
-            Supersedes = [.. supersedes],
-            RemovesMarkers = await rules.AuthorizePromotionAsync(request, stored, cancellationToken),
+            Supersedes = [.. message.Supersedes ?? []],
+            RemovesMarkersUntil = await rules.AuthorizePromotionAsync(request, stored, cancellationToken) ? message.LatestAt : null,
         };
         var status = (await metadata.ExecuteAsync(command, cancellationToken)).Status;
         if (status is Commands.WriteStatus.PreconditionFailed or Commands.WriteStatus.VersionMissing)

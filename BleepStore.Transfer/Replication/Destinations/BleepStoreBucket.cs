@@ -113,13 +113,14 @@ internal sealed class BleepStoreBucket(IReplicaChannel channel, SourceVersions s
             return job is { Withdrawn: not null, ReplicatesDeletes: false } ? done with { Difference = CannotPromote } : done;
         }
 
+        var now = time.GetUtcNow();
         if (reply is { IsMissing: false, IsCurrent: false } && job.MakesCurrent
             && await sources.ListKeyAsync(job.Source, job.Version.Key, delivery.Token).Take(2).ToListAsync(delivery.Token) is [var latest, ..] history
             && latest.Order == job.Version.Order)
         {
             delivery.IsOrderAtRisk = true;
             string[] supersedes = [.. history.Skip(1).Select(version => version.VersionId).Append(job.Withdrawn).OfType<string>()];
-            reply = await CallAsync(job, ReplicaProtocol.Promote, message with { Supersedes = supersedes }, delivery);
+            reply = await CallAsync(job, ReplicaProtocol.Promote, message with { Supersedes = supersedes, LatestAt = now }, delivery);
             done = reply.IsCurrent == true ? done : done with { Difference = Hidden };
         }
 
