@@ -50,8 +50,9 @@ internal sealed class BrokerConnection<T>(
         {
             return await attempt.WaitAsync(cancellationToken);
         }
-        catch (Exception e) when (!cancellationToken.IsCancellationRequested)
+        catch (Exception e)
         {
+            cancellationToken.ThrowIfCancellationRequested();
             throw describe(e);
         }
     }

@@ -67,8 +67,9 @@ internal sealed class NatsSink : IConnectedSink
         {
             throw SinkConventions.Rejected(_broker, e.Message, e);
         }
-        catch (Exception e) when (e is NatsException or OperationCanceledException or ObjectDisposedException && !cancellationToken.IsCancellationRequested)
+        catch (Exception e) when (e is NatsException or OperationCanceledException or ObjectDisposedException)
         {
+            cancellationToken.ThrowIfCancellationRequested();
             if (session is not null && e is not NatsJSApiException)
             {
                 _connection.Discard(session);

@@ -49,8 +49,9 @@ internal sealed partial class RabbitMqSink : IConnectedSink
         {
             throw SinkConventions.Rejected(_broker, e.ShutdownReason!.ReplyText, e);
         }
-        catch (Exception e) when (IsBrokerFailure(e) && !cancellationToken.IsCancellationRequested)
+        catch (Exception e) when (IsBrokerFailure(e))
         {
+            cancellationToken.ThrowIfCancellationRequested();
             if (connection is not null && e is not PublishException)
             {
                 // A channel can look open and still be unusable. For example, it hangs indefinitely after publishing to a replicated queue

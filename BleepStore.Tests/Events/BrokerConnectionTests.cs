@@ -28,6 +28,25 @@ public sealed class BrokerConnectionTests
     }
 
     [Fact]
+    public async Task An_attempt_that_fails_while_its_caller_is_canceled_ends_as_canceled()
+    {
+        using var stop = new CancellationTokenSource();
+        var connecting = new TaskCompletionSource<Connection>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var broker = new BrokerConnection<Connection>(_ => connecting.Task, _ => true, e => SinkConventions.Unavailable("the broker", "stopped", e));
+        var attempt = broker.GetAsync(stop.Token).AsTask();
+
+        // The newest callback runs first, so the failure reaches the caller before the cancellation does.
+        await using var registration = stop.Token.Register(() =>
+        {
+            connecting.SetException(new IOException("Connection refused."));
+            SpinWait.SpinUntil(() => attempt.IsCompleted, TestTimeout.Limit);
+        });
+        await stop.CancelAsync();
+
+        attempt.Status.ShouldBe(TaskStatus.Canceled);
+    }
+
+    [Fact]
     public async Task A_connection_that_never_finishes_closing_is_replaced()
     {
         var token = TestContext.Current.CancellationToken;
