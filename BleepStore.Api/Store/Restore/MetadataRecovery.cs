@@ -79,7 +79,8 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
             {
                 throw new StartException(
                     ExitCodes.StoreUnavailable,
-                    $"The disks hold no {(Kept is null ? "" : "such ")}metadata snapshot. Check that all disks are mounted, or restore a backup.");
+                    $"The disks hold no {(Kept is null ? "" : "such ")}metadata snapshot. Check that all disks are mounted and listed in "
+                    + "storage.disks or the arguments, including those added with 'bleepstore disk add'. Otherwise, restore a backup.");
             }
 
             using var metadataLock = MetadataFiles.LockDirectory(options.Metadata.Directory!);

@@ -48,7 +48,9 @@ public sealed class DiskCommandTests
         (await store.RunAsync(ExitCodes.Failure, "disk", "fail", store.Disks[0])).ShouldContain("is online");
         await store.RunAsync(ExitCodes.Usage, "disk", "drain", store.Disks[0], "--timeout", "1m");
 
-        var added = (string)JsonNode.Parse(await store.RunAsync(ExitCodes.Success, "disk", "add", store.CreateDirectory("new"), "--json"))!["id"]!;
+        var path = store.CreateDirectory("new");
+        var added = (string)JsonNode.Parse(await store.RunAsync(ExitCodes.Success, "disk", "add", path, "--json"))!["id"]!;
+        store.Settings["storage.disks.3"] = path;
         (await store.RunAsync(ExitCodes.Success, "disk", "drain", added)).ShouldContain("drain");
         (await store.RunAsync(ExitCodes.Success, "disk", "drain", added, "--cancel")).ShouldContain("is active");
         (await store.RunAsync(ExitCodes.Success, "disk", "drain", store.Disks[0] + "/", "--wait", "--timeout", "100s")).ShouldContain("safe to remove");

@@ -130,6 +130,27 @@ public sealed class MetadataRestoreTests
     }
 
     [Fact]
+    public async Task A_restore_asks_for_the_added_disk_that_holds_the_only_remaining_snapshot()
+    {
+        await using var store = new PoolDeployment(disks: 2, "1+1");
+        var added = store.CreateDirectory("added");
+        await store.StartAsync();
+        await store.PutAsync("large", 600_000);
+        await store.RunAsync(ExitCodes.Success, "disk", "add", added);
+        await store.RunAsync(ExitCodes.Success, "disk", "drain", store.Disks[0], "--wait", "--timeout", "100s");
+        await store.StopAsync(isClean: true);
+        store.Unmount(store.Disks[1]);
+        Directory.Delete(store.Data, recursive: true);
+
+        (await store.RunAsync(ExitCodes.StoreUnavailable, "disk", "restore-metadata")).ShouldContain("including those added with 'bleepstore disk add'");
+
+        store.Settings["storage.disks.2"] = added;
+        await store.RunAsync(ExitCodes.Success, "disk", "restore-metadata");
+        await store.StartAsync();
+        await store.ShouldHaveAsync("large");
+    }
+
+    [Fact]
     public async Task A_restore_over_outdated_metadata_finds_added_disks_and_reports_the_changes_that_were_not_logged()
     {
         await using var store = new PoolDeployment(disks: 2, "1+1");
