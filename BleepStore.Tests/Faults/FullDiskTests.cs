@@ -34,7 +34,7 @@ public sealed class FullDiskTests(ITestOutputHelper output)
         await bed.VerifyAsync(Token);
 
         FillBesideTheReserve(disk, bed);
-        (await bed.TryPutAsync("no-room", 1, Token)).ShouldBeFalse();
+        await WriteUntilRejectedAsync(disk, bed);
         await bed.VerifyAsync(Token);
         foreach (var key in bed.Keys.Where((_, index) => index % 2 == 0))
         {
@@ -66,7 +66,7 @@ public sealed class FullDiskTests(ITestOutputHelper output)
             FillBesideTheReserve(disk, bed);
             await bed.RestartAsync(Token);
             await bed.VerifyAsync(Token);
-            (await bed.TryPutAsync("no-room", 1, Token)).ShouldBeFalse();
+            await WriteUntilRejectedAsync(disk, bed);
         }
 
         foreach (var key in bed.Keys)
@@ -116,6 +116,16 @@ public sealed class FullDiskTests(ITestOutputHelper output)
     // A released reserve is meant for deletes, so fill the disk completely only while the reserve file exists.
     private static void FillBesideTheReserve(SmallFileSystem disk, FaultFixture bed)
         => disk.Fill(leaveBytes: File.Exists(bed.Reserve) ? 0 : Math.Min(disk.FreeBytes, 64 * MiB));
+
+    // A tiny object is stored in the metadata, so it can fit in space that the database files already occupy.
+    private static async Task WriteUntilRejectedAsync(SmallFileSystem disk, FaultFixture bed)
+    {
+        for (var count = 0; await bed.TryPutAsync($"no-room-{count:d4}", 1, Token); count++)
+        {
+            count.ShouldBeLessThan(5000, "the database must run out of space at some time");
+            FillBesideTheReserve(disk, bed);
+        }
+    }
 
     // Writes progressively smaller objects concurrently, until even one byte is rejected.
     private static async Task FillAsync(FaultFixture bed)
