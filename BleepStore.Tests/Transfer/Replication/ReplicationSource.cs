@@ -80,7 +80,10 @@ internal sealed class ReplicationSource(TestServer server) : IAsyncDisposable
         try
         {
             await TestTimeout.UntilAsync(async () => condition(status = await StatusAsync()));
-            return status!;
+
+            // A status reads its totals before its backlog, so only the next one is sure to count the task that has just ended.
+            var next = await StatusAsync();
+            return condition(next) ? next : status!;
         }
         catch (TimeoutException e)
         {
