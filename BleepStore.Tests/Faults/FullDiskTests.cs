@@ -117,7 +117,8 @@ public sealed class FullDiskTests(ITestOutputHelper output)
     private static void FillBesideTheReserve(SmallFileSystem disk, FaultFixture bed)
         => disk.Fill(leaveBytes: File.Exists(bed.Reserve) ? 0 : Math.Min(disk.FreeBytes, 64 * MiB));
 
-    // A tiny object is stored in the metadata, so it can fit in space that the database files already occupy.
+    // The server caches the free space for a second. During that time, a tiny object can fit in space that the database files
+    // already occupy.
     private static async Task WriteUntilRejectedAsync(SmallFileSystem disk, FaultFixture bed)
     {
         for (var count = 0; await bed.TryPutAsync($"no-room-{count:d4}", 1, Token); count++)
