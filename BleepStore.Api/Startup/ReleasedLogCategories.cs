@@ -66,6 +66,11 @@ internal sealed class ReleasedLogCategories(LoggerFactory loggers) : ILoggerFact
         "CertificateRenewal" or "ForwardedHeadersResolver" or "StartupRetry" or "StoreOpener" or "StoreSeeding" => "Server.Hosting",
         "BadRequestEvents" => "Server.Hosting.Http1",
         "StoreGauges" or "UsageGauges" => "Server.Observability.Metrics",
+        "AuthSettingsValidator" or "EtcdVersionWarning" or "SingleServerWatch" => "Store",
+        "CertificateExpiry" or "MetadataDiskSpace" => "Observability.Health",
+        "KeyServiceMonitor" => "RootKeys",
+        "RaftExport" => "Store.Conversion",
+        "ReplicationGauges" or "TierGauges" => "Observability.Metrics",
         "ConsoleApi" => "WebConsole",
         _ => null,
     };
