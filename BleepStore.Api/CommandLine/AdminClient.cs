@@ -6,8 +6,6 @@ using System.Text;
 using System.Text.Json;
 using BleepStore.Api.Admin;
 using BleepStore.Api.Configuration;
-using BleepStore.Api.Hosting;
-using BleepStore.Api.Hosting.Http1;
 using BleepStore.Api.Startup;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Protocol;
@@ -157,7 +155,7 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
             {
                 var text = await response.Content.ReadAsStringAsync(cancellationToken);
                 var message = response.Content.Headers.ContentType?.MediaType != "application/xml" ? AddAdvice(GetErrorMessage(text))
-                    : text.Contains(PlainHttp.Rejection.Error.Message, StringComparison.Ordinal)
+                    : text.Contains(ListenerProtocol.TlsRequired, StringComparison.Ordinal)
                         ? $"{_server} requires TLS. Pass the server's --config file, or an https:// address with --url."
                     : $"{_server} responded like an S3 port. This command needs the admin port (server.admin_port, 9001 by default).";
                 throw new StartException(

@@ -12,7 +12,7 @@ namespace BleepStore.Api.CommandLine;
 [JsonSerializable(typeof(BucketKey))]
 [JsonSerializable(typeof(BucketCommands.BucketPage))]
 [JsonSerializable(typeof(BucketCommands.BucketView))]
-[JsonSerializable(typeof(ConfigCommand.CheckResult))]
+[JsonSerializable(typeof(ConfigCheckResult))]
 [JsonSerializable(typeof(KeyProtectCommand.ProtectResult))]
 [JsonSerializable(typeof(RestoreMetadataCommand.RestoredMetadata))]
 internal sealed partial class CommandJson : JsonSerializerContext

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.CommandLine;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -31,7 +30,7 @@ internal sealed class ConfigCommand(CommandBuilder cli)
         };
     }
 
-    private static CheckResult Check(ServeArguments arguments)
+    private static ConfigCheckResult Check(ServeArguments arguments)
     {
         try
         {
@@ -40,7 +39,7 @@ internal sealed class ConfigCommand(CommandBuilder cli)
             Listeners.Check(options.Server);
             RequireDirectory(options.Metadata.Directory);
             RequireDirectory(options.Storage.Directory);
-            return new CheckResult(
+            return new ConfigCheckResult(
                 Valid: true,
                 Errors: [],
                 [.. options.Warnings, .. ServeCommand.FindWarnings(options, arguments.Environment), .. FindUnknownAccounts(options)],
@@ -48,7 +47,7 @@ internal sealed class ConfigCommand(CommandBuilder cli)
         }
         catch (Exception e) when (e is ConfigurationException or StartException)
         {
-            return new CheckResult(Valid: false, e is ConfigurationException invalid ? [.. invalid.Lines] : [e.Message], Warnings: [], Settings: []);
+            return new ConfigCheckResult(Valid: false, e is ConfigurationException invalid ? [.. invalid.Lines] : [e.Message], Warnings: [], Settings: []);
         }
     }
 
@@ -78,11 +77,11 @@ internal sealed class ConfigCommand(CommandBuilder cli)
     private static string ToSingleLine(string text)
         => text.Any(char.IsControl) ? $"\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"" : text;
 
-    private async Task<int> PrintAsync(CheckResult result, bool isJson)
+    private async Task<int> PrintAsync(ConfigCheckResult result, bool isJson)
     {
         if (isJson)
         {
-            await cli.Output.WriteLineAsync(JsonSerializer.Serialize(result, CommandJson.Output.GetTypeInfo(typeof(CheckResult))));
+            await cli.Output.WriteLineAsync(JsonSerializer.Serialize(result, CommandJson.Output.GetTypeInfo(typeof(ConfigCheckResult))));
         }
         else
         {
@@ -101,7 +100,4 @@ internal sealed class ConfigCommand(CommandBuilder cli)
 
         return result.Valid ? ExitCodes.Success : ExitCodes.Usage;
     }
-
-    internal sealed record CheckResult(
-        bool Valid, ImmutableArray<string> Errors, ImmutableArray<string> Warnings, Dictionary<string, SettingView> Settings);
 }

@@ -6,9 +6,6 @@ namespace BleepStore.Api.CommandLine;
 /// <summary>The <c>server</c> command, which takes the flags of <c>minio server</c> and runs the server with MinIO compatibility.</summary>
 internal sealed class ServerCommand(CommandBuilder cli)
 {
-    public const string CertificateFile = "public.crt";
-    public const string KeyFile = "private.key";
-
     private readonly ServeOptions _serve = new();
     private readonly Argument<string[]> _directories = new("DIR")
     {
@@ -112,12 +109,12 @@ internal sealed class ServerCommand(CommandBuilder cli)
     // that the server does not fall back to a certificate in ~/.minio/certs.
     private void AddCertificate(Dictionary<string, SourcedValue> flags, string directory)
     {
-        var exists = File.Exists(Path.Join(directory, CertificateFile));
-        flags["server:tls:cert"] = new(exists ? Path.Join(directory, CertificateFile) : "", _certificates.Name);
-        flags["server:tls:key"] = new(exists ? Path.Join(directory, KeyFile) : "", _certificates.Name);
+        var exists = File.Exists(Path.Join(directory, MinioSettings.CertificateFile));
+        flags["server:tls:cert"] = new(exists ? Path.Join(directory, MinioSettings.CertificateFile) : "", _certificates.Name);
+        flags["server:tls:key"] = new(exists ? Path.Join(directory, MinioSettings.KeyFile) : "", _certificates.Name);
         if (!exists)
         {
-            cli.Errors.WriteLine($"bleepstore: warning: {directory} (--certs-dir) has no readable {CertificateFile}, so TLS is off.");
+            cli.Errors.WriteLine($"bleepstore: warning: {directory} (--certs-dir) has no readable {MinioSettings.CertificateFile}, so TLS is off.");
         }
     }
 }

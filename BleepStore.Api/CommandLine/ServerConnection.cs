@@ -3,8 +3,8 @@ using System.Globalization;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using BleepStore.Api.Admin;
 using BleepStore.Api.Configuration;
-using BleepStore.Api.Hosting;
 
 namespace BleepStore.Api.CommandLine;
 
@@ -41,9 +41,9 @@ internal static class ServerConnection
             try
             {
                 using var request = new HttpRequestMessage(HttpMethod.Head, new Uri(address, "/healthz"));
-                request.Headers.Add(WrongPortHandler.ListenerHeader, "?");
+                request.Headers.Add(ListenerProtocol.Header, "?");
                 using var response = await http.SendAsync(request, cancellationToken);
-                return response.Headers.TryGetValues(WrongPortHandler.ListenerHeader, out var values) ? values.First().Split(' ') : [];
+                return response.Headers.TryGetValues(ListenerProtocol.Header, out var values) ? values.First().Split(' ') : [];
             }
             catch (Exception e) when (e is HttpRequestException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
             {

@@ -11,6 +11,9 @@ namespace BleepStore.Api.Configuration;
 /// <param name="isSet">Returns true if a setting path, such as <c>server:port</c>, is configured directly.</param>
 internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environment, Func<string, bool> isSet)
 {
+    public const string CertificateFile = "public.crt";
+    public const string KeyFile = "private.key";
+
     /// <summary>MinIO's well-known default access key and secret key.</summary>
     public const string DefaultKey = "minioadmin";
 
@@ -185,10 +188,10 @@ internal sealed class MinioSettings(IReadOnlyDictionary<string, string> environm
         // MinIO enables TLS if it finds a certificate in ~/.minio/certs. Do the same here. Otherwise, a deployment that relies on that
         // directory would silently serve plain HTTP.
         var certificates = Path.Join(environment.GetValueOrDefault("HOME") ?? environment.GetValueOrDefault("USERPROFILE"), ".minio", "certs");
-        if (!isSet("server:tls") && File.Exists(Path.Join(certificates, ServerCommand.CertificateFile)))
+        if (!isSet("server:tls") && File.Exists(Path.Join(certificates, CertificateFile)))
         {
-            AddDefault("server:tls:cert", new(Path.Join(certificates, ServerCommand.CertificateFile), DefaultOrigin));
-            AddDefault("server:tls:key", new(Path.Join(certificates, ServerCommand.KeyFile), DefaultOrigin));
+            AddDefault("server:tls:cert", new(Path.Join(certificates, CertificateFile), DefaultOrigin));
+            AddDefault("server:tls:key", new(Path.Join(certificates, KeyFile), DefaultOrigin));
         }
     }
 

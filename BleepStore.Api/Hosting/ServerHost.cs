@@ -1,3 +1,4 @@
+using BleepStore.Api.Admin;
 using BleepStore.Api.Configuration;
 using BleepStore.Api.Disks;
 using BleepStore.Api.Startup;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Security.Cryptography;
+using BleepStore.Api.Admin;
 using BleepStore.Api.Configuration;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Wire.Protocol;
@@ -11,12 +12,6 @@ namespace BleepStore.Api.Hosting;
 /// <summary>Rejects S3, IAM and STS requests that reach the admin listener, with an error that their clients can display and that names the S3 port.</summary>
 internal sealed class WrongPortHandler(BleepStoreOptions options, S3Pipeline s3, QueryPipeline query)
 {
-    /// <summary>
-    /// A HEAD request with this header asks which listener it reached. The response's value is <c>KIND OTHER_PORT PROCESS_ID</c>, where the ID
-    /// is random and lets the CLI verify that the other port leads to the same server.
-    /// </summary>
-    public const string ListenerHeader = "x-bleepstore-listener";
-
     private readonly string _processId = RandomNumberGenerator.GetHexString(16);
     private int _s3Port = options.Server.Port;
     private int _adminPort;
@@ -24,17 +19,17 @@ internal sealed class WrongPortHandler(BleepStoreOptions options, S3Pipeline s3,
     /// <summary>Records the ports that the listeners are bound to.</summary>
     public void Bind(Uri s3Url, Uri? adminUrl) => (_s3Port, _adminPort) = (s3Url.Port, adminUrl?.Port ?? 0);
 
-    /// <summary>Responds to a request with <see cref="ListenerHeader"/>. Returns false for any other request.</summary>
+    /// <summary>Responds to a request with <see cref="ListenerProtocol.Header"/>. Returns false for any other request.</summary>
     public bool TryDescribeListener(HttpContext context, ListenerKind kind)
     {
-        if (!HttpMethods.IsHead(context.Request.Method) || !context.Request.Headers.ContainsKey(ListenerHeader))
+        if (!HttpMethods.IsHead(context.Request.Method) || !context.Request.Headers.ContainsKey(ListenerProtocol.Header))
         {
             return false;
         }
 
         context.Response.StatusCode = StatusCodes.Status204NoContent;
         context.Response.Headers.CacheControl = "no-store";
-        context.Response.Headers[ListenerHeader]
+        context.Response.Headers[ListenerProtocol.Header]
             = string.Create(CultureInfo.InvariantCulture, $"{kind} {(kind == ListenerKind.Admin ? _s3Port : _adminPort)} {_processId}");
         return true;
     }

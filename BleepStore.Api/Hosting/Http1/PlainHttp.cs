@@ -1,3 +1,4 @@
+using BleepStore.Api.Admin;
 using BleepStore.S3.Wire.Protocol;
 using Microsoft.AspNetCore.Connections;
 
@@ -8,7 +9,7 @@ internal static class PlainHttp
 {
     private static readonly TimeSpan FirstByteTimeout = TimeSpan.FromSeconds(10);
 
-    public static RequestRejection Rejection { get; } = new(S3Errors.InvalidRequest.WithMessage("This port requires TLS. Use https:// instead of http://."));
+    public static RequestRejection Rejection { get; } = new(S3Errors.InvalidRequest.WithMessage(ListenerProtocol.TlsRequired));
 
     /// <summary>Peeks at the first byte. An HTTP request starts with a letter; a TLS handshake does not.</summary>
     /// <exception cref="TimeoutException">The client sent no data.</exception>

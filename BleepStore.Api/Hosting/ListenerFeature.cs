@@ -1,15 +1,9 @@
 using System.Diagnostics;
+using BleepStore.Api.Admin;
 using BleepStore.Api.Hosting.Http1;
 using BleepStore.S3.Pipeline.Admission;
 
 namespace BleepStore.Api.Hosting;
-
-/// <summary>Identifies the API that a listener serves.</summary>
-internal enum ListenerKind
-{
-    S3,
-    Admin,
-}
 
 /// <summary>Per-connection state, available to every request on the connection.</summary>
 /// <param name="kind">The listener that accepted the connection.</param>
