@@ -1,5 +1,5 @@
 using BleepStore.Api.CommandLine;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Background;
 
 NativeHeap.ApplyLimits();

@@ -1,4 +1,4 @@
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 
 namespace BleepStore.AppHost;
 

@@ -1,8 +1,8 @@
 using Amazon.Runtime;
 using Amazon.S3;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Hosting;
 using BleepStore.Api.Startup;
+using BleepStore.Configuration;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Testing;

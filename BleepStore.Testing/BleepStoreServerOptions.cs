@@ -1,5 +1,5 @@
 using System.Globalization;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Testing;

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Pipeline.Audit;

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
+using BleepStore.Configuration;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Targets;
 

@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json;
 using BleepStore.Api.Accounts;
-using BleepStore.Api.Configuration;
-using BleepStore.Api.Configuration.Declarations;
 using BleepStore.Api.Store.Declarations;
+using BleepStore.Configuration;
+using BleepStore.Configuration.Declarations;
 using BleepStore.Maintenance.Background;
 using BleepStore.Metadata;
 using BleepStore.S3.Accounts;

@@ -1,4 +1,4 @@
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
 
 namespace BleepStore.Api.Admin;

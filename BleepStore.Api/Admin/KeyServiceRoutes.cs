@@ -1,7 +1,7 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Metadata;
 using BleepStore.S3.Authentication.Signatures;

@@ -1,4 +1,3 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Disks;
 using BleepStore.Api.Observability;
 using BleepStore.Api.Observability.Health;
@@ -7,6 +6,7 @@ using BleepStore.Api.Store;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Monitoring;
 using BleepStore.Common;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.S3.Pipeline;

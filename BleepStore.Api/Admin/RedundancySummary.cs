@@ -1,6 +1,6 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Disks;
 using BleepStore.Cluster;
+using BleepStore.Configuration;
 
 namespace BleepStore.Api.Admin;
 

@@ -1,5 +1,5 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Store;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Presence;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Wire.Protocol;

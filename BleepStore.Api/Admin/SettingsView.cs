@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 
 namespace BleepStore.Api.Admin;
 

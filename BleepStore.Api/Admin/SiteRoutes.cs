@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using BleepStore.Api.Accounts;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Signatures;

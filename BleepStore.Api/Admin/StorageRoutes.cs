@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Store;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Snapshots;

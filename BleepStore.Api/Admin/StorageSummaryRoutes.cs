@@ -1,4 +1,4 @@
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.S3.Rules.Quotas;

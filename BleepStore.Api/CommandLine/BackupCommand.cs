@@ -1,10 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.S3.Authentication.Signatures;

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Api.CommandLine;

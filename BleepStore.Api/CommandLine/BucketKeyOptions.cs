@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Security.Cryptography;
 using System.Text.Json;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Api.CommandLine;

@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 
 namespace BleepStore.Api.CommandLine;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.S3.Wire.Protocol;
 

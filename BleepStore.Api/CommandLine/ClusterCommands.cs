@@ -4,11 +4,11 @@ using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
 using BleepStore.Api.Store.Conversion;
 using BleepStore.Cluster;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 
 namespace BleepStore.Api.CommandLine;

@@ -1,7 +1,7 @@
 using System.CommandLine;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
+using BleepStore.Configuration;
 
 namespace BleepStore.Api.CommandLine;
 

@@ -2,11 +2,11 @@ using System.CommandLine;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Configuration;
-using BleepStore.Api.Configuration.Declarations;
 using BleepStore.Api.Hosting;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
+using BleepStore.Configuration;
+using BleepStore.Configuration.Declarations;
 
 namespace BleepStore.Api.CommandLine;
 

@@ -3,10 +3,10 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using BleepStore.Api.Accounts;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Configuration;
-using BleepStore.Api.Configuration.Declarations;
 using BleepStore.Api.Startup;
 using BleepStore.Common;
+using BleepStore.Configuration;
+using BleepStore.Configuration.Declarations;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Api.CommandLine;

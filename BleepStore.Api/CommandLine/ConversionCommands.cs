@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Text.Json;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store.Conversion;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Coordination;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 
 namespace BleepStore.Api.CommandLine;

@@ -2,9 +2,9 @@ using System.CommandLine;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Hosting;
 using BleepStore.Api.Startup;
+using BleepStore.Configuration;
 using BleepStore.Metadata.Files;
 
 namespace BleepStore.Api.CommandLine;

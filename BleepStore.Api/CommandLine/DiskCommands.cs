@@ -3,9 +3,9 @@ using System.Net;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Disks;
 using BleepStore.Api.Startup;
+using BleepStore.Configuration;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Status;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Disks;
+using BleepStore.Configuration;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage.Pool.Repair;
 using BleepStore.Storage.Pool.Status;

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
+using BleepStore.Configuration;
 
 namespace BleepStore.Api.CommandLine;
 

@@ -1,11 +1,11 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
 using BleepStore.Common;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Files;
 using BleepStore.S3.Authentication.Signatures;

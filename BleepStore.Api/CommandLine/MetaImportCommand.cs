@@ -1,11 +1,11 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
 using BleepStore.Api.Store.Restore;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Memory;
 using BleepStore.Metadata.Records;

@@ -1,5 +1,5 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Store;
+using BleepStore.Configuration;
 
 namespace BleepStore.Api.CommandLine;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
 
 namespace BleepStore.Api.CommandLine;

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text.Json;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
+using BleepStore.Configuration;
 
 namespace BleepStore.Api.CommandLine;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Backups.Buckets;

@@ -1,8 +1,8 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
 using BleepStore.Api.Store.Restore;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata.Snapshots;
 using BleepStore.S3.Authentication.Signatures;

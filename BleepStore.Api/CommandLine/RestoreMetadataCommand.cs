@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Text.Json;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Disks;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
 using BleepStore.Api.Store.Restore;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Snapshots;
 
 namespace BleepStore.Api.CommandLine;

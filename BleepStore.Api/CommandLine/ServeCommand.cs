@@ -1,7 +1,7 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Hosting;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
+using BleepStore.Configuration;
 using Microsoft.Extensions.Hosting.Systemd;
 
 namespace BleepStore.Api.CommandLine;

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 
 namespace BleepStore.Api.CommandLine;
 

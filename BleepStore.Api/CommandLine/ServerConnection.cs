@@ -4,7 +4,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 
 namespace BleepStore.Api.CommandLine;
 

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Configuration;
 using BleepStore.Common;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Ownership;
 
 namespace BleepStore.Api.CommandLine;

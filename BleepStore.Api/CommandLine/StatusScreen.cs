@@ -1,9 +1,9 @@
 using System.Globalization;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Disks;
 using BleepStore.Api.Observability;
 using BleepStore.Cluster;
+using BleepStore.Configuration;
 
 namespace BleepStore.Api.CommandLine;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 
 namespace BleepStore.Api.CommandLine;
 

@@ -1,6 +1,6 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Observability.Metrics;
 using BleepStore.Api.Store;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Pool;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.ServiceDefaults;

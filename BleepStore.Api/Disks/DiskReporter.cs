@@ -1,7 +1,7 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Observability.Metrics;
 using BleepStore.Api.Store;
 using BleepStore.Cluster.Monitoring;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Metadata;
 using BleepStore.S3.Content.Writing;

@@ -1,4 +1,4 @@
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.MetadataLogs;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Storage.Pool.Status;

@@ -1,4 +1,4 @@
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Storage.Pool.Planning;
 using BleepStore.Storage.Pool.Status;
 

@@ -1,4 +1,4 @@
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Minio.Admin;
 using BleepStore.S3.Pipeline.Admission;
 using BleepStore.Storage.Gateways;

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Observability.Health;
 using BleepStore.Api.Store;
+using BleepStore.Configuration;
 using BleepStore.Metadata.Postgres;
 using BleepStore.S3.Accounts;
 using Npgsql;

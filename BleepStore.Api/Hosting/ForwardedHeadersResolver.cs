@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Api.Hosting;

@@ -1,7 +1,7 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Observability;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
+using BleepStore.Configuration;
 using BleepStore.Maintenance;
 using BleepStore.Minio;
 using BleepStore.S3;

@@ -1,5 +1,4 @@
 using BleepStore.Api.Clustering;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Observability;
 using BleepStore.Api.Observability.Tracing;
 using BleepStore.Api.RootKeys;
@@ -7,6 +6,7 @@ using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
 using BleepStore.Api.Store.Declarations;
 using BleepStore.Common;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Presence;
 using BleepStore.Maintenance.Snapshots;

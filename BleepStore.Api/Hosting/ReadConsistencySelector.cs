@@ -1,5 +1,5 @@
 using BleepStore.Api.Admin;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 
 namespace BleepStore.Api.Hosting;

@@ -1,4 +1,4 @@
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Events.Delivery;
 using BleepStore.Events.Redis;
 using OpenTelemetry.Trace;

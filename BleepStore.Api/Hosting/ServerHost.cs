@@ -1,9 +1,9 @@
 using BleepStore.Api.Admin;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Disks;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store;
 using BleepStore.Common;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Pipeline;

@@ -1,4 +1,4 @@
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Api.Hosting;

@@ -3,8 +3,8 @@ using System.Net.Security;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using BleepStore.Api.Configuration;
 using BleepStore.Common;
+using BleepStore.Configuration;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 
 namespace BleepStore.Api.Hosting;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.WebConsole;

@@ -1,8 +1,8 @@
 using System.Text;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Cluster;
 using BleepStore.Common;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.S3.Authentication.Signatures;
 

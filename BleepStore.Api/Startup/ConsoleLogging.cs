@@ -1,4 +1,4 @@
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using Microsoft.Extensions.Logging.Console;
 
 namespace BleepStore.Api.Startup;

@@ -1,6 +1,6 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Cluster;
 using BleepStore.Common;
+using BleepStore.Configuration;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;

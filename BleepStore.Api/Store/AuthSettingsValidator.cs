@@ -1,5 +1,5 @@
 using System.Text;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;

@@ -1,4 +1,4 @@
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Targets;
 

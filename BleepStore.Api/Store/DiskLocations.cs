@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Common;
+using BleepStore.Configuration;
 using BleepStore.Transfer.Backups;
 
 namespace BleepStore.Api.Store;

@@ -1,5 +1,5 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
+using BleepStore.Configuration;
 using BleepStore.Storage;
 using BleepStore.Storage.Local;
 

@@ -1,9 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Coordination;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Cosmos;
 using BleepStore.Metadata.DynamoDb;

@@ -1,6 +1,6 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Encryption.KeyServices;

@@ -1,5 +1,5 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Storage.Tiers;

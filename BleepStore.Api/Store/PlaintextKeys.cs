@@ -1,7 +1,7 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Cluster;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Encryption.KeyServices;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Cluster;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Pool;
 using BleepStore.Metadata;

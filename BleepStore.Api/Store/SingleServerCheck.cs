@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;

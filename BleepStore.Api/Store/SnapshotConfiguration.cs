@@ -1,6 +1,6 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Metadata;
 

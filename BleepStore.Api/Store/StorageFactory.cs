@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
+using BleepStore.Configuration;
 using BleepStore.Storage;
 using BleepStore.Storage.Aws;
 using BleepStore.Storage.Azure;

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Cluster;
 using BleepStore.Common;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Metadata;

@@ -1,11 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store.Restore;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Peers;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Snapshots;

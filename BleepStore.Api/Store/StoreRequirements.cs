@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
+using BleepStore.Configuration;
 using BleepStore.Metadata.Postgres;
 
 namespace BleepStore.Api.Store;

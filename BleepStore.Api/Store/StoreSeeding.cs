@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store.Declarations;
+using BleepStore.Configuration;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Wire.Protocol;

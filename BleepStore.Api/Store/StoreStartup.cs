@@ -1,11 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store.Conversion;
 using BleepStore.Api.Store.Restore;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Coordination;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Metadata;

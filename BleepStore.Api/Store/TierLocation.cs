@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Tiering;
 using BleepStore.Metadata;

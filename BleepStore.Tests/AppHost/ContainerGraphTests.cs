@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using Aspire.Hosting.ApplicationModel;
 using Aspire.Hosting.Testing;
-using BleepStore.Api.Configuration;
 using BleepStore.AppHost;
 using BleepStore.AppHost.Services;
+using BleepStore.Configuration;
 using BleepStore.Tests.Events.Brokers;
 using BleepStore.Tests.Support.Processes;
 using Microsoft.Extensions.DependencyInjection;

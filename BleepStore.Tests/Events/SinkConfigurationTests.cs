@@ -1,4 +1,4 @@
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Events;
 using BleepStore.Tests.Events.Brokers;
 using Microsoft.Extensions.Configuration;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Events;
 using BleepStore.Events.Delivery;
 using BleepStore.Events.Dispatch;

@@ -1,7 +1,7 @@
 using System.Text;
-using BleepStore.Api.Configuration;
 using BleepStore.Cluster.Log;
 using BleepStore.Cluster.Members;
+using BleepStore.Configuration;
 using BleepStore.Metadata.Etcd;
 using BleepStore.Metadata.Shared;
 using BleepStore.Tests.Metadata.Servers;

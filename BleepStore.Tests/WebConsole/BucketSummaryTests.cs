@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using BleepStore.Api.CommandLine;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Servers;

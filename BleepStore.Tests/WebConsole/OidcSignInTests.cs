@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Tests.S3.Identities.Oidc;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Servers;

@@ -1,10 +1,10 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Api.Store.Restore;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Peers;
 using BleepStore.Common;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.S3.Authentication.Signatures;

@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Cluster.Coordination;
+using BleepStore.Configuration;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Rows;
 

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Coordination;
 using BleepStore.Cluster.Log;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Ownership;
 
 namespace BleepStore.Api.Store.Conversion;

@@ -1,8 +1,8 @@
 using System.Text;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Coordination;
+using BleepStore.Configuration;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Shared;
 using BleepStore.Metadata.Shared.Lanes;

@@ -1,9 +1,9 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Peers;
 using BleepStore.Common;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata.Files;
 using BleepStore.Metadata.Sqlite;

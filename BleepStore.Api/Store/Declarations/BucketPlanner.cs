@@ -1,4 +1,4 @@
-using BleepStore.Api.Configuration.Declarations;
+using BleepStore.Configuration.Declarations;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;

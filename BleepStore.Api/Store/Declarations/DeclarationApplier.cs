@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Metadata.Records;
 
 namespace BleepStore.Api.Store.Declarations;

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Configuration;
-using BleepStore.Api.Configuration.Declarations;
+using BleepStore.Configuration;
+using BleepStore.Configuration.Declarations;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;

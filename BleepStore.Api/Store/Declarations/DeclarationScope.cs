@@ -1,5 +1,5 @@
-using BleepStore.Api.Configuration;
-using BleepStore.Api.Configuration.Declarations;
+using BleepStore.Configuration;
+using BleepStore.Configuration.Declarations;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;

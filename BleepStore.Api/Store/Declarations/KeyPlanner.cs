@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Configuration.Declarations;
+using BleepStore.Configuration.Declarations;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;

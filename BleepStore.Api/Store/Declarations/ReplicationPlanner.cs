@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Configuration;
-using BleepStore.Api.Configuration.Declarations;
+using BleepStore.Configuration;
+using BleepStore.Configuration.Declarations;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;

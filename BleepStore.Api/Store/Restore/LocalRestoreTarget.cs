@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Common;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.Storage;

@@ -1,8 +1,8 @@
 using System.Globalization;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
 using BleepStore.Api.Startup;
 using BleepStore.Common;
+using BleepStore.Configuration;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Files;

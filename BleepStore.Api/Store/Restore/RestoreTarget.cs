@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
 using BleepStore.Cluster.Coordination;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Storage;

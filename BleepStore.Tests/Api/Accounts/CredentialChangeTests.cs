@@ -1,5 +1,5 @@
 using BleepStore.Api.CommandLine;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Servers;

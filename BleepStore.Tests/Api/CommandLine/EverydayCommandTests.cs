@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using BleepStore.Api.CommandLine;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Tests.Events.Brokers;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Processes;

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using BleepStore.Api.Admin;
 using BleepStore.Api.CommandLine;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Disks;
+using BleepStore.Configuration;
 using BleepStore.ServiceDefaults;
 using BleepStore.Storage.Pool.Status;
 using BleepStore.Tests.Api.Disks;

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Configuration;
-using BleepStore.Api.Configuration.Declarations;
-using BleepStore.Tests.Api.Configuration;
+using BleepStore.Configuration;
+using BleepStore.Configuration.Declarations;
+using BleepStore.Tests.Configuration;
 using BleepStore.Tests.S3.QueryApi;
 using static BleepStore.Tests.Api.Declarations.DeclaredSite;
 

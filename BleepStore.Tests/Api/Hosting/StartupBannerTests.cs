@@ -1,5 +1,5 @@
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Hosting;
+using BleepStore.Configuration;
 using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Api.Hosting;

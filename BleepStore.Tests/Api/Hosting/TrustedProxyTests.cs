@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Hosting;
+using BleepStore.Configuration;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Servers;

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
+using BleepStore.Configuration;
 using BleepStore.S3.Rules.Encryption.KeyServices;
 using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;

@@ -3,7 +3,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.S3.Rules.Encryption.KeyServices;
 using BleepStore.Tests.Events.Brokers;
 using BleepStore.Tests.Support.Processes;

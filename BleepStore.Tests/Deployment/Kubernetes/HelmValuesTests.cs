@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.S3.Wire.Protocol;
-using BleepStore.Tests.Api.Configuration;
+using BleepStore.Tests.Configuration;
 using BleepStore.Tests.Support.Processes;
 using BleepStore.Tests.Support.Repository;
 

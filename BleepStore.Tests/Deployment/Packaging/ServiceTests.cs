@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
 using BleepStore.Api.CommandLine;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Tests.Support.Processes;
 using YamlDotNet.Serialization;
 

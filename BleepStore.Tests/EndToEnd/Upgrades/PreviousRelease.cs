@@ -1,4 +1,4 @@
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.EndToEnd.Upgrades;

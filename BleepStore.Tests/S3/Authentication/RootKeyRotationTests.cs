@@ -1,6 +1,6 @@
 using System.Text;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.RootKeys;
+using BleepStore.Configuration;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;

@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using Amazon.Runtime;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Storage.CloudCredentials;
-using BleepStore.Tests.Api.Configuration;
+using BleepStore.Tests.Configuration;
 using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Backups.Targets;
 

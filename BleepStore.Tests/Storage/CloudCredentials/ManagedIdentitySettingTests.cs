@@ -1,4 +1,4 @@
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Storage.CloudCredentials;

@@ -14,7 +14,7 @@ public sealed class ConventionTests
     private const int MaxColumns = 160;
 
     private static readonly string[] ServerLibraries =
-        ["BleepStore.S3", "BleepStore.Maintenance", "BleepStore.Transfer", "BleepStore.Minio", "BleepStore.WebConsole"];
+        ["BleepStore.S3", "BleepStore.Maintenance", "BleepStore.Transfer", "BleepStore.Minio", "BleepStore.WebConsole", "BleepStore.Configuration"];
 
     [Theory]
     [InlineData("BleepStore.Common")]
@@ -28,6 +28,7 @@ public sealed class ConventionTests
     [InlineData("BleepStore.Transfer", "BleepStore.Maintenance")]
     [InlineData("BleepStore.Minio", "BleepStore.S3", "BleepStore.ServiceDefaults")]
     [InlineData("BleepStore.WebConsole", "BleepStore.S3")]
+    [InlineData("BleepStore.Configuration", "BleepStore.Transfer", "BleepStore.Minio", "BleepStore.WebConsole", "BleepStore.Cluster")]
     [InlineData("BleepStore.Aspire.Client")]
     [InlineData("BleepStore.Aspire.Hosting")]
     [InlineData("BleepStore.Benchmarks", "BleepStore.Api", "BleepStore.Metadata", "BleepStore.Storage", "BleepStore.ServiceDefaults")]

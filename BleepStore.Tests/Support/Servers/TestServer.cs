@@ -1,7 +1,7 @@
 using Amazon.Runtime;
 using Amazon.S3;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Hosting;
+using BleepStore.Configuration;
 
 namespace BleepStore.Tests.Support.Servers;
 

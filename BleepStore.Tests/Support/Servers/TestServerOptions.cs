@@ -1,6 +1,6 @@
 using System.Globalization;
-using BleepStore.Api.Configuration;
 using BleepStore.Api.Startup;
+using BleepStore.Configuration;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool.Disks;
 using Microsoft.Extensions.DependencyInjection;

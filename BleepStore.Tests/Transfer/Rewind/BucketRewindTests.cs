@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Api.CommandLine;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.Events;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;

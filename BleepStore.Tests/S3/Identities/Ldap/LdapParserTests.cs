@@ -1,7 +1,7 @@
 using System.Formats.Asn1;
 using System.Net;
 using System.Net.Sockets;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 using BleepStore.S3.Authentication.Ldap;
 
 namespace BleepStore.Tests.S3.Identities.Ldap;

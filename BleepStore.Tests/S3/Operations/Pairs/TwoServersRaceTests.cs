@@ -4,7 +4,7 @@ using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Api.CommandLine;
-using BleepStore.Api.Configuration;
+using BleepStore.Configuration;
 
 namespace BleepStore.Tests.S3.Operations.Pairs;
 

@@ -1,0 +1,85 @@
+using System.Collections.Immutable;
+using BleepStore.Cluster;
+using BleepStore.Configuration.Declarations;
+using BleepStore.Events.Delivery;
+using BleepStore.Maintenance.Background;
+using BleepStore.Maintenance.Integrity;
+using BleepStore.S3.Authentication.Ldap;
+using BleepStore.S3.Rules.Expiration;
+using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Replication;
+
+namespace BleepStore.Configuration;
+
+/// <summary>The complete, validated server configuration.</summary>
+internal sealed record BleepStoreOptions
+{
+    public required ServerOptions Server { get; init; }
+
+    public required CredentialOptions Auth { get; init; }
+
+    public ExternalUserSettings ExternalUsers { get; init; } = ExternalUserSettings.None;
+
+    public Declaration Declaration { get; init; } = Declaration.None;
+
+    /// <summary>The full path of the configuration file, or null if there is none.</summary>
+    public string? ConfigurationFile { get; init; }
+
+    /// <summary>The <c>cluster</c> section, or null for a standalone server.</summary>
+    public ClusterSettings? Cluster { get; init; }
+
+    public required MetadataOptions Metadata { get; init; }
+
+    public required StorageOptions Storage { get; init; }
+
+    public ImmutableArray<TierOptions> Tiers { get; init; } = [];
+
+    public DeletionSettings Deletion { get; init; } = DeletionSettings.Default;
+
+    public required EncryptionOptions Encryption { get; init; }
+
+    public required LimitsOptions Limits { get; init; }
+
+    public required LifecycleSettings Lifecycle { get; init; }
+
+    public DeliverySettings Queue { get; init; } = DeliverySettings.None;
+
+    public required ScrubOptions Scrub { get; init; }
+
+    public required BackupOptions Backup { get; init; }
+
+    public ReplicationSettings Replication { get; init; } = new();
+
+    public required ObservabilityOptions Observability { get; init; }
+
+    public required LoggingOptions Logging { get; init; }
+
+    public required ConsoleOptions Console { get; init; }
+
+    /// <summary>The effective value and source of every setting, for <c>/admin/config</c>.</summary>
+    public ImmutableArray<EffectiveSetting> Effective { get; init; } = [];
+
+    /// <summary>Warnings about settings that have no effect. A warning never includes the setting's value.</summary>
+    public ImmutableArray<string> Warnings { get; init; } = [];
+
+    /// <summary>
+    /// Warnings about <c>MINIO_</c> environment variables that have no effect. They are printed only at server startup, not by other
+    /// commands.
+    /// </summary>
+    public ImmutableArray<string> MinioWarnings { get; init; } = [];
+
+    /// <summary>Warnings about accepted keys, such as keys that have no effect. They are printed at server startup and by <c>config check</c>.</summary>
+    public ImmutableArray<string> KeyWarnings { get; init; } = [];
+
+    public string RootKeyPath => Encryption.RootKeyFile
+        ?? Path.Join(Path.GetDirectoryName(Path.GetFullPath(Metadata.SqlitePath)), "root.key");
+
+    /// <summary>
+    /// Returns a copy of these options with clustering turned off. The copy uses the same directories. It keeps a shared database,
+    /// and uses SQLite instead of the Raft log.
+    /// </summary>
+    public BleepStoreOptions AsStandalone()
+        => Cluster is null or { UsesDatabase: true }
+            ? this with { Cluster = null }
+            : this with { Cluster = null, Metadata = Metadata with { Engine = MetadataEngine.Sqlite, Etcd = Metadata.Etcd with { Cluster = null } } };
+}

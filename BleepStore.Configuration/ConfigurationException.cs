@@ -1,0 +1,15 @@
+using System.Collections.Immutable;
+
+namespace BleepStore.Configuration;
+
+/// <summary>Reports invalid configuration. Each line gives the setting, where it was set, and the allowed values.</summary>
+internal sealed class ConfigurationException(ImmutableArray<string> lines) : Exception(string.Join('\n', lines))
+{
+    public ConfigurationException(string line)
+        : this([line])
+    {
+    }
+
+    /// <summary>One line per error. Secrets are never included.</summary>
+    public ImmutableArray<string> Lines { get; } = lines;
+}

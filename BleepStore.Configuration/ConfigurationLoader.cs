@@ -1,0 +1,151 @@
+using System.Collections.Immutable;
+using BleepStore.Configuration.Declarations;
+using BleepStore.Storage.Pool.Disks;
+using Microsoft.Extensions.Configuration;
+
+namespace BleepStore.Configuration;
+
+/// <summary>
+/// Loads the configuration. From highest to lowest precedence, the sources are flags, <c>BLEEPSTORE__</c> environment variables, the YAML file, the
+/// ASP.NET Core address variables (<c>ASPNETCORE_URLS</c>, <c>HTTP_PORTS</c>), and defaults.
+/// </summary>
+internal static class ConfigurationLoader
+{
+    /// <summary>The file to look for in the working directory when no configuration file is specified.</summary>
+    public const string DefaultFile = "bleepstore.yaml";
+
+    /// <summary>Loads and validates the options from all sources.</summary>
+    /// <param name="file">The configuration file, or null for <see cref="DefaultFile"/>.</param>
+    /// <param name="environment">Environment variables by name.</param>
+    /// <param name="flags">Command-line overrides, keyed by setting path, such as <c>server:port</c>.</param>
+    /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
+    public static BleepStoreOptions Load(
+        string? file, IReadOnlyDictionary<string, string> environment, IReadOnlyDictionary<string, SourcedValue> flags)
+    {
+        if (file is not null && !File.Exists(file))
+        {
+            throw new ConfigurationException($"--config = {file}: no such file.");
+        }
+
+        using var configuration = new ConfigurationManager();
+        IConfigurationBuilder builder = configuration;
+        builder.Add(new FixedSource(EnvironmentSettings.ReadAddresses(environment)));
+        var addresses = ((IConfigurationRoot)configuration).Providers.ToArray();
+        file ??= File.Exists(DefaultFile) ? DefaultFile : null;
+        if (file is not null)
+        {
+            builder.Add(new YamlSource(file, environment));
+            file = Path.GetFullPath(file);
+        }
+
+        builder.Add(new FixedSource(EnvironmentSettings.Read(environment)));
+        builder.Add(new FixedSource(flags));
+        if (!"minio".Equals(configuration["server:compatibility"], StringComparison.OrdinalIgnoreCase))
+        {
+            return Read(new SettingReader(configuration), environment) with { ConfigurationFile = file };
+        }
+
+        // Precedence of the MINIO_ environment variables: above the ASP.NET Core address variables, but below the YAML file, the
+        // BLEEPSTORE__ variables and the flags.
+        var sources = ((IConfigurationRoot)configuration).Providers.Except(addresses).ToArray();
+        var minio = new MinioSettings(environment, path => sources.Any(source => source.TryGet(path, out _) || source.GetChildKeys([], path).Any()));
+        builder.Add(new FixedSource(minio.Translate(flags)));
+        return Read(new SettingReader(configuration), environment) with { ConfigurationFile = file, MinioWarnings = minio.Warnings };
+    }
+
+    /// <summary>Loads options from the given values only, ignoring files and environment variables.</summary>
+    /// <param name="values">Values keyed by setting path.</param>
+    /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
+    public static BleepStoreOptions Load(IReadOnlyDictionary<string, SourcedValue> values)
+    {
+        var configuration = new ConfigurationBuilder().Add(new FixedSource(values)).Build();
+        using var disposable = configuration as IDisposable;
+        return Read(new SettingReader(configuration), new Dictionary<string, string>());
+    }
+
+    /// <summary>Returns an error for each unknown key, whether or not the known ones are valid.</summary>
+    public static List<string> FindUnknownKeys(IConfigurationRoot configuration, IReadOnlyDictionary<string, string> environment)
+    {
+        var settings = new SettingReader(configuration);
+        try
+        {
+            _ = Read(settings, environment);
+            return [];
+        }
+        catch (ConfigurationException)
+        {
+            var others = settings.Errors.Count;
+            settings.RejectUnknown();
+            return [.. settings.Errors.Skip(others)];
+        }
+    }
+
+    /// <summary>Returns a server's options with the declared entries replaced by the given ones, which must not name files.</summary>
+    /// <exception cref="ConfigurationException">An entry is invalid.</exception>
+    public static BleepStoreOptions ReplaceDeclared(BleepStoreOptions server, IReadOnlyDictionary<string, SourcedValue> values)
+    {
+        var configuration = new ConfigurationBuilder().Add(new FixedSource(values)).Build();
+        using var disposable = configuration as IDisposable;
+        var settings = new SettingReader(configuration) { AllowsFiles = false };
+        var auth = server.Auth with { Users = UserOptions.ReadAll(settings) };
+        var options = server with
+        {
+            Auth = auth,
+            Declaration = Declaration.Read(settings, auth),
+            Server = server.Server with
+            {
+                Buckets = settings.ReadList("server.buckets", DeclaredBucketReader.Name),
+                DeclaredBuckets = DeclaredBucketReader.ReadAll(settings, server.Server.Compatibility, server.Queue),
+            },
+        };
+        settings.RejectUnknown();
+        SkippedSettings.Reject(settings, new Dictionary<string, string>());
+        ConfigurationValidator.Check(options, settings);
+        return settings.Errors.Count == 0 ? options with { Effective = settings.Effective } : throw new ConfigurationException([.. settings.Errors]);
+    }
+
+    private static BleepStoreOptions Read(SettingReader settings, IReadOnlyDictionary<string, string> environment)
+    {
+        var folder = new DataDirectory(settings, environment);
+        var cluster = ClusterOptions.Read(settings, folder);
+        var queue = QueueOptions.Read(settings, environment);
+        CredentialOptions auth;
+        StorageOptions storage;
+        MetadataOptions metadata;
+        var options = new BleepStoreOptions
+        {
+            Server = ServerOptions.Read(settings, queue),
+            Auth = auth = CredentialOptions.Read(settings),
+            Cluster = cluster,
+            Metadata = metadata = MetadataOptions.Read(settings, folder, environment, cluster),
+            Storage = storage = StorageOptions.Read(settings, folder),
+            Encryption = EncryptionOptions.Read(settings, environment, auth),
+            Limits = LimitsOptions.Read(settings),
+            Lifecycle = LifecycleOptions.Read(settings),
+            Queue = queue,
+            Scrub = ScrubSection.Read(settings, hasPool: (cluster is not null && !storage.IsRemote) || HasPool(storage, metadata)),
+            Backup = BackupSection.Read(settings),
+            Replication = new(settings.Read("replication.rate", 0L, SettingTypes.Size(0, long.MaxValue))),
+            Observability = ObservabilityOptions.Read(settings),
+            Logging = LoggingOptions.Read(settings),
+            Console = ConsoleOptions.Read(settings),
+            ExternalUsers = ExternalUserOptions.Read(settings),
+        };
+        options = options with { Metadata = options.Metadata.PersistedWith(storage), Declaration = Declaration.Read(settings, options.Auth) };
+        options = options with { Tiers = TierOptions.ReadAll(settings, options) };
+        options = options with { Deletion = DeletionOptions.Read(settings, options) };
+        settings.RejectUnknown();
+        SkippedSettings.Reject(settings, environment);
+        ConfigurationValidator.Check(options, settings);
+        UnusedSettings.Check(options, settings);
+        ImmutableArray<string> warnings =
+            [.. UnknownVariables.Warnings(environment, settings.Known), .. folder.Warning is { } notice ? [notice] : Array.Empty<string>()];
+        return settings.Errors.Count == 0
+            ? options with { Effective = settings.Effective, Warnings = warnings, KeyWarnings = settings.Warnings }
+            : throw new ConfigurationException([.. settings.Errors, .. warnings]);
+    }
+
+    // A server keeps using the disks that it has recorded, even if the configuration lists none.
+    private static bool HasPool(StorageOptions storage, MetadataOptions metadata) => storage.Backend == StorageBackend.Local
+        && (!storage.Disks.IsEmpty || File.Exists(Path.Join(Path.GetDirectoryName(metadata.SqlitePath), KnownDisks.FileName)));
+}

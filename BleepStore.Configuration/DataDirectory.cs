@@ -1,0 +1,107 @@
+namespace BleepStore.Configuration;
+
+/// <summary>
+/// Resolves paths such as <c>metadata.db</c> and <c>objects</c> under the data directory (the <c>data</c> setting). Each path can also be
+/// set individually, for example with <c>metadata.sqlite.path</c>.
+/// </summary>
+internal sealed class DataDirectory
+{
+    /// <summary>The environment variable that holds the repository root when the server is started by <c>dotnet run</c>.</summary>
+    public const string CheckoutVariable = "BLEEPSTORE_CHECKOUT";
+
+    private const string Key = "data";
+    private const string MetadataKey = "metadata.sqlite.path";
+    private const string ObjectsKey = "storage.local.root_dir";
+    private const string BlobsKey = "storage.sqlite.path";
+    private const string JournalKey = "metadata.local.root_dir";
+    private const string DefaultPath = "./data";
+    private const string DatabaseName = "metadata.db";
+    private const string ObjectsName = "objects";
+    private const string BlobsName = "blobs.db";
+    private const string JournalName = "metadata";
+
+    private readonly SettingReader _settings;
+    private readonly string? _checkout;
+    private readonly string _path;
+    private readonly string? _warning;
+
+    public DataDirectory(SettingReader settings, IReadOnlyDictionary<string, string> environment)
+    {
+        _settings = settings;
+        _checkout = environment.GetValueOrDefault(CheckoutVariable);
+        var path = ExpandHome(settings.Read(Key, DefaultPath, SettingTypes.Text));
+        (_path, _warning) = _checkout is null ? (path, null) : Locate(_checkout, path, IsSet ? Environment.CurrentDirectory : _checkout, ContainsStore);
+    }
+
+    /// <summary>A warning that the store's location is ambiguous, or null.</summary>
+    public string? Warning { get; private set; }
+
+    private bool IsSet => _settings.OriginOf(Key) is not null;
+
+    /// <summary>Returns the path of the SQLite metadata database.</summary>
+    public string ReadMetadataPath(bool isUsed) => Read(MetadataKey, DatabaseName, isUsed);
+
+    /// <summary>Returns the root directory of the <c>local</c> storage backend.</summary>
+    public string ReadObjectsPath(bool isUsed) => Read(ObjectsKey, ObjectsName, isUsed);
+
+    /// <summary>Returns the database path of the <c>sqlite</c> storage backend.</summary>
+    public string ReadBlobsPath(bool isUsed) => Read(BlobsKey, BlobsName, isUsed);
+
+    /// <summary>Returns the directory of the <c>local</c> metadata engine.</summary>
+    public string ReadJournalPath(bool isUsed) => Read(JournalKey, JournalName, isUsed);
+
+    /// <summary>Returns the file in which the <c>memory</c> storage backend persists its data. It may be outside the data directory.</summary>
+    public string ReadSnapshotPath()
+    {
+        var defaultPath = Path.Join(_path, "memory.snap");
+        return ExpandHome(_settings.Read("storage.memory.snapshot_path", defaultPath, SettingTypes.OptionalText) ?? defaultPath);
+    }
+
+    /// <summary>Returns the directory for this node's cluster state.</summary>
+    public string ReadClusterPath() => Path.GetFullPath(Read("cluster.data_dir", "cluster", isUsed: true));
+
+    private string Read(string key, string name, bool isUsed)
+    {
+        var defaultPath = Path.Join(_path, name);
+        var path = _settings.Read(key, defaultPath, SettingTypes.Text);
+        if (!isUsed)
+        {
+            return path;
+        }
+
+        if (_settings.OriginOf(key) is null)
+        {
+            Warning = _warning;
+            return path;
+        }
+
+        if (IsSet && Path.GetFullPath(path) != Path.GetFullPath(defaultPath))
+        {
+            _settings.Reject(key, $"conflicts with data = {_path} ({_settings.OriginOf(Key)}), which implies {defaultPath}; remove one of the two settings.");
+        }
+
+        return _checkout is null ? path : Locate(_checkout, path, Environment.CurrentDirectory, Path.Exists).Path;
+    }
+
+    /// <summary>
+    /// Resolves a store's path when the server is started by <c>dotnet run</c>. If no store exists at that path, looks for one under the
+    /// BleepStore.Api project directory, where an earlier run may have created it. Without this fallback, the server would create an empty
+    /// store, and the data would appear to be lost.
+    /// </summary>
+    private static (string Path, string? Notice) Locate(string checkout, string path, string start, Func<string, bool> exists)
+    {
+        var resolved = Path.GetFullPath(path, start);
+        var inProject = Path.GetFullPath(path, Path.Join(checkout, "BleepStore.Api"));
+        return resolved == inProject || !exists(inProject) ? (resolved, null)
+            : exists(resolved) ? (resolved, $"found two stores: using {resolved} and ignoring {inProject}. To use the other store, pass --data {inProject}.")
+            : (inProject, $"using the existing store in {inProject}. The expected location is {resolved}; stop the server and move the directory there.");
+    }
+
+    private static bool ContainsStore(string folder) => File.Exists(Path.Join(folder, DatabaseName)) || Directory.Exists(Path.Join(folder, ObjectsName));
+
+    /// <summary>Expands a leading tilde, which the shell does not do in <c>--data=~/x</c> or in a configuration file.</summary>
+    public static string ExpandHome(string path)
+        => path is "~" or ['~', '/', ..] || (OperatingSystem.IsWindows() && path is ['~', '\\', ..])
+            ? Path.Join(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), path[1..])
+            : path;
+}

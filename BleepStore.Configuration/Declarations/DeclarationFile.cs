@@ -1,0 +1,70 @@
+using System.Security.Cryptography;
+using System.Text;
+using Microsoft.Extensions.Configuration;
+
+namespace BleepStore.Configuration.Declarations;
+
+/// <summary>One value of a declared entry.</summary>
+/// <param name="Key">The dot-separated key, such as <c>auth.users.0.secret_key</c>.</param>
+/// <param name="Source">The file and line, for error messages.</param>
+internal sealed record DeclaredSetting(string Key, string Value, string Source)
+{
+    public override string ToString() => $"DeclaredSetting {{ Key = {Key} }}";
+}
+
+/// <summary>
+/// The part of a configuration file that a running server can apply. Environment variables and the files that it names are resolved here, because
+/// the server may be on another node.
+/// </summary>
+/// <param name="OtherKeys">The first two parts of each key that only a restart applies.</param>
+internal sealed record DeclarationFile(DeclaredSetting[] Settings, string[] OtherKeys)
+{
+    /// <summary>Reads a file.</summary>
+    /// <exception cref="ConfigurationException">The file has an unknown key, or it or a file that it names cannot be read.</exception>
+    public static DeclarationFile Read(string file, IReadOnlyDictionary<string, string> environment)
+    {
+        var configuration = new ConfigurationBuilder().Add(new YamlSource(file, environment)).Build();
+        using var disposable = configuration as IDisposable;
+        var reader = new SettingReader(configuration);
+        var errors = ConfigurationLoader.FindUnknownKeys(configuration, environment);
+        var paths = reader.Paths.ToLookup(DeclaredKeys.IsDeclared);
+        DeclaredSetting[] settings = [.. paths[true].Select(Resolve)];
+        string[] others = [.. paths[false].Select(path => string.Join('.', path.Split(':').Take(2))).Distinct(StringComparer.OrdinalIgnoreCase)];
+        return errors.Count == 0 ? new DeclarationFile(settings, others) : throw new ConfigurationException([.. errors]);
+
+        DeclaredSetting Resolve(string path)
+        {
+            var setting = new DeclaredSetting(path.Replace(':', '.').ToLowerInvariant(), configuration[path]!, reader.OriginOfPath(path) ?? file);
+            var isSecretFile = setting.Key.EndsWith(SecretFile.Suffix, StringComparison.Ordinal);
+            var (value, error) = isSecretFile && configuration[path[..^SecretFile.Suffix.Length]] is not null
+                    ? (null, "conflicts with the same key without _file; remove one of the two settings.")
+                : isSecretFile ? SecretFile.Read(setting.Key, setting.Value)
+                : DeclaredKeys.IsDocument(path) && DeclaredKeys.NamesFile(setting.Value) ? ReadDocument(setting.Value.Trim())
+                : (setting.Value, null);
+            if (error is not null)
+            {
+                errors.Add($"{setting.Key} ({setting.Source}): {error}".ReplaceLineEndings(" "));
+            }
+
+            return setting with { Key = isSecretFile ? setting.Key[..^SecretFile.Suffix.Length] : setting.Key, Value = value ?? "" };
+        }
+    }
+
+    /// <summary>Returns a hash of a file's text, or null if there is no file or it cannot be read.</summary>
+    public static string? FindHash(string? file)
+        => file is not null && new FileInfo(file) is { Exists: true, Length: > 0 } && ReadDocument(file).Text is { } text
+            ? Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)))
+            : null;
+
+    private static (string? Text, string? Error) ReadDocument(string path)
+    {
+        try
+        {
+            return (ConfigurationText.Read(path), null);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or ConfigurationException)
+        {
+            return (null, $"must be a document or the path to a file. {e.Message}");
+        }
+    }
+}

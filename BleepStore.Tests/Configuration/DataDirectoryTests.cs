@@ -1,0 +1,79 @@
+using BleepStore.Configuration;
+
+namespace BleepStore.Tests.Configuration;
+
+/// <summary>One directory sets the location of a store. An existing store is found instead of being replaced with an empty one.</summary>
+public sealed class DataDirectoryTests : IDisposable
+{
+    private readonly DirectoryInfo _checkout = Directory.CreateTempSubdirectory("bleepstore-checkout-");
+
+    [Fact]
+    public void Metadata_and_objects_are_stored_in_the_data_directory()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Compares Unix paths.");
+        var options = Load(("data", "/srv/data"));
+        options.Metadata.SqlitePath.ShouldBe("/srv/data/metadata.db");
+        options.Storage.LocalRoot.ShouldBe("/srv/data/objects");
+        options.RootKeyPath.ShouldBe("/srv/data/root.key");
+        Load(("data", "~/store")).Storage.LocalRoot.ShouldBe(Path.Join(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), "store/objects"));
+    }
+
+    [Fact]
+    public void An_explicit_path_overrides_the_default_but_must_not_conflict_with_an_explicit_data_directory()
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Compares Unix paths.");
+        Load(("storage:local:root_dir", "/disk/objects")).Metadata.SqlitePath.ShouldBe("./data/metadata.db");
+        Load(("data", "/srv/data"), ("metadata:sqlite:path", "/srv/data/../data/metadata.db")).Storage.LocalRoot.ShouldBe("/srv/data/objects");
+        Should.Throw<ConfigurationException>(() => Load(("data", "/srv/data"), ("storage:local:root_dir", "/disk/objects"))).Lines.ShouldBe([
+            "storage.local.root_dir = /disk/objects (test): conflicts with data = /srv/data (test), which implies /srv/data/objects; remove one of the two settings."]);
+    }
+
+    [Fact]
+    public void A_checkout_has_its_data_at_its_root()
+    {
+        var options = LoadInCheckout();
+        options.Metadata.SqlitePath.ShouldBe(In("data/metadata.db"));
+        options.Storage.LocalRoot.ShouldBe(In("data/objects"));
+        options.Warnings.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_store_below_the_project_is_opened_there()
+    {
+        MakeStore("BleepStore.Api/data");
+        var options = LoadInCheckout();
+        options.Metadata.SqlitePath.ShouldBe(In("BleepStore.Api/data/metadata.db"));
+        options.Storage.LocalRoot.ShouldBe(In("BleepStore.Api/data/objects"));
+        options.Warnings.ShouldHaveSingleItem().ShouldStartWith($"using the existing store in {In("BleepStore.Api/data")}.");
+    }
+
+    [Fact]
+    public void With_two_stores_the_message_names_the_opened_one_and_how_to_choose()
+    {
+        MakeStore("BleepStore.Api/data");
+        MakeStore("data");
+        var options = LoadInCheckout();
+        options.Metadata.SqlitePath.ShouldBe(In("data/metadata.db"));
+        options.Warnings.ShouldBe([$"found two stores: using {In("data")} and ignoring {In("BleepStore.Api/data")}. To use the other store, pass --data {In("BleepStore.Api/data")}."]);
+        LoadInCheckout(("data", In("BleepStore.Api/data"))).Warnings.ShouldBeEmpty();
+        LoadInCheckout(("metadata:engine", "memory"), ("storage:backend", "memory")).Warnings.ShouldBeEmpty();
+    }
+
+    public void Dispose() => _checkout.Delete(recursive: true);
+
+    private string In(string path) => Path.GetFullPath(path, _checkout.FullName);
+
+    private void MakeStore(string folder)
+    {
+        Directory.CreateDirectory(In(folder));
+        File.WriteAllText(In(folder + "/metadata.db"), "");
+    }
+
+    private BleepStoreOptions LoadInCheckout(params (string Path, string Value)[] flags)
+        => Load(new Dictionary<string, string> { [DataDirectory.CheckoutVariable] = _checkout.FullName }, flags);
+
+    private static BleepStoreOptions Load(params (string Path, string Value)[] flags) => Load([], flags);
+
+    private static BleepStoreOptions Load(Dictionary<string, string> variables, (string Path, string Value)[] flags)
+        => ConfigurationLoader.Load(file: null, variables, flags.ToDictionary(flag => flag.Path, flag => new SourcedValue(flag.Value, "test")));
+}
