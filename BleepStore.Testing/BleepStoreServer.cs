@@ -1,8 +1,8 @@
 using Amazon.Runtime;
 using Amazon.S3;
 using BleepStore.Api.Hosting;
-using BleepStore.Api.Startup;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.Startup;
 using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Testing;

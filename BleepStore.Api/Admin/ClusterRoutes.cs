@@ -1,8 +1,8 @@
 using BleepStore.Api.Disks;
-using BleepStore.Api.Store;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Monitoring;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.Store;
 
 namespace BleepStore.Api.Admin;
 

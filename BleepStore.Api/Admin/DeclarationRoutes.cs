@@ -1,11 +1,11 @@
 using System.Text;
 using System.Text.Json;
 using BleepStore.Api.Accounts;
-using BleepStore.Api.Store.Declarations;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Declarations;
 using BleepStore.Maintenance.Background;
 using BleepStore.Metadata;
+using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Pipeline.Audit;

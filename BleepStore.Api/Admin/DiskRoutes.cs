@@ -1,8 +1,8 @@
 using System.Text.Json.Serialization;
 using BleepStore.Api.Disks;
-using BleepStore.Api.Store;
 using BleepStore.Cluster;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.Store;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool;

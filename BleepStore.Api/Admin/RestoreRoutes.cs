@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Buckets;

@@ -1,5 +1,5 @@
-using BleepStore.Api.RootKeys;
 using BleepStore.Metadata;
+using BleepStore.Provisioning.RootKeys;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Rules.Encryption.KeyServices;

@@ -1,6 +1,6 @@
-using BleepStore.Api.Store;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Presence;
+using BleepStore.Provisioning.Store;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.ServiceDefaults;

@@ -1,12 +1,12 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using BleepStore.Api.Store;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Maintenance.Tiering;
+using BleepStore.Provisioning.Store;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Status;

@@ -1,12 +1,12 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using BleepStore.Api.RootKeys;
-using BleepStore.Api.Startup;
-using BleepStore.Api.Store;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
+using BleepStore.Provisioning.RootKeys;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Backups;

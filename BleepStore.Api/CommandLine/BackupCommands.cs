@@ -1,7 +1,7 @@
 using System.CommandLine;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Startup;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Storage.CloudCredentials;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Targets;

@@ -1,9 +1,9 @@
-using BleepStore.Api.RootKeys;
-using BleepStore.Api.Startup;
-using BleepStore.Api.Store;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
+using BleepStore.Provisioning.RootKeys;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Rules.Encryption;

@@ -4,12 +4,12 @@ using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Startup;
-using BleepStore.Api.Store;
-using BleepStore.Api.Store.Conversion;
 using BleepStore.Cluster;
 using BleepStore.Configuration;
 using BleepStore.Metadata;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
+using BleepStore.Provisioning.Store.Conversion;
 
 namespace BleepStore.Api.CommandLine;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Startup;
 using BleepStore.Configuration;
 using BleepStore.Metadata.Etcd;
+using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Api.CommandLine;

@@ -1,7 +1,7 @@
 using System.CommandLine;
-using BleepStore.Api.Startup;
-using BleepStore.Api.Store;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
 
 namespace BleepStore.Api.CommandLine;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
-using BleepStore.Api.Startup;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Api.CommandLine;

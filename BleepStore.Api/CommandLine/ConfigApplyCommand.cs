@@ -4,10 +4,10 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Startup;
-using BleepStore.Api.Store.Declarations;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Declarations;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Api.CommandLine;

@@ -3,10 +3,10 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using BleepStore.Api.Admin;
 using BleepStore.Api.Hosting;
-using BleepStore.Api.Startup;
-using BleepStore.Api.Store;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Declarations;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
 
 namespace BleepStore.Api.CommandLine;
 

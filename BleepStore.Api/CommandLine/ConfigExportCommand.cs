@@ -3,10 +3,10 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using BleepStore.Api.Accounts;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Startup;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Declarations;
+using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Api.CommandLine;

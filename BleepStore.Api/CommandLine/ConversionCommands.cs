@@ -1,11 +1,11 @@
 using System.CommandLine;
 using System.Text.Json;
-using BleepStore.Api.Startup;
-using BleepStore.Api.Store.Conversion;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Coordination;
 using BleepStore.Configuration;
 using BleepStore.Metadata;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store.Conversion;
 
 namespace BleepStore.Api.CommandLine;
 

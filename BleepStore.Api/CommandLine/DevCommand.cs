@@ -3,9 +3,9 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using BleepStore.Api.Hosting;
-using BleepStore.Api.Startup;
 using BleepStore.Configuration;
 using BleepStore.Metadata.Files;
+using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Api.CommandLine;
 

@@ -4,8 +4,8 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using BleepStore.Api.Admin;
 using BleepStore.Api.Disks;
-using BleepStore.Api.Startup;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Status;
 

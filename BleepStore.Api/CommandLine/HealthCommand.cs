@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Startup;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Api.CommandLine;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Api.CommandLine;
 

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Text.Json;
 using BleepStore.Api.Admin;
-using BleepStore.Api.RootKeys;
-using BleepStore.Api.Startup;
-using BleepStore.Api.Store;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.RootKeys;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Backups;
 using BleepStore.Transfer.Backups.Targets;

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Api.CommandLine;
 

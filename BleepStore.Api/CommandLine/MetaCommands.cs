@@ -1,13 +1,13 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using BleepStore.Api.RootKeys;
-using BleepStore.Api.Startup;
-using BleepStore.Api.Store;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Files;
+using BleepStore.Provisioning.RootKeys;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Encryption.KeyServices;
 using BleepStore.Transfer.Migration;

@@ -1,5 +1,5 @@
-using BleepStore.Api.Store;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.Store;
 
 namespace BleepStore.Api.CommandLine;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
-using BleepStore.Api.Startup;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
+using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Api.CommandLine;
 

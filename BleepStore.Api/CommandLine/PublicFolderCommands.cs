@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.Api.CommandLine;

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text.Json;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Startup;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
+using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Backups.Buckets;
 using BleepStore.Transfer.Backups.Targets;

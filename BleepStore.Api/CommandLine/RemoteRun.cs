@@ -1,6 +1,6 @@
 using System.Text.Json;
-using BleepStore.Api.Startup;
 using BleepStore.Maintenance.Integrity;
+using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Api.CommandLine;
 

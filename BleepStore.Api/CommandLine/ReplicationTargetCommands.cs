@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text.Json;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Startup;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Api.CommandLine;
 

@@ -1,10 +1,10 @@
-using BleepStore.Api.RootKeys;
-using BleepStore.Api.Startup;
-using BleepStore.Api.Store;
-using BleepStore.Api.Store.Restore;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata.Snapshots;
+using BleepStore.Provisioning.RootKeys;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
+using BleepStore.Provisioning.Store.Restore;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Encryption.KeyServices;
 using BleepStore.S3.Wire.Protocol;

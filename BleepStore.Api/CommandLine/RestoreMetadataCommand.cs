@@ -1,11 +1,11 @@
 using System.CommandLine;
 using System.Text.Json;
 using BleepStore.Api.Disks;
-using BleepStore.Api.Startup;
-using BleepStore.Api.Store;
-using BleepStore.Api.Store.Restore;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Snapshots;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
+using BleepStore.Provisioning.Store.Restore;
 
 namespace BleepStore.Api.CommandLine;
 

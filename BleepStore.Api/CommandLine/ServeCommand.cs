@@ -1,7 +1,7 @@
 using BleepStore.Api.Hosting;
-using BleepStore.Api.Startup;
-using BleepStore.Api.Store;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
 using Microsoft.Extensions.Hosting.Systemd;
 
 namespace BleepStore.Api.CommandLine;

@@ -6,9 +6,9 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using BleepStore.Api.Accounts;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Startup;
 using BleepStore.Common;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Api.CommandLine;

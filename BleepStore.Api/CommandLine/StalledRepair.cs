@@ -1,5 +1,5 @@
 using BleepStore.Api.Disks;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Api.CommandLine;
 

@@ -3,7 +3,7 @@ using System.Net;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Api.CommandLine;
 

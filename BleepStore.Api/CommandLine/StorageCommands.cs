@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Text.Json;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Startup;
-using BleepStore.Api.Store;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
 
 namespace BleepStore.Api.CommandLine;
 

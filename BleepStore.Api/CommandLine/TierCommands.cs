@@ -2,9 +2,9 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using BleepStore.Api.Admin;
-using BleepStore.Api.Startup;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Tiering;
+using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Api.CommandLine;

@@ -1,7 +1,7 @@
 using System.Runtime.Versioning;
 using System.ServiceProcess;
-using BleepStore.Api.Startup;
 using BleepStore.Common;
+using BleepStore.Provisioning.Startup;
 using Microsoft.Extensions.Hosting.WindowsServices;
 
 namespace BleepStore.Api.CommandLine;

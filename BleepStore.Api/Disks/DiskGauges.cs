@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
 using BleepStore.Api.Observability.Metrics;
-using BleepStore.Api.Store;
 using BleepStore.Maintenance.Snapshots;
+using BleepStore.Provisioning.Store;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Status;

@@ -1,8 +1,8 @@
 using BleepStore.Api.Observability.Metrics;
-using BleepStore.Api.Store;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Pool;
 using BleepStore.Maintenance.Snapshots;
+using BleepStore.Provisioning.Store;
 using BleepStore.ServiceDefaults;
 
 namespace BleepStore.Api.Disks;

@@ -1,9 +1,9 @@
 using BleepStore.Api.Observability.Metrics;
-using BleepStore.Api.Store;
 using BleepStore.Cluster.Monitoring;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Metadata;
+using BleepStore.Provisioning.Store;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Disks;

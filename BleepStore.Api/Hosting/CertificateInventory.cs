@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using BleepStore.Api.Observability.Health;
-using BleepStore.Api.Store;
 using BleepStore.Configuration;
 using BleepStore.Metadata.Postgres;
+using BleepStore.Provisioning.Store;
 using BleepStore.S3.Accounts;
 using Npgsql;
 

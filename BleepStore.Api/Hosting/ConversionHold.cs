@@ -1,9 +1,9 @@
-using BleepStore.Api.Store;
-using BleepStore.Api.Store.Conversion;
 using BleepStore.Common;
 using BleepStore.Events.Delivery;
 using BleepStore.Maintenance.Pool;
 using BleepStore.Maintenance.Presence;
+using BleepStore.Provisioning.Store;
+using BleepStore.Provisioning.Store.Conversion;
 using BleepStore.S3.Requests;
 using BleepStore.ServiceDefaults;
 using BleepStore.Transfer;

@@ -1,9 +1,9 @@
 using BleepStore.Api.Observability;
-using BleepStore.Api.Startup;
-using BleepStore.Api.Store;
 using BleepStore.Configuration;
 using BleepStore.Maintenance;
 using BleepStore.Minio;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
 using BleepStore.S3;
 using BleepStore.S3.Rules.AccessLogs;
 using BleepStore.Transfer;

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
-using BleepStore.Api.Startup;
 using BleepStore.Common;
+using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Api.Hosting;
 

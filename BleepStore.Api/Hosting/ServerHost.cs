@@ -1,10 +1,10 @@
 using BleepStore.Api.Admin;
 using BleepStore.Api.Disks;
-using BleepStore.Api.Startup;
-using BleepStore.Api.Store;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Snapshots;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Pipeline.Audit;

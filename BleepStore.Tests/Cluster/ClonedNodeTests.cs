@@ -1,4 +1,4 @@
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Tests.Cluster.Database;
 using BleepStore.Tests.Maintenance.Ownership;

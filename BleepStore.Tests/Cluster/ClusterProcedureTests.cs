@@ -1,5 +1,5 @@
-using BleepStore.Api.Startup;
 using BleepStore.Maintenance.Integrity;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Maintenance.Ownership;
 using BleepStore.Tests.Metadata.Servers;
 using BleepStore.Tests.Storage;

@@ -1,8 +1,8 @@
 using System.Net;
-using BleepStore.Api.Startup;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Coordination;
 using BleepStore.Cluster.Members;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Storage.Pool;
 using BleepStore.Tests.Storage;
 using Microsoft.Extensions.DependencyInjection;

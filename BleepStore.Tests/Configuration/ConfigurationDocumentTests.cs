@@ -1,6 +1,6 @@
 using System.Globalization;
-using BleepStore.Api.Startup;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Configuration;

@@ -1,9 +1,9 @@
 using System.Net;
 using Amazon.S3;
-using BleepStore.Api.Store.Declarations;
 using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Processes;

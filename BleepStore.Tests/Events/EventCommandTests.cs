@@ -3,11 +3,11 @@ using System.Text.Json.Nodes;
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Api.CommandLine;
-using BleepStore.Api.Startup;
 using BleepStore.Configuration;
 using BleepStore.Events;
 using BleepStore.Events.Delivery;
 using BleepStore.Events.Dispatch;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -1,4 +1,4 @@
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Faults.Crash;
 using BleepStore.Tests.Support.Processes;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Faults;

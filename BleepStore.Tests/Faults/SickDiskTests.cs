@@ -1,5 +1,5 @@
 using BleepStore.Api.Disks;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Tests.Api.Disks;
 using Microsoft.Extensions.DependencyInjection;

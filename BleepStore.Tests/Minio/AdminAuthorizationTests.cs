@@ -2,7 +2,7 @@ using System.Text;
 using BleepStore.Minio.Admin;
 using BleepStore.S3.Pipeline.Admission;
 using BleepStore.S3.Requests;
-using BleepStore.Tests.Api.Declarations;
+using BleepStore.Tests.Provisioning.Declarations;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Servers;
 

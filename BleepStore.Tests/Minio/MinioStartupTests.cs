@@ -1,8 +1,8 @@
 using System.Text;
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Hosting;
-using BleepStore.Api.Startup;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Servers;
 

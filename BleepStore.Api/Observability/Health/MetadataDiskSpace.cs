@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
 using BleepStore.Api.Observability.Metrics;
-using BleepStore.Api.Store;
 using BleepStore.Common;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.Store;
 using BleepStore.ServiceDefaults;
 using BleepStore.Storage.Pool.Disks;
 using Microsoft.Extensions.Diagnostics.HealthChecks;

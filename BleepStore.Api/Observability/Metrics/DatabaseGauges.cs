@@ -1,5 +1,5 @@
-using BleepStore.Api.Store;
 using BleepStore.Metadata.Shared;
+using BleepStore.Provisioning.Store;
 
 namespace BleepStore.Api.Observability.Metrics;
 

@@ -1,7 +1,7 @@
-using BleepStore.Api.RootKeys;
-using BleepStore.Api.Startup;
 using BleepStore.Configuration;
 using BleepStore.Metadata;
+using BleepStore.Provisioning.RootKeys;
+using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;

@@ -1,5 +1,5 @@
 using BleepStore.Api.CommandLine;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Tests.Api.CommandLine;
 

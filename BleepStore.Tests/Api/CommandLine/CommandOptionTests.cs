@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using BleepStore.Api.CommandLine;
-using BleepStore.Api.Startup;
 using BleepStore.Configuration;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Servers;
 

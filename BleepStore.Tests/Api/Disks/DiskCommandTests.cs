@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using BleepStore.Api.Admin;
 using BleepStore.Api.Disks;
-using BleepStore.Api.Startup;
 using BleepStore.Cluster;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Coding;
 using BleepStore.Storage.Pool.Disks;

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Tests.Api.Disks;

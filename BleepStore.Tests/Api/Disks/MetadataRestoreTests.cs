@@ -1,11 +1,11 @@
 using System.Net;
 using Amazon.S3;
-using BleepStore.Api.RootKeys;
-using BleepStore.Api.Startup;
-using BleepStore.Api.Store;
 using BleepStore.Maintenance.MetadataLogs;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Metadata.Commands;
+using BleepStore.Provisioning.RootKeys;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Tests.Maintenance.Ownership;
 using Microsoft.Extensions.DependencyInjection;

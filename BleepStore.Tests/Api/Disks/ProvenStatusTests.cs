@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using BleepStore.Api.Disks;
-using BleepStore.Api.Startup;
 using BleepStore.Maintenance.Integrity;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Repair;
 using Microsoft.Extensions.DependencyInjection;

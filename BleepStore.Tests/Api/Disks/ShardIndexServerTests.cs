@@ -1,4 +1,4 @@
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Storage.Pool.Indexing;
 using BleepStore.Storage.Pool.Repair;
 

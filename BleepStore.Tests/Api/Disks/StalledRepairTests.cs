@@ -1,6 +1,6 @@
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Disks;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Status;
 using Microsoft.Extensions.DependencyInjection;

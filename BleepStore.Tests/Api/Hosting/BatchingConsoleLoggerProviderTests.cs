@@ -1,5 +1,5 @@
 using System.Text;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Console;

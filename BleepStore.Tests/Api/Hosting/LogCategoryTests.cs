@@ -1,6 +1,6 @@
 using System.Reflection;
 using BleepStore.Api.Hosting;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Support.Repository;
 using BleepStore.Tests.Support.Servers;
 

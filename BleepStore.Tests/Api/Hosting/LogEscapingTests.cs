@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Console;

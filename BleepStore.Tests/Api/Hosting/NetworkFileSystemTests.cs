@@ -1,4 +1,4 @@
-using BleepStore.Api.Store;
+using BleepStore.Provisioning.Store;
 using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Api.Hosting;

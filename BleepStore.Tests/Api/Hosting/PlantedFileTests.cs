@@ -1,5 +1,5 @@
-using BleepStore.Api.Startup;
 using BleepStore.Metadata;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.Api.Hosting;

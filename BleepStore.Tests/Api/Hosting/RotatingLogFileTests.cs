@@ -1,4 +1,4 @@
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Tests.Api.Hosting;
 

@@ -2,9 +2,9 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
-using BleepStore.Api.Startup;
 using BleepStore.Metadata.Postgres;
 using BleepStore.Metadata.Shared;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Storage;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -1,9 +1,9 @@
 using System.Net;
 using Amazon.S3;
-using BleepStore.Api.Startup;
-using BleepStore.Api.Store;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
 using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using Amazon.S3;
-using BleepStore.Api.Startup;
 using BleepStore.Maintenance.Presence;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Maintenance.Ownership;
 using BleepStore.Tests.Metadata.Servers;
 using BleepStore.Tests.Storage;

@@ -1,8 +1,8 @@
-using BleepStore.Api.Startup;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Coordination;
 using BleepStore.Cluster.Members;
 using BleepStore.Metadata.Shared.Lanes;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Maintenance.Ownership;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Storage;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Storage;
 using BleepStore.Tests.Support.Processes;
 

@@ -2,10 +2,10 @@ using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Startup;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Sqlite;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Faults.Crash;

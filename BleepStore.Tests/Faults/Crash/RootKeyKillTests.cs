@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using Amazon.Runtime;
 using Amazon.S3;
 using BleepStore.Api.CommandLine;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Faults.Crash;

@@ -1,10 +1,10 @@
-using BleepStore.Api.Store;
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Sqlite;
+using BleepStore.Provisioning.Store;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;

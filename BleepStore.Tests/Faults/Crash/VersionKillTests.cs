@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
-using BleepStore.Api.Startup;
 using BleepStore.Metadata.Sqlite;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Support.Processes;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Disks;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Faults.Operators;

@@ -1,5 +1,5 @@
 using System.Net;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Faults.Crash;
 using static BleepStore.Tests.Maintenance.Tiering.TransitionRules;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using BleepStore.Api.CommandLine;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Faults.Crash;
 using BleepStore.Tests.Faults.Replication;
 using BleepStore.Tests.Maintenance.Tiering;

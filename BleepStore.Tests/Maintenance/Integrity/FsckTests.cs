@@ -1,6 +1,6 @@
-using BleepStore.Api.Startup;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Sqlite;
+using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Tests.Maintenance.Integrity;
 

@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Api.CommandLine;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Storage;
 using BleepStore.Tests.Support.Servers;
 

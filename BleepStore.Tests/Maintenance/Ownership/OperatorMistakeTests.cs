@@ -1,7 +1,7 @@
 using System.Net;
 using Amazon.S3;
-using BleepStore.Api.Startup;
 using BleepStore.Maintenance.Integrity;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Storage;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Servers;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Tests.Maintenance.Ownership;
 

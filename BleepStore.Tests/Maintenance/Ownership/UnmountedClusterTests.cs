@@ -1,4 +1,4 @@
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.Storage.Gateways;
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Amazon.S3.Model;
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Content.Writing;
 using BleepStore.Tests.Api.Disks;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,7 +1,7 @@
 using System.Text;
-using BleepStore.Api.RootKeys;
 using BleepStore.Configuration;
 using BleepStore.Metadata.Sqlite;
+using BleepStore.Provisioning.RootKeys;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.Storage;

@@ -1,5 +1,5 @@
 using System.Text;
-using BleepStore.Api.RootKeys;
+using BleepStore.Provisioning.RootKeys;
 using BleepStore.S3.Authentication.Signatures;
 
 namespace BleepStore.Tests.S3.Authentication;

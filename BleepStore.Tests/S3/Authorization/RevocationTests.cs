@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
-using BleepStore.Api.Store;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Minio;
+using BleepStore.Provisioning.Store;
 using BleepStore.S3.Accounts;
 using BleepStore.Storage;
 using BleepStore.Tests.Minio;

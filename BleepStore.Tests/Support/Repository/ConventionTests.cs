@@ -14,7 +14,7 @@ public sealed class ConventionTests
     private const int MaxColumns = 160;
 
     private static readonly string[] ServerLibraries =
-        ["BleepStore.S3", "BleepStore.Maintenance", "BleepStore.Transfer", "BleepStore.Minio", "BleepStore.WebConsole", "BleepStore.Configuration"];
+        ["BleepStore.S3", "BleepStore.Maintenance", "BleepStore.Transfer", "BleepStore.Minio", "BleepStore.WebConsole", "BleepStore.Configuration", "BleepStore.Provisioning"];
 
     [Theory]
     [InlineData("BleepStore.Common")]
@@ -29,6 +29,7 @@ public sealed class ConventionTests
     [InlineData("BleepStore.Minio", "BleepStore.S3", "BleepStore.ServiceDefaults")]
     [InlineData("BleepStore.WebConsole", "BleepStore.S3")]
     [InlineData("BleepStore.Configuration", "BleepStore.Transfer", "BleepStore.Minio", "BleepStore.WebConsole", "BleepStore.Cluster")]
+    [InlineData("BleepStore.Provisioning", "BleepStore.Configuration")]
     [InlineData("BleepStore.Aspire.Client")]
     [InlineData("BleepStore.Aspire.Hosting")]
     [InlineData("BleepStore.Benchmarks", "BleepStore.Api", "BleepStore.Metadata", "BleepStore.Storage", "BleepStore.ServiceDefaults")]

@@ -1,4 +1,4 @@
-using BleepStore.Api.Startup;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Maintenance.Integrity;
 using BleepStore.Tests.Maintenance.Ownership;
 

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Api.Startup;
 using BleepStore.Maintenance.Background;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;
 

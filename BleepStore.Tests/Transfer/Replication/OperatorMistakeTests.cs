@@ -1,8 +1,8 @@
 using BleepStore.Api.CommandLine;
-using BleepStore.Api.Store;
 using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.Provisioning.Store;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Operations.Replicas;
 using BleepStore.S3.Requests;

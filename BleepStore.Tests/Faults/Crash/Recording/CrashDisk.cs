@@ -1,9 +1,9 @@
 using System.Text;
-using BleepStore.Api.RootKeys;
-using BleepStore.Api.Store;
-using BleepStore.Api.Store.Restore;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.Provisioning.RootKeys;
+using BleepStore.Provisioning.Store;
+using BleepStore.Provisioning.Store.Restore;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Rules.Encryption;

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
 using BleepStore.Api.CommandLine;
-using BleepStore.Api.Startup;
-using BleepStore.Api.Store;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Layout;
 using BleepStore.Storage.Pool.Repair;

@@ -1,0 +1,169 @@
+using BleepStore.Cluster;
+using BleepStore.Cluster.Peers;
+using BleepStore.Common;
+using BleepStore.Configuration;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Sqlite;
+using BleepStore.Provisioning.RootKeys;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store.Restore;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Rules.Encryption.KeyServices;
+using BleepStore.Transfer.Migration;
+
+namespace BleepStore.Provisioning.Store.Conversion;
+
+/// <summary>
+/// Converts a standalone store into a one-node cluster by copying its metadata rows to the cluster. The object data stays in place. The
+/// last step renames the standalone database. If the conversion is interrupted before that step, the next startup repeats it from the
+/// beginning.
+/// </summary>
+internal sealed class ClusterConversion : IAsyncDisposable
+{
+    private const string OldDatabaseSuffix = ".before-cluster";
+
+    private readonly string _database;
+    private readonly string _markerPath;
+    private readonly SqliteMetadataStore _store;
+    private bool _isDisposed;
+
+    private ClusterConversion(string database, string markerPath)
+    {
+        (_database, _markerPath) = (database, markerPath);
+        _store = new SqliteMetadataStore(new SqliteMetadataOptions { Path = Path.GetDirectoryName(database)!, FileName = Path.GetFileName(database) });
+    }
+
+    /// <summary>The store ID, which the cluster inherits.</summary>
+    public string StoreId => _store.StoreId;
+
+    /// <summary>Starts the conversion. Call before the node joins the cluster. Returns null if there is no standalone store to convert.</summary>
+    /// <exception cref="StartException">The configuration lists other nodes, or the standalone database and the cluster metadata belong to
+    /// different stores.</exception>
+    public static async Task<ClusterConversion?> BeginAsync(ClusterSettings cluster, MetadataOptions options, bool isGateway)
+    {
+        var (database, markerPath) = (Path.GetFullPath(options.SqlitePath), MarkerPathOf(cluster));
+        if (!File.Exists(database))
+        {
+            if (File.Exists(markerPath))
+            {
+                File.Delete(markerPath);
+            }
+
+            return null;
+        }
+
+        if ((Directory.Exists(EtcdDirectoryOf(cluster)) || !RaftCoordinator.IsNew(cluster)) && !File.Exists(markerPath))
+        {
+            // The cluster already has its own metadata, and there is no marker file (see MarkDatabaseAsCurrent). The standalone database is
+            // therefore a leftover and must not be converted.
+            return null;
+        }
+
+        // The marker file normally means that a conversion is in progress. However, earlier releases wrote an empty marker file, and with
+        // cloud storage they did not delete it after the conversion. An empty marker file therefore does not show whether the conversion
+        // finished.
+        if (isGateway && new FileInfo(markerPath) is { Exists: true, Length: 0 })
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"This node has both a standalone database and cluster metadata. If the cluster has served requests, move {database} elsewhere. "
+                + $"Otherwise, move {cluster.Directory} elsewhere to repeat the conversion.");
+        }
+
+        if (!cluster.Others.IsEmpty)
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"This node has a standalone store at {database}. "
+                + "To convert it, list only this node in cluster.peers, start it, then add the other nodes. "
+                + "To join a cluster without this store, move the database elsewhere.");
+        }
+
+        // Open the standalone database before deleting any cluster metadata. If the database is unusable, the cluster directory may hold
+        // the only copy of the metadata.
+        var conversion = new ClusterConversion(database, markerPath);
+        try
+        {
+            conversion.DeleteSupersededMetadata(cluster);
+            return conversion;
+        }
+        catch
+        {
+            await conversion.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Durably writes a marker file. The marker means that the store's standalone database supersedes any metadata in the cluster
+    /// directory.
+    /// </summary>
+    public static void MarkDatabaseAsCurrent(ClusterSettings cluster, string storeId)
+    {
+        Directory.CreateDirectory(cluster.Directory);
+        DurableFile.Write(MarkerPathOf(cluster), $"The standalone database of store {storeId} supersedes the metadata in this directory.\n");
+    }
+
+    /// <summary>Copies the metadata into the cluster.</summary>
+    /// <param name="metadata">The cluster metadata store.</param>
+    /// <param name="options">Locates the standalone store's root key, which encrypts its stored secrets.</param>
+    /// <param name="environment">Provides the cluster's root key.</param>
+    public async Task CopyRowsAsync(IMetadataStore metadata, BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        await ImportState.RequireCompleteAsync(_store, cancellationToken);
+        await MarkedRestoreTarget.RequireRestoredAsync(_store, _database, cancellationToken);
+        if (await ProtectedKeys.ReadAsync(_store, cancellationToken) is { Root: not null })
+        {
+            await MetadataCopy.CopyAsync(_store, sourceKey: null, metadata, targetKey: null, environment.Time, cancellationToken);
+            return;
+        }
+
+        var wrapped = await _store.ListCredentialsAsync(after: null, limit: 1, cancellationToken);
+        var newKey = RootKeyFile.Open(options, environment.Variables, mayCreate: false);
+        var oldKey = wrapped is [var credential] && !newKey.Includes(RootKey.IdOf(credential.WrappedSecret.Span))
+            ? RootKeyFile.Open(options.RootKeyPath, fromEnvironment: null, mayCreate: false)
+            : newKey;
+        await MetadataCopy.CopyAsync(_store, oldKey, metadata, newKey, environment.Time, cancellationToken);
+    }
+
+    private static string EtcdDirectoryOf(ClusterSettings cluster) => Path.Join(cluster.Directory, "etcd");
+
+    private static string MarkerPathOf(ClusterSettings cluster) => Path.Join(cluster.Directory, "taking-over");
+
+    private void DeleteSupersededMetadata(ClusterSettings cluster)
+    {
+        if (File.Exists(_markerPath) && File.ReadAllText(_markerPath) is { Length: > 0 } marker && !marker.Contains(StoreId, StringComparison.Ordinal))
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"The database {_database} belongs to a different store than the cluster metadata in {cluster.Directory}. "
+                + "Restore the original database, or move one of the two elsewhere.");
+        }
+
+        MarkDatabaseAsCurrent(cluster, StoreId);
+        foreach (var directory in ((string[])[EtcdDirectoryOf(cluster), cluster.ReplicaDirectory]).Where(Directory.Exists))
+        {
+            Directory.Delete(directory, recursive: true);
+        }
+
+        // Clear the saved peer list. Otherwise, the node would try to join those peers instead of creating a new cluster.
+        PeerRegistry.Save(cluster, []);
+    }
+
+    /// <summary>Renames the old database, which completes the conversion.</summary>
+    public async Task FinishAsync()
+    {
+        await DisposeAsync();
+        MetadataCopy.MoveAside(_database, OldDatabaseSuffix);
+        File.Delete(_markerPath);
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        if (!Interlocked.Exchange(ref _isDisposed, true))
+        {
+            await _store.DisposeAsync();
+        }
+    }
+}

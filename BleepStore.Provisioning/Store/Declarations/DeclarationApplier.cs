@@ -1,0 +1,104 @@
+using System.Collections.Concurrent;
+using BleepStore.Configuration;
+using BleepStore.Metadata.Records;
+
+namespace BleepStore.Provisioning.Store.Declarations;
+
+/// <summary>The result of applying a declaration, or of a dry run.</summary>
+/// <param name="Skipped">The declared settings that the store does not get.</param>
+/// <param name="Notes">What the store keeps although the declaration lacks it.</param>
+internal sealed record DeclarationReport(DeclaredChange[] Changes, SkippedSetting[] Skipped, string[] Notes);
+
+/// <summary>
+/// Makes a store match a declaration. It plans every change before it makes the first, writes only differences, and plans again if another server
+/// or a client interferes. An interrupted run is completed by the next one.
+/// </summary>
+internal sealed class DeclarationApplier(DeclarationScope scope)
+{
+    private const int MaxAttempts = 20;
+
+    /// <summary>Called after each change, possibly concurrently.</summary>
+    public Action<DeclaredChange>? OnChanged { get; init; }
+
+    /// <summary>Called for each key that was disabled with its removed owner, other than the declared ones.</summary>
+    public Action<CredentialRecord>? OnKeyDisabled { get; init; }
+
+    /// <summary>Decides whether a plan may be executed. It also sees plans that have errors.</summary>
+    public Func<DeclarationPlan, CancellationToken, Task<bool>>? MayExecute { get; init; }
+
+    /// <summary>Reports what <see cref="ApplyAsync"/> would do.</summary>
+    /// <exception cref="ConfigurationException">The declaration does not fit the store.</exception>
+    public async Task<DeclarationReport> CompareAsync(CancellationToken cancellationToken)
+    {
+        var plan = RequireValid(await PlanAsync(cancellationToken));
+        return new DeclarationReport([.. plan.Changes], [.. plan.Skipped], [.. plan.Notes]);
+    }
+
+    /// <summary>Applies the declaration. Returns null if <see cref="MayExecute"/> has prevented it.</summary>
+    /// <exception cref="ConfigurationException">The declaration does not fit the store.</exception>
+    public async Task<DeclarationReport?> ApplyAsync(CancellationToken cancellationToken)
+    {
+        var made = new ConcurrentQueue<DeclaredChange>();
+        var order = new Dictionary<DeclaredChange, int>();
+        for (var attempt = 0; attempt < MaxAttempts; attempt++)
+        {
+            var plan = await PlanAsync(cancellationToken);
+            if (MayExecute is not null && !await MayExecute(plan, cancellationToken))
+            {
+                return null;
+            }
+
+            foreach (var change in RequireValid(plan).Changes)
+            {
+                order.TryAdd(change, order.Count);
+            }
+
+            if (await plan.ExecuteAsync(Record, cancellationToken))
+            {
+                return new DeclarationReport([.. made.OrderBy(change => order[change])], [.. plan.Skipped], [.. plan.Notes]);
+            }
+        }
+
+        throw new IOException("The declared settings were applied only in part, because other requests kept changing them. Apply them again.");
+
+        void Record(DeclaredChange change)
+        {
+            made.Enqueue(change);
+            OnChanged?.Invoke(change);
+        }
+    }
+
+    private static DeclarationPlan RequireValid(DeclarationPlan plan) => plan.Errors.Count == 0 ? plan : throw new ConfigurationException([.. plan.Errors]);
+
+    private async Task<DeclarationPlan> PlanAsync(CancellationToken cancellationToken)
+    {
+        var plan = new DeclarationPlan();
+        foreach (var entry in scope.Options.Declaration.Identities.Concat(scope.Options.Auth.Users.Select(user => user.Identity))
+            .Where(entry => !scope.IsKnownAccount(entry.Account)))
+        {
+            plan.Errors.Add($"{scope.Describe(entry.Entry + ".account", entry.Account)}: must be root, "
+                + $"or the ID of the root account ({scope.RootId}) or of an account in auth.users.");
+        }
+
+        var stored = await StoredIdentities.ReadAsync(scope, cancellationToken);
+        var removals = new RemovalPlanner(scope, stored, plan);
+        await removals.PlanAsync(cancellationToken);
+        var identities = new IdentityPlanner(scope, stored, removals.Remnants, plan);
+        var binder = new PolicyBinder(scope, identities.Planned, stored, plan);
+        await identities.PlanAsync(binder, cancellationToken);
+        await new KeyPlanner(scope, stored, plan, OnKeyDisabled).PlanAsync(cancellationToken);
+        if (scope.IsStartup && scope.Options.Server.Compatibility == Compatibility.Minio)
+        {
+            plan.Add(Phase.Revocations, change: null, async token =>
+            {
+                await PublicAclDefault.RecordAsync(scope.Metadata, scope.RootId, scope.Time, token);
+                return true;
+            });
+        }
+
+        var replication = new ReplicationPlanner(scope, plan);
+        var buckets = await new BucketPlanner(scope, binder, replication, plan).PlanAsync(cancellationToken);
+        await replication.PlanAsync(buckets, cancellationToken);
+        return plan;
+    }
+}

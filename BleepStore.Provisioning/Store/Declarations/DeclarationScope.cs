@@ -1,0 +1,111 @@
+using BleepStore.Configuration;
+using BleepStore.Configuration.Declarations;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Rules.Replication;
+
+namespace BleepStore.Provisioning.Store.Declarations;
+
+/// <summary>Identifies an identity. The name is in lookup form.</summary>
+internal readonly record struct IdentityKey(string Account, IdentityKind Kind, string Name)
+{
+    public static IdentityKey Of(string account, IdentityKind kind, string name) => new(account, kind, IdentityRecord.KeyOf(name));
+
+    public static IdentityKey Of(IdentityRecord identity) => Of(identity.AccountId, identity.Kind, identity.Name);
+}
+
+/// <summary>A <c>config apply</c> request.</summary>
+/// <param name="Server">The running server's own options.</param>
+/// <param name="IsServerFile">True if the applied file is the server's configuration file.</param>
+internal sealed record ApplyMode(BleepStoreOptions Server, bool IsServerFile, bool Prunes);
+
+/// <summary>A declaration and the store to which it is applied.</summary>
+/// <param name="apply">Null for the server's own configuration.</param>
+internal sealed class DeclarationScope(
+    IMetadataStore metadata, RootKey rootKey, BleepStoreOptions options, string rootId, ReplicationHome home, TimeProvider time, ApplyMode? apply = null)
+{
+    private readonly HashSet<string> _accounts = options.Auth.DeclaredAccounts;
+    private readonly HashSet<string> _configuredKeys = [.. (apply?.Server.Auth.Users ?? []).Select(user => user.AccessKey)];
+    private readonly HashSet<IdentityKey> _configured = apply is null ? [] : [.. Resolve(apply.Server, rootId).Select(entry => entry.Key)];
+
+    public IMetadataStore Metadata => metadata;
+
+    public RootKey RootKey => rootKey;
+
+    public BleepStoreOptions Options => options;
+
+    /// <summary>The running server's tiers, which an applied file cannot change.</summary>
+    public IEnumerable<TierOptions> Tiers => (apply?.Server ?? options).Tiers;
+
+    public string RootId => rootId;
+
+    public ReplicationHome Home => home;
+
+    public TimeProvider Time => time;
+
+    public bool IsStartup => apply is null;
+
+    /// <summary>The IDs of the root account and of the declared accounts.</summary>
+    public IEnumerable<string> Accounts => _accounts.Prepend(rootId);
+
+    /// <summary>The declared identities, with the entries of each user combined.</summary>
+    public Dictionary<IdentityKey, DeclaredIdentity> Identities { get; } = Resolve(options, rootId)
+        .GroupBy(entry => entry.Key, entry => entry.Identity).ToDictionary(same => same.Key, same => same.Aggregate((all, next) => all.Plus(next)));
+
+    private string RootNumber { get; } = AccountNumber.Of(rootId);
+
+    /// <summary>Returns the ID of an account that the configuration names. Anything that is not declared stands for the root account.</summary>
+    public string AccountOf(string? account) => account is not null && _accounts.Contains(account) ? account : rootId;
+
+    public bool IsKnownAccount(string? account)
+        => account is null or Declaration.RootAlias || account == rootId || account == options.Auth.AccessKey || _accounts.Contains(account);
+
+    /// <summary>Returns true if something of this origin is removed when it is not declared.</summary>
+    public bool Removes(CredentialOrigin origin)
+        => origin == CredentialOrigin.Configuration ? apply is not { Prunes: false } : origin == CredentialOrigin.Applied && apply is { Prunes: true };
+
+    /// <summary>Returns the origin of a declared identity. An entry in the server's configuration always has the configuration as its origin.</summary>
+    public CredentialOrigin OriginOf(IdentityKey key) => OriginOf(_configured.Contains(key));
+
+    public CredentialOrigin OriginOfKey(string accessKey) => OriginOf(_configuredKeys.Contains(accessKey));
+
+    public string Expand(string policy) => Declaration.Expand(policy, RootNumber);
+
+    /// <summary>Returns a key with its source, such as <c>auth.roles.0.trust_policy (bleepstore.yaml:12)</c>.</summary>
+    public string Describe(string key, string? value = null)
+    {
+        var origin = options.Effective
+            .FirstOrDefault(setting => setting.Origin is not null && (setting.Key + ".").StartsWith(key + ".", StringComparison.Ordinal))?.Origin;
+        return key + (value is null ? "" : $" = {value}") + (origin is null ? "" : $" ({origin})");
+    }
+
+    /// <summary>Returns the kind and name of an identity for a report.</summary>
+    public string Describe(IdentityRecord identity) => identity.Kind switch
+    {
+        IdentityKind.User => "user ",
+        IdentityKind.Group => "group ",
+        IdentityKind.Role => "role ",
+        IdentityKind.Policy => "policy ",
+        _ => "provider ",
+    } + (identity.AccountId == rootId ? identity.Name : $"{identity.AccountId}/{identity.Name}");
+
+    /// <summary>Changes an identity. Returns false if a concurrent change prevents it.</summary>
+    public async Task<bool> ReviseAsync(
+        IdentityKey key, Func<IdentityRecord?, IdentityRecord?> revise, string? expectedId, CancellationToken cancellationToken)
+        => await metadata.ExecuteAsync(
+            new ReviseIdentity(key.Account, key.Kind, key.Name, revise) { Time = time.GetUtcNow(), ExpectedId = expectedId }, cancellationToken)
+            == IdentityStatus.Done;
+
+    private static IEnumerable<(IdentityKey Key, DeclaredIdentity Identity)> Resolve(BleepStoreOptions options, string rootId)
+    {
+        var accounts = options.Auth.DeclaredAccounts;
+        return options.Declaration.Identities.Concat(options.Auth.Users.Where(user => user.Account is not null).Select(user => user.Identity))
+            .Select(identity => (IdentityKey.Of(identity.Account is { } id && accounts.Contains(id) ? id : rootId, identity.Kind, identity.Name), identity));
+    }
+
+    private CredentialOrigin OriginOf(bool isConfigured)
+        => isConfigured || apply is not { IsServerFile: false } ? CredentialOrigin.Configuration : CredentialOrigin.Applied;
+}

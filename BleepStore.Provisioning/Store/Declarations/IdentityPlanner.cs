@@ -1,0 +1,165 @@
+using BleepStore.Configuration.Declarations;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Rules.Policies;
+
+namespace BleepStore.Provisioning.Store.Declarations;
+
+/// <summary>Plans the creation and update of the declared users, groups, roles, policies and providers. What an API has added to them is kept.</summary>
+/// <param name="remnants">The removed groups and policies that stay for their Deny statements. Their members and holders keep them.</param>
+internal sealed class IdentityPlanner(DeclarationScope scope, StoredIdentities stored, HashSet<IdentityKey> remnants, DeclarationPlan plan)
+{
+    private readonly HashSet<IdentityKey> _keyless = [.. scope.Options.Auth.Users.Where(user => user is { HasKey: false, Account: not null })
+        .Select(user => IdentityKey.Of(scope.AccountOf(user.Account), IdentityKind.User, user.Id))];
+
+    /// <summary>The name, path and unique ID that each declared identity will have.</summary>
+    public Dictionary<IdentityKey, IdentityRecord> Planned { get; } = scope.Identities.ToDictionary(entry => entry.Key, entry =>
+    {
+        var (key, declared) = entry;
+        var record = stored.Declared.GetValueOrDefault(key) ?? new IdentityRecord
+        {
+            AccountId = key.Account,
+            Kind = key.Kind,
+            Name = declared.Name,
+            Id = key.Kind == IdentityKind.OidcProvider ? "" : IdentityIds.Create(key.Kind),
+            Origin = scope.OriginOf(key),
+        };
+        return record with { Path = declared.Path ?? record.Path };
+    });
+
+    public async Task PlanAsync(PolicyBinder binder, CancellationToken cancellationToken)
+    {
+        foreach (var (key, declared) in scope.Identities)
+        {
+            var (current, planned) = (stored.Declared.GetValueOrDefault(key), Planned[key]);
+            if (current is { Kind: IdentityKind.Policy } && current.Path != planned.Path)
+            {
+                plan.Errors.Add($"{scope.Describe(declared.Entry + ".path")}: the path of a policy cannot be changed from {current.Path}. Choose a new name.");
+            }
+
+            if (current?.Directory is not null)
+            {
+                plan.Errors.Add($"{scope.Describe(declared.Entry)}: the {scope.Describe(current)} belongs to the LDAP directory. Choose another name.");
+            }
+
+            var document = declared.Document is null ? null : scope.Expand(declared.Document);
+            if (key.Kind == IdentityKind.Role)
+            {
+                var subject = $"the trust policy of role {declared.Name}";
+                document = await binder.BindAsync(document!, PolicyKind.Trust, current?.Document, declared.Entry + ".trust_policy", subject, cancellationToken);
+            }
+
+            var wanted = declared with { Document = document };
+            var differences = current is null ? [] : Compare(current, Merge(current, wanted));
+            if (current is not null && differences.Length == 0)
+            {
+                if (current.IsDisabled && declared.IsDisabled is null)
+                {
+                    plan.Notes.Add($"The {scope.Describe(current)} stays disabled. To enable it, declare 'disabled: false'.");
+                }
+
+                continue;
+            }
+
+            plan.Add(
+                key.Kind switch { IdentityKind.Group => Phase.Groups, IdentityKind.User or IdentityKind.Role => Phase.Principals, _ => Phase.Definitions },
+                new DeclaredChange(current is null ? DeclaredChange.Create : DeclaredChange.Update, scope.Describe(planned), differences),
+                token => scope.ReviseAsync(key, record => Revise(record, planned, current is null, wanted), planned.Id, token));
+        }
+    }
+
+    private static string[] Compare(IdentityRecord before, IdentityRecord after)
+    {
+        string?[] differences =
+        [
+            before.Document == after.Document ? null : after.Kind == IdentityKind.Role ? "trust_policy" : "document",
+            before.Path == after.Path ? null : "path",
+            (before.Description ?? "") == (after.Description ?? "") ? null : "description",
+            before.IsDisabled == after.IsDisabled ? null : after.IsDisabled ? "disabled" : "enabled",
+            before.MaxSessionSeconds == after.MaxSessionSeconds ? null : "max_session_duration",
+            before.Provider?.Url == after.Provider?.Url ? null : "url",
+            Compare("client_ids", before.Provider?.ClientIds ?? [], after.Provider?.ClientIds ?? []),
+            Compare("thumbprints", before.Provider?.Thumbprints ?? [], after.Provider?.Thumbprints ?? []),
+            Compare("tags", before.Tags.Select(tag => $"{tag.Key}={tag.Value}"), after.Tags.Select(tag => $"{tag.Key}={tag.Value}")),
+            Compare("groups", before.Groups, after.Groups),
+            Compare("attached_policies", before.AttachedPolicies, after.AttachedPolicies),
+            Compare("policies", before.InlinePolicies.Keys, after.InlinePolicies.Keys),
+            .. before.InlinePolicies.Where(policy => after.InlinePolicies.GetValueOrDefault(policy.Key, policy.Value) != policy.Value)
+                .Select(policy => $"inline policy {policy.Key}"),
+        ];
+        return differences.OfType<string>().ToArray() is [_, ..] found ? found
+            : (before.Origin, before.SourceDocument) == (after.Origin, after.SourceDocument) ? []
+            : ["now declared"];
+    }
+
+    private static string? Compare(string setting, IEnumerable<string> before, IEnumerable<string> after)
+    {
+        HashSet<string> old = [.. before], now = [.. after];
+        return old.SetEquals(now)
+            ? null
+            : $"{setting} {string.Join(' ', now.Except(old).Select(item => "+" + item).Concat(old.Except(now).Select(item => "-" + item)))}";
+    }
+
+    // If the identity was deleted since it was read, the planned record has outdated keys and counts.
+    private IdentityRecord Revise(IdentityRecord? record, IdentityRecord planned, bool isNew, DeclaredIdentity wanted)
+    {
+        var start = record
+            ?? (isNew ? planned : new IdentityRecord { AccountId = planned.AccountId, Kind = planned.Kind, Name = planned.Name, Id = planned.Id });
+        var merged = Merge(start, wanted);
+        return record is not null && Compare(record, merged).Length == 0 ? record : merged;
+    }
+
+    private IdentityRecord Merge(IdentityRecord record, DeclaredIdentity declared)
+    {
+        var key = IdentityKey.Of(record);
+        var merged = record with
+        {
+            Document = declared.Document is { } document ? PolicyText.Prefer(record.Document, document) : null,
+            Path = declared.Path ?? record.Path,
+            Description = declared.Description ?? record.Description,
+            Tags = declared.Tags ?? record.Tags,
+            IsDisabled = declared.IsDisabled ?? record.IsDisabled,
+            MaxSessionSeconds = declared.MaxSessionSeconds,
+            Provider = declared.Provider,
+        };
+        merged = key.Kind is IdentityKind.Policy or IdentityKind.OidcProvider
+            ? merged with { SourceDocument = merged.Document == record.Document ? record.SourceDocument : null }
+            : MergeLinks(merged, declared);
+        return merged is { Kind: IdentityKind.User, SourceDocument: null } ? merged : merged with { Origin = scope.OriginOf(key) };
+    }
+
+    private IdentityRecord MergeLinks(IdentityRecord record, DeclaredIdentity declared)
+    {
+        var old = DeclaredLinks.Of(record);
+        var links = new DeclaredLinks(
+            [
+                .. declared.Groups.Select(name => Planned[KeyOf(IdentityKind.Group, name)].Name)
+                    .Union(old.Groups.Intersect(record.Groups).Where(name => remnants.Contains(KeyOf(IdentityKind.Group, name)))),
+            ],
+            [
+                .. declared.AttachedPolicies.Select(name => Planned.TryGetValue(KeyOf(IdentityKind.Policy, name), out var policy)
+                        ? IdentityArn.Of(policy)
+                        : DeclarationValidator.FindBuiltIn(name)!.Arn)
+                    .Union(old.Policies.Intersect(record.AttachedPolicies)
+                        .Where(arn => ReviseIdentity.PolicyNameOf(arn) is { } name && remnants.Contains(KeyOf(IdentityKind.Policy, name)))),
+            ],
+            [.. declared.NamedPolicies.Select(policy => policy.Key)]);
+        var inline = record.InlinePolicies
+            .RemoveRange(record.InlinePolicies.Keys.Where(name => name.StartsWith(DeclaredIdentity.PolicyPrefix, StringComparison.Ordinal)))
+            .RemoveRange(old.InlinePolicies)
+            .SetItems(declared.InlinePolicies.Select(policy
+                => KeyValuePair.Create(policy.Key, PolicyText.Prefer(record.InlinePolicies.GetValueOrDefault(policy.Key), scope.Expand(policy.Value)))));
+        return record with
+        {
+            Groups = [.. record.Groups.Except(old.Groups.Except(links.Groups)).Union(links.Groups)],
+            AttachedPolicies = [.. record.AttachedPolicies.Except(old.Policies.Except(links.Policies)).Union(links.Policies)],
+            InlinePolicies = inline,
+
+            // A user's keys already show that the user is declared.
+            SourceDocument = record.Kind == IdentityKind.User && links.IsEmpty && !_keyless.Contains(IdentityKey.Of(record)) ? null : links.Format(),
+        };
+
+        IdentityKey KeyOf(IdentityKind kind, string name) => IdentityKey.Of(record.AccountId, kind, name);
+    }
+}

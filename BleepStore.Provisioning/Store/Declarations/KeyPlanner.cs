@@ -1,0 +1,208 @@
+using System.Security.Cryptography;
+using System.Text;
+using BleepStore.Configuration.Declarations;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Listing;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Authentication.Identities;
+
+namespace BleepStore.Provisioning.Store.Declarations;
+
+/// <summary>Plans the accounts and access keys. A changed secret replaces the stored one, and a key that is no longer declared is disabled.</summary>
+internal sealed class KeyPlanner(DeclarationScope scope, StoredIdentities stored, DeclarationPlan plan, Action<CredentialRecord>? onDisabled)
+{
+    private readonly RemovedUserKeys _removal = new(scope, onDisabled);
+
+    public async Task PlanAsync(CancellationToken cancellationToken)
+    {
+        var declared = PlanAccounts();
+        HashSet<IdentityKey> owners = [.. scope.Identities.Keys, .. scope.Accounts.Select(id => new IdentityKey(id, IdentityKind.AccountRoot, ""))];
+        var present = new Dictionary<string, CredentialRecord>(StringComparer.Ordinal);
+        var removed = new List<CredentialRecord>();
+        await foreach (var key in scope.Metadata.EnumerateCredentialsAsync(cancellationToken))
+        {
+            var isOwnerRemoved = _removal.AwaitsRemoval(key) && !owners.Contains(RemovedUserKeys.OwnerOf(key));
+            if (isOwnerRemoved)
+            {
+                removed.Add(key);
+            }
+
+            var accessKey = key.AccessKey;
+            if (declared.ContainsKey(accessKey))
+            {
+                present[accessKey] = key;
+            }
+            else if (Retire(key) != key || !stored.ListedKeys.Contains(accessKey))
+            {
+                var change = Retire(key) == key ? null : new DeclaredChange(DeclaredChange.Remove, $"access key {accessKey}", []);
+                plan.Add(Phase.Revocations, change, token => PutAsync(accessKey, current => current is null ? null : Retire(current), token));
+            }
+        }
+
+        PlanRemovedOwners(removed);
+        foreach (var (accessKey, (wanted, secret)) in declared)
+        {
+            PlanKey(present.GetValueOrDefault(accessKey), wanted, secret);
+        }
+    }
+
+    private static string[] Compare(CredentialRecord before, CredentialRecord after)
+    {
+        string?[] differences =
+        [
+            before.WrappedSecret.Span.SequenceEqual(after.WrappedSecret.Span) ? null : "secret_key",
+            RemovedUserKeys.OwnerOf(before) == RemovedUserKeys.OwnerOf(after) ? null : "owner",
+            before.Active == after.Active ? null : "enabled",
+            before.Policy == after.Policy ? null : "key_policy",
+            before.ExpiresAt == after.ExpiresAt ? null : "expires_at",
+            before.DisplayName == after.DisplayName ? null : "display_name",
+        ];
+        return differences.OfType<string>().ToArray() is [_, ..] found ? found : ["now declared"];
+    }
+
+    /// <summary>Returns the declared keys, whose records have no secret yet.</summary>
+    private Dictionary<string, (CredentialRecord Wanted, string Secret)> PlanAccounts()
+    {
+        var (auth, rootId) = (scope.Options.Auth, scope.RootId);
+        var keys = new Dictionary<string, (CredentialRecord, string)>(StringComparer.Ordinal);
+        var accounts = new Dictionary<string, AccountRecord>(StringComparer.Ordinal);
+        if (scope.IsStartup)
+        {
+            accounts[rootId] = new AccountRecord(rootId, rootId, Email: null);
+            keys[auth.AccessKey] = (NewKey(auth.AccessKey, rootId, rootId, rootId) with { IsAccountRoot = true, IsStoreRoot = true }, auth.SecretKey);
+        }
+
+        foreach (var user in auth.Users)
+        {
+            if (user.Account is null)
+            {
+                accounts[user.Id] = new AccountRecord(user.Id, user.DisplayName, user.Email);
+            }
+
+            if (user.HasKey)
+            {
+                keys[user.AccessKey] = (KeyOf(user), user.SecretKey);
+            }
+        }
+
+        foreach (var account in accounts.Values.Where(account => stored.Accounts.GetValueOrDefault(account.Id) != account))
+        {
+            var exists = stored.Accounts.TryGetValue(account.Id, out var before);
+            var change = new DeclaredChange(
+                exists ? DeclaredChange.Update : DeclaredChange.Create,
+                $"account {account.Id}",
+                exists ? [before!.Email == account.Email ? "display_name" : "email"] : []);
+            plan.Add(Phase.Definitions, change, async token
+                => await scope.Metadata.ExecuteAsync(new PutAccount { Time = scope.Time.GetUtcNow(), Account = account }, token));
+        }
+
+        return keys;
+    }
+
+    private CredentialRecord KeyOf(UserOptions user)
+        => NewKey(user.AccessKey, user.Account is null ? user.Id : scope.AccountOf(user.Account), user.Id, user.DisplayName) with
+        {
+            IsAccountRoot = user.Account is null,
+            Policy = user.KeyPolicy is { } policy ? scope.Expand(policy) : null,
+            ExpiresAt = user.ExpiresAt,
+        };
+
+    private CredentialRecord NewKey(string accessKey, string accountId, string principalId, string displayName) => new()
+    {
+        AccessKey = accessKey,
+        WrappedSecret = default,
+        AccountId = accountId,
+        PrincipalId = principalId,
+        DisplayName = displayName,
+        Origin = scope.OriginOfKey(accessKey),
+    };
+
+    // This runs before the keys are written, because a declared key can move to another user.
+    private void PlanRemovedOwners(List<CredentialRecord> removed)
+    {
+        HashSet<IdentityKey> owners = [.. removed.Select(RemovedUserKeys.OwnerOf), .. stored.Removed.Keys.Where(key => key.Kind == IdentityKind.User)];
+        var revoked = removed.Where(key => key is { Active: false, DisabledBy: not KeyAuthority.None }).Select(key => key.AccessKey).ToHashSet();
+        if (owners.Count > 0)
+        {
+            plan.Add(Phase.RemovedUsers, change: null, token => _removal.DisableAsync(owners, revoked, token));
+        }
+
+        foreach (var key in removed.DistinctBy(RemovedUserKeys.OwnerOf).Where(key => !stored.Removed.ContainsKey(RemovedUserKeys.OwnerOf(key))))
+        {
+            var subject = key.IsAccountRoot ? $"account {key.AccountId}"
+                : key.AccountId == scope.RootId ? $"user {key.PrincipalId}"
+                : $"user {key.AccountId}/{key.PrincipalId}";
+            plan.Add(Phase.Definitions, new DeclaredChange(DeclaredChange.Remove, subject, []), _ => Task.FromResult(true));
+        }
+    }
+
+    private void PlanKey(CredentialRecord? present, CredentialRecord wanted, string secret)
+    {
+        if (present is { IsStoreRoot: true } && !scope.IsStartup)
+        {
+            var entry = scope.Options.Auth.Users.First(user => user.AccessKey == wanted.AccessKey).Entry;
+            plan.Errors.Add($"{scope.Describe(entry + ".access_key")}: is the root access key.");
+        }
+
+        var merged = Merge(present, wanted, secret);
+        if (!merged.Active)
+        {
+            plan.Notes.Add($"The access key {wanted.AccessKey} stays disabled, because it was disabled through an API. Enable it there, or change its secret.");
+        }
+
+        if (merged != present || !stored.ListedKeys.Contains(wanted.AccessKey))
+        {
+            var subject = $"access key {wanted.AccessKey}";
+            var change = present is null ? new DeclaredChange(DeclaredChange.Create, subject, [])
+                : merged == present ? null
+                : new DeclaredChange(DeclaredChange.Update, subject, Compare(present, merged));
+            plan.Add(Phase.Keys, change, token => PutAsync(wanted.AccessKey, current => Merge(current, wanted, secret), token));
+        }
+    }
+
+    private CredentialRecord Merge(CredentialRecord? present, CredentialRecord wanted, string secret)
+    {
+        var (context, bytes, now) = (StoreCredentialLookup.ContextOf(wanted.AccessKey), Encoding.UTF8.GetBytes(secret), scope.Time.GetUtcNow());
+        if (present is null)
+        {
+            return wanted with { CreatedAt = now, WrappedSecret = scope.RootKey.Wrap(bytes, context) };
+        }
+
+        var isSameSecret = CryptographicOperations.FixedTimeEquals(scope.RootKey.Unwrap(present.WrappedSecret.Span, context), bytes);
+        if (isSameSecret && !wanted.IsStoreRoot && present is { Active: false, DisabledBy: not (KeyAuthority.None or KeyAuthority.Configuration) })
+        {
+            // The key was disabled through an API, perhaps because its secret leaked. A restart must not undo that.
+            var authority = present.DisabledBy == KeyAuthority.ConfigurationAfterRevocation ? KeyAuthority.Operator : present.DisabledBy;
+            wanted = wanted with { Active = false, DisabledBy = authority };
+        }
+
+        // Changing an access key's creation time revokes the session tokens that were issued for that key. Session tokens store times
+        // in whole seconds, so the new time must be in a later second than the time in any existing token.
+        var changedAt = DateTimeOffset.FromUnixTimeSeconds(Math.Max(present.CreatedAt.ToUnixTimeSeconds(), now.ToUnixTimeSeconds()) + 1);
+        var isUnchanged = isSameSecret && present.Active == wanted.Active && RemovedUserKeys.OwnerOf(present) == RemovedUserKeys.OwnerOf(wanted);
+        return wanted with
+        {
+            CreatedAt = isUnchanged ? present.CreatedAt : changedAt,
+            WrappedSecret = isSameSecret ? present.WrappedSecret : scope.RootKey.Wrap(bytes, context),
+            Policy = wanted.Policy is { } policy ? PolicyText.Prefer(present.Policy, policy) : null,
+            Name = present.Name,
+            Description = present.Description,
+        };
+    }
+
+    // No restart disables a pruned key again, so only an operator may enable it.
+    private CredentialRecord Retire(CredentialRecord key) => !scope.Removes(key.Origin) ? key
+        : scope.IsStartup ? key with { Active = false, IsStoreRoot = false }
+        : key is { Active: true, IsStoreRoot: false } ? key with { Active = false, DisabledBy = KeyAuthority.Configuration }
+        : key is { Active: false, DisabledBy: KeyAuthority.Owner or KeyAuthority.Administrator } ? key with { DisabledBy = KeyAuthority.Operator }
+        : key;
+
+    // The key is read again, because an earlier step or an operator may have disabled it. PutCredential also adds the key to its owner's
+    // list, which early releases did not maintain.
+    private async Task<bool> PutAsync(string accessKey, Func<CredentialRecord?, CredentialRecord?> change, CancellationToken cancellationToken)
+    {
+        var current = await scope.Metadata.FindCredentialAsync(accessKey, cancellationToken);
+        return change(current) is not { } changed || (changed == current && stored.ListedKeys.Contains(accessKey)) || await scope.Metadata.ExecuteAsync(
+            new PutCredential { Time = scope.Time.GetUtcNow(), Credential = changed, OnlyIfAbsent = current is null }, cancellationToken);
+    }
+}

@@ -1,0 +1,204 @@
+using System.Collections.Immutable;
+using BleepStore.Configuration;
+using BleepStore.Configuration.Declarations;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Listing;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Replication;
+
+namespace BleepStore.Provisioning.Store.Declarations;
+
+/// <summary>
+/// Plans the replication targets and rules. No remote server is contacted: the rules are stored at once, so that changes are queued from the first
+/// write, and the replication status reports a target that is unavailable.
+/// </summary>
+internal sealed class ReplicationPlanner(DeclarationScope scope, DeclarationPlan plan)
+{
+    // The targets as they will be. Null for one that will not exist.
+    private readonly Dictionary<string, RemoteTarget?> _planned = new(StringComparer.Ordinal);
+
+    private RemoteTargets Targets => field ??= new RemoteTargets(
+        scope.Metadata, new StoreKeys(scope.Metadata, scope.RootKey, scope.Time), new RootAccount(scope.RootId), scope.Time);
+
+    public async Task PlanAsync(Dictionary<string, PlannedBucket> buckets, CancellationToken cancellationToken)
+    {
+        var (targets, sources) = (scope.Options.Declaration.Targets, buckets.Values.Where(bucket => bucket.Declared.Replication is not null).ToList());
+        if ((!targets.IsEmpty || sources.Count > 0) && await ServerFeatures.FindReplicationProblemAsync(scope.Metadata, cancellationToken) is { } outdated)
+        {
+            plan.Errors.Add($"{scope.Describe(targets.IsEmpty ? sources[0].Declared.Entry + ".replication" : targets[0].Entry)}: {outdated}");
+        }
+
+        foreach (var target in targets)
+        {
+            await (target.Target is null ? PlanRemovalAsync(target, buckets, cancellationToken) : PlanTargetAsync(target, cancellationToken));
+        }
+
+        foreach (var source in sources)
+        {
+            await PlanRulesAsync(source, buckets, cancellationToken);
+        }
+    }
+
+    /// <summary>Replaces or deletes a bucket's rules. Returns false if the bucket has changed.</summary>
+    public async Task<bool> SetRulesAsync(BucketRecord bucket, ReplicationPlan? rules, CancellationToken cancellationToken)
+    {
+        await new RemoteBucketOwners(scope.Metadata, Targets, scope.Time).KeepAsync(bucket, cancellationToken);
+
+        // A test restore often runs with the original's configuration, which can name destinations that are newer than the backup.
+        var isRestored = await scope.Metadata.FindPropertyAsync(ReplicationProgress.RestoredProperty, cancellationToken) is not null;
+        var command = new SetBucketReplication
+        {
+            Time = scope.Time.GetUtcNow(),
+            Bucket = bucket.Name,
+            BucketId = bucket.BucketId,
+            Plan = rules,
+            Home = isRestored ? "" : scope.Home.Value,
+            IsSameArn = ReplicaArn.AreSame,
+        };
+        return (await scope.Metadata.ExecuteAsync(command, cancellationToken)).IsDone;
+    }
+
+    private async Task PlanTargetAsync(DeclaredTarget declared, CancellationToken cancellationToken)
+    {
+        var target = declared.Target! with { Accounts = [.. declared.Target.Accounts.Select(id => scope.IsKnownAccount(id) ? scope.AccountOf(id) : id)] };
+        _planned[declared.Name] = target;
+        foreach (var account in target.Accounts.Where(id => id != "*" && !AccountNumber.IsNumber(id) && !scope.IsKnownAccount(id)))
+        {
+            if (await scope.Metadata.FindAccountAsync(account, cancellationToken) is null)
+            {
+                plan.Errors.Add($"{scope.Describe(declared.Entry)}: the account {account} in accounts does not exist.");
+            }
+        }
+
+        var document = await Targets.FindDocumentAsync(declared.Name, cancellationToken);
+        var differences = document is null ? [] : await CompareAsync(document, target, declared.SecretKey, cancellationToken);
+        if (document is null || differences.Length > 0)
+        {
+            var change = new DeclaredChange(document is null ? DeclaredChange.Create : DeclaredChange.Update, $"target {declared.Name}", differences);
+            plan.Add(Phase.Definitions, change, async token => await Targets.PutAsync(target, declared.SecretKey, replaces: true, token) is not { } problem
+                ? true
+                : throw new ConfigurationException($"{scope.Describe(declared.Entry)}: {problem}"));
+        }
+    }
+
+    private async Task<string[]> CompareAsync(string document, RemoteTarget wanted, string secretKey, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var (stored, storedSecret) = await Targets.OpenAsync(document, cancellationToken);
+            var rest = wanted with { Url = stored.Url, AccessKey = stored.AccessKey, Accounts = stored.Accounts };
+            string?[] differences =
+            [
+                stored.Url == wanted.Url ? null : "url",
+                stored.AccessKey == wanted.AccessKey ? null : "access_key",
+                storedSecret == secretKey ? null : "secret_key",
+                stored.Accounts.SequenceEqual(wanted.Accounts) ? null : "accounts",
+                stored with { CaCertificate = DeclaredTarget.NormalizePem(stored.CaCertificate) } == rest ? null : "options",
+            ];
+            return [.. differences.OfType<string>()];
+        }
+        catch (Exception e) when (e is RootKeyException or InvalidDataException)
+        {
+            // A metadata import without secrets leaves a target whose secret cannot be decrypted.
+            return ["secret_key"];
+        }
+    }
+
+    private async Task PlanRemovalAsync(DeclaredTarget declared, Dictionary<string, PlannedBucket> buckets, CancellationToken cancellationToken)
+    {
+        _planned[declared.Name] = null;
+        if (await Targets.FindDocumentAsync(declared.Name, cancellationToken) is null)
+        {
+            return;
+        }
+
+        await foreach (var bucket in scope.Metadata.EnumerateBucketsAsync(cancellationToken))
+        {
+            if (buckets.GetValueOrDefault(bucket.Name)?.Declared is not ({ Replication: not null } or { RemovesReplication: true })
+                && ReplicationPlan.Of(bucket)?.Destinations.Any(destination => ReplicaArn.Parse(destination.Arn)?.Target == declared.Name) == true)
+            {
+                plan.Errors.Add($"{scope.Describe(declared.Entry + ".url")}: bucket {bucket.Name} replicates to this target. Remove its rules too.");
+            }
+        }
+
+        plan.Add(Phase.RemovedTargets, new DeclaredChange(DeclaredChange.Remove, $"target {declared.Name}", []), async token
+            => await Targets.RemoveAsync(declared.Name, token));
+    }
+
+    private async Task PlanRulesAsync(PlannedBucket source, Dictionary<string, PlannedBucket> buckets, CancellationToken cancellationToken)
+    {
+        var (rules, stored) = (source.Declared.Replication!, ReplicationPlan.Of(source.Record));
+        var (isUnchanged, isRecreated) = (stored?.Document == rules.Document, false);
+        foreach (var destination in rules.Destinations)
+        {
+            var arn = ReplicaArn.Parse(destination.Arn)!;
+            var local = arn.Target is not null ? null
+                : buckets.GetValueOrDefault(arn.Bucket)?.Record ?? await scope.Metadata.FindBucketAsync(arn.Bucket, cancellationToken);
+
+            // A bucket that a client has deleted or changed must not stop a restart. The replication status reports it.
+            var problem = destination.Rules.IsEmpty ? null
+                : arn.Target is not null ? await FindRemoteProblemAsync(arn, isUnchanged, cancellationToken)
+                : isUnchanged ? null
+                : arn.Bucket == source.Record.Name ? "is the bucket itself"
+                : local is null ? "does not exist"
+                : local.Versioning != VersioningState.Enabled ? "needs versioning"
+                : null;
+            if (problem is not null)
+            {
+                plan.Errors.Add($"{scope.Describe(source.Declared.Entry + ".replication")}: the destination {destination.Arn} {problem}.");
+            }
+
+            // A declared bucket that is created again is a new destination. A stranger's bucket with the same name is not.
+            isRecreated |= local?.OwnerId == scope.RootId && stored?.Destinations.Any(old => old.LocalBucketId == local.BucketId) != true;
+        }
+
+        if (!isUnchanged || isRecreated)
+        {
+            var change = new DeclaredChange(stored is null ? DeclaredChange.Create : DeclaredChange.Update, $"replication of bucket {source.Record.Name}", []);
+            plan.Add(Phase.Replication, change, token => StoreRulesAsync(source.Declared, token));
+        }
+    }
+
+    private async Task<string?> FindRemoteProblemAsync(ReplicaArn arn, bool isUnchanged, CancellationToken cancellationToken)
+    {
+        var isDeclared = _planned.TryGetValue(arn.Target!, out var target);
+        return !isDeclared && isUnchanged ? null : (isDeclared ? target : await Targets.FindAsync(arn.Target!, cancellationToken)) switch
+        {
+            null => $"names the target {arn.Target}, which is not in replication.targets",
+            var found when !found.Admits(scope.RootId, arn.Bucket) => "is excluded by the target's bucket or accounts setting",
+            _ => null,
+        };
+    }
+
+    private async Task<bool> StoreRulesAsync(DeclaredBucket declared, CancellationToken cancellationToken)
+    {
+        if (await scope.Metadata.FindBucketAsync(declared.Name, cancellationToken) is not { } bucket || bucket.OwnerId != scope.RootId)
+        {
+            return false;
+        }
+
+        var destinations = ImmutableArray.CreateBuilder<ReplicationDestination>();
+        foreach (var destination in declared.Replication!.Destinations)
+        {
+            if (!destination.Rules.IsEmpty
+                && !await new RemoteBucketOwners(scope.Metadata, Targets, scope.Time).TryClaimAsync(bucket, destination.Arn, cancellationToken))
+            {
+                throw new ConfigurationException(
+                    $"{scope.Describe(declared.Entry + ".replication")}: another account replicates, or has replicated, to {destination.Arn}.");
+            }
+
+            // No bucket has the ID -1. A disabled rule can name a bucket that does not exist.
+            destinations.Add(ReplicaArn.Parse(destination.Arn) is { Target: null } local
+                ? destination with { LocalBucketId = (await scope.Metadata.FindBucketAsync(local.Bucket, cancellationToken))?.BucketId ?? -1 }
+                : destination);
+        }
+
+        var author = RuleAuthors.Describe(new Caller.Account(scope.RootId, scope.RootId, AccessKey: "", IsRoot: false));
+        return await SetRulesAsync(bucket, declared.Replication with { Author = author, Destinations = destinations.DrainToImmutable() }, cancellationToken);
+    }
+}

@@ -1,0 +1,50 @@
+using BleepStore.Configuration;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Storage.Local;
+
+namespace BleepStore.Provisioning.Store;
+
+/// <summary>
+/// Detects a directory that holds MinIO's data, whether or not MinIO compatibility mode is on. BleepStore cannot read that data, so a new
+/// store in that directory would be empty and all objects would appear to be lost.
+/// </summary>
+internal static class MinioDataDirectory
+{
+    private const string Advice = "Keep MinIO running on that directory, start BleepStore on an empty one, and copy the data with bleepstore import. "
+        + "Use MinIO's MINIO_ROOT_USER and MINIO_ROOT_PASSWORD as the source credentials (see docs/move-in/minio.md).";
+
+    /// <summary>Returns the configured directory that holds MinIO's data, or null if there is none.</summary>
+    public static string? Find(BleepStoreOptions options)
+    {
+        // MinIO keeps .minio.sys at the top level of its data directory. By default, the paths below are subdirectories of the data
+        // directory, so look for .minio.sys in their parent directories.
+        string?[] nested =
+        [
+            options.Metadata.Engine == MetadataEngine.Local ? options.Metadata.Directory : null,
+            options.Storage.Backend == StorageBackend.Local ? options.Storage.Directory : null,
+            options.Cluster?.Directory,
+        ];
+        return nested.Select(path => Path.GetDirectoryName(path)).Concat([options.Metadata.Directory, options.Storage.Directory])
+            .FirstOrDefault(directory => directory is not null && Directory.Exists(Path.Join(directory, ".minio.sys")));
+    }
+
+    /// <summary>
+    /// Stops a command before it writes to MinIO's directory. If a BleepStore store already exists at the configured paths, the command may
+    /// continue.
+    /// </summary>
+    /// <exception cref="StartException">The directory holds MinIO's data, and no BleepStore store exists.</exception>
+    public static void Reject(BleepStoreOptions options)
+    {
+        if (Find(options) is { } directory && !HasStore(options))
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable, $"{directory} holds MinIO's data (.minio.sys), which BleepStore cannot read. Nothing was changed. {Advice}");
+        }
+    }
+
+    /// <summary>Returns true if any part of a BleepStore store exists at the configured paths.</summary>
+    public static bool HasStore(BleepStoreOptions options)
+        => File.Exists(options.Metadata.SqlitePath) || File.Exists(options.Storage.SqlitePath) || StorageRoot.IsThere(options.Storage.LocalRoot)
+            || (options.Encryption.RootKeyFile is null && File.Exists(options.RootKeyPath))
+            || (options.Cluster is { } cluster && Directory.Exists(cluster.ReplicaDirectory));
+}

@@ -1,0 +1,48 @@
+using BleepStore.Configuration;
+
+namespace BleepStore.Provisioning.Store;
+
+/// <summary>Detects network file systems, where file locks, fsync and SQLite's WAL shared memory are unreliable.</summary>
+internal static class NetworkFileSystem
+{
+    /// <summary>
+    /// Checks the metadata and storage directories. Returns the path and file system type of the first one that is on a network file
+    /// system, or null if neither is.
+    /// </summary>
+    public static (string Path, string Kind)? Find(BleepStoreOptions options, Func<string, (DriveType Type, string Kind)>? getDriveInfo = null)
+    {
+        string?[] paths =
+        [
+            options.Metadata.Directory,
+            options.Storage.Directory,
+        ];
+        foreach (var path in paths.OfType<string>())
+        {
+            if ((getDriveInfo ?? GetDriveInfo)(path) is { Type: DriveType.Network } found)
+            {
+                return (path, found.Kind);
+            }
+        }
+
+        return null;
+    }
+
+    private static (DriveType Type, string Kind) GetDriveInfo(string path)
+    {
+        try
+        {
+            path = Path.GetFullPath(path);
+            if (OperatingSystem.IsWindows() && new Uri(path).IsUnc)
+            {
+                return (DriveType.Network, "SMB");
+            }
+
+            var drive = new DriveInfo(path);
+            return (drive.DriveType, drive.DriveFormat);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or UriFormatException)
+        {
+            return (DriveType.Unknown, "");
+        }
+    }
+}

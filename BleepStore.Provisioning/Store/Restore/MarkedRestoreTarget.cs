@@ -1,0 +1,104 @@
+using System.Diagnostics.CodeAnalysis;
+using BleepStore.Configuration;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Storage;
+using BleepStore.Storage.Pool.Disks;
+
+namespace BleepStore.Provisioning.Store.Restore;
+
+/// <summary>
+/// A restore target for any metadata engine and storage backend. A boot record, which normally records a server start, serves as the
+/// progress marker. Writing the record under a reserved node ID marks the restore as in progress. Setting that record's <c>Swept</c> flag
+/// marks the restore as complete.
+/// </summary>
+internal sealed class MarkedRestoreTarget : RestoreTarget
+{
+    private const uint RestoreMarkerNode = uint.MaxValue;
+
+    private readonly uint _markerBoot;
+
+    private MarkedRestoreTarget(IMetadataStore metadata, IObjectStorage storage, uint mark)
+        : base(metadata, storage) => _markerBoot = mark;
+
+    /// <summary>Opens the target, which must be empty, and marks the restore as in progress.</summary>
+    [SuppressMessage("Reliability", "CA2000", Justification = "Owned by the restore target, or disposed in the catch block.")]
+    public static async Task<RestoreTarget> AcquireAsync(
+        BleepStoreOptions options, HostEnvironmentValues environment, string storeId, uint highestBoot, CancellationToken cancellationToken)
+    {
+        if (options.Metadata.Engine == MetadataEngine.Memory || options.Storage.Backend == StorageBackend.Memory)
+        {
+            throw new StartException(ExitCodes.Usage, "Cannot restore to an in-memory store. Configure a persistent metadata engine and storage backend.");
+        }
+
+        // Check the storage first. Opening the metadata creates a database with the backup's store ID. If the storage then turned out to
+        // hold data, that empty database would be left behind, and a server could pair it with the existing data.
+        await RequireEmptyStorageAsync(options, environment, cancellationToken);
+        var metadata = await MetadataStoreFactory.OpenAsync(options.Metadata, environment, isReadOnly: false, cancellationToken, storeId);
+        StorageFactory? storageFactory = null;
+        try
+        {
+            await RequireRestoredAsync(metadata, options.Metadata.Location, cancellationToken);
+            if (metadata.StoreId != storeId || !(await metadata.ListBootsAsync(node: 0, cancellationToken)).IsEmpty
+                || !(await metadata.ListAccountsAsync(after: null, limit: 1, cancellationToken)).IsEmpty)
+            {
+                throw new StartException(
+                    ExitCodes.StoreUnavailable,
+                    $"A store already exists at {options.Metadata.Location}. Restore to an empty location, or remove the existing store.");
+            }
+
+            storageFactory = await new StoragePairing(options, metadata, environment).OpenAsync(DiskAccess.Serve, cancellationToken);
+            var mark = await metadata.ExecuteAsync(
+                new StartBoot { Time = TimeProvider.System.GetUtcNow(), Node = RestoreMarkerNode, RootHighestBoot = 0 }, cancellationToken);
+            await storageFactory.ClaimAsync(storeId, await BeginBootAsync(metadata, highestBoot, cancellationToken), cancellationToken);
+            return new MarkedRestoreTarget(metadata, await storageFactory.OpenAsync(cancellationToken), mark);
+        }
+        catch
+        {
+            await (storageFactory?.DisposeAsync() ?? ValueTask.CompletedTask);
+            await metadata.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Throws if a restore into this metadata has started but not finished.</summary>
+    /// <exception cref="StartException">A restore is running or was interrupted.</exception>
+    public static async Task RequireRestoredAsync(IMetadataStore metadata, string name, CancellationToken cancellationToken)
+    {
+        if ((await metadata.ListBootsAsync(RestoreMarkerNode, cancellationToken)).Any(mark => !mark.Swept))
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"The restore to {name} is incomplete. "
+                + "If it is no longer running, remove the partial metadata and object data, then run bleepstore restore again.");
+        }
+    }
+
+    /// <inheritdoc/>
+    public override async Task FinishAsync()
+        => await Metadata.ExecuteAsync(
+            new MarkBootSwept { Time = TimeProvider.System.GetUtcNow(), Node = RestoreMarkerNode, Boot = _markerBoot }, CancellationToken.None);
+
+    private static async Task RequireEmptyStorageAsync(BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        if (options.Storage.Backend == StorageBackend.Local)
+        {
+            foreach (var directory in options.Storage.Disks.IsEmpty ? new DiskLocations(options).All : options.Storage.Disks)
+            {
+                LocalRestoreTarget.RequireEmpty(directory);
+            }
+
+            return;
+        }
+
+        await using var storageFactory = await StorageFactory.AcquireAsync(options.Storage, environment, cancellationToken);
+        await using var storage = await storageFactory.OpenAsync(cancellationToken);
+        if (storageFactory.StoreId is not null || await storage.ListAsync(cancellationToken).AnyAsync(cancellationToken))
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"{storageFactory.Name} is not empty: it contains a store or an interrupted restore. Configure empty metadata and storage locations.");
+        }
+    }
+}

@@ -1,0 +1,25 @@
+using BleepStore.Configuration;
+using BleepStore.Maintenance.Snapshots;
+using BleepStore.Metadata;
+using BleepStore.Provisioning.RootKeys;
+using BleepStore.Provisioning.Startup;
+
+namespace BleepStore.Provisioning.Store;
+
+/// <summary>Derives the settings of the metadata snapshots and log from the configuration.</summary>
+internal static class SnapshotConfiguration
+{
+    /// <summary>Returns true if a server with these options takes snapshots, provided that it has a disk pool.</summary>
+    public static bool HasSnapshots(BleepStoreOptions options)
+        => options is { Cluster: null, Metadata.IsOnDisk: true, Server.IsReadOnly: false } && options.Storage.MetadataSnapshotInterval > TimeSpan.Zero;
+
+    public static SnapshotSettings Of(BleepStoreOptions options, HostEnvironmentValues environment, IMetadataStore metadata)
+        => new(options.Metadata.DatabaseFile, RootKeyFile.PathOf(options, environment, metadata), StoreOpener.Node)
+        {
+            HasLog = HasSnapshots(options) && options.Storage.HasMetadataLog,
+            Interval = options.Storage.MetadataSnapshotInterval,
+            LogDisks = options.Storage.MetadataLogDisks,
+            MinFree = options.Storage.MinFree,
+            ShutdownTimeout = options.Server.ShutdownTimeout,
+        };
+}

@@ -1,0 +1,205 @@
+using System.Security.Cryptography;
+using BleepStore.Cluster;
+using BleepStore.Common;
+using BleepStore.Configuration;
+using BleepStore.Maintenance.Ownership;
+using BleepStore.Maintenance.Snapshots;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Shared;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Storage.FileSystem;
+using BleepStore.Storage.Local;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
+using BleepStore.Storage.Tiers;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace BleepStore.Provisioning.Store;
+
+/// <summary>Checks that the configured storage belongs to the opened metadata.</summary>
+internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore metadata, HostEnvironmentValues environment)
+{
+    private const string InstanceFile = "instance.id";
+
+    /// <summary>True if empty storage is acceptable even though the metadata references blobs.</summary>
+    public bool AcceptsEmptyStorage { get; init; }
+
+    /// <summary>The local cluster node, which may start with an empty disk if a peer can refill it.</summary>
+    public ClusterNode? Cluster { get; init; }
+
+    public bool IsReadOnly { get; init; }
+
+    /// <summary>True while a standalone store is being converted to a cluster.</summary>
+    public bool IsClusterConversion { get; init; }
+
+    /// <summary>Creates the logger of the disk pool, if the store has one.</summary>
+    public Func<ILogger> CreateLogger { get; init; } = static () => NullLogger.Instance;
+
+    /// <summary>Creates the logger of <see cref="Protection"/>.</summary>
+    public Func<ILogger> CreateSnapshotLogger { get; init; } = static () => NullLogger.Instance;
+
+    /// <summary>The copies of the metadata on the disks of a standalone pool. <see cref="CreateOwnershipAsync"/> sets it.</summary>
+    public MetadataProtection? Protection { get; private set; }
+
+    /// <summary>
+    /// Locks the storage. Rejects storage that belongs to another store. Also rejects empty storage if the metadata references blobs.
+    /// </summary>
+    public async Task<StorageFactory> OpenAsync(DiskAccess access, CancellationToken cancellationToken)
+    {
+        var storage = options.Storage;
+        var backends = await metadata.ListBackendsAsync(cancellationToken);
+        RequireTiers(backends.Select(StorageTier.NameIn).OfType<string>());
+        backends = backends.RemoveAll(backend => StorageTier.NameIn(backend) is not null);
+        var configured = storage.Backend.ToString().ToLowerInvariant();
+        var usedBackends = backends.Select(backend => backend == Placement.BackendName ? LocalObjectStorage.BackendName : backend);
+        if (usedBackends.FirstOrDefault(backend => backend != configured) is { } other)
+        {
+            var described = storage.IsMemorySnapshot ? "memory with persistence: snapshot" : configured;
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"The metadata references objects in the storage backend {other}, but storage.backend is {described}. "
+                + (storage is { Backend: StorageBackend.Memory } && other == "sqlite"
+                    ? "If the store used storage.memory.persistence: snapshot, set that again. Otherwise, change"
+                    : "Change")
+                + " storage.backend back, or use another metadata path to create a new store.");
+        }
+
+        // A cluster node may start with empty disks only if a peer can refill them.
+        var mustExist = !backends.IsEmpty && !AcceptsEmptyStorage && storage.Backend != StorageBackend.Memory;
+        if (mustExist && Cluster is not null && !storage.IsRemote
+            && !await new DiskLocations(options).HasStoreAsync(cancellationToken)
+            && !await Cluster.WaitForPeerStorageAsync(environment.Time, cancellationToken))
+        {
+            throw EmptyStorage();
+        }
+
+        var request = new PoolStorageFactory.Request(options, metadata, access, environment)
+        {
+            Cluster = Cluster,
+            AcceptsEmptyStorage = AcceptsEmptyStorage,
+            CreateLogger = CreateLogger,
+        };
+        if (await PoolStorageFactory.TryAcquireAsync(request, cancellationToken) is { } pool)
+        {
+            return pool;
+        }
+
+        RequireNoPool(usesPool: backends.Contains(Placement.BackendName), access);
+
+        // Local storage is checked before it is opened, because opening would create files in the mount point of an unmounted disk.
+        var mustExistLocally = mustExist && !storage.IsRemote;
+        if (mustExistLocally && !(storage.Backend == StorageBackend.Local ? StorageRoot.IsThere(storage.LocalRoot) : File.Exists(storage.SqlitePath)))
+        {
+            throw EmptyStorage();
+        }
+
+        var storageFactory = access == DiskAccess.Serve
+            ? await StorageFactory.AcquireAsync(storage, environment, cancellationToken)
+            : await StorageFactory.AcquireForCheckAsync(storage, mayRepair: access == DiskAccess.Repair, environment, cancellationToken);
+        try
+        {
+            await RequireSameStoreAsync(storageFactory, mustExist, cancellationToken);
+        }
+        catch
+        {
+            await storageFactory.DisposeAsync();
+            throw;
+        }
+
+        if (mustExistLocally)
+        {
+            await DiskMatch.RequireRestoredAsync(storageFactory, metadata, cancellationToken);
+        }
+
+        return storageFactory;
+    }
+
+    /// <summary>
+    /// Creates the ownership check, which verifies that the storage belongs to this metadata database. Call this method before recording a
+    /// new boot (a numbered server start).
+    /// </summary>
+    public async Task<StorageOwnership> CreateOwnershipAsync(StorageFactory storageFactory, CancellationToken cancellationToken)
+    {
+        var boots = await metadata.ListBootsAsync(StoreOpener.Node, cancellationToken);
+        var isRemote = options.Storage.IsRemote;
+        var pool = storageFactory as PoolStorageFactory;
+        var storage = pool?.Name ?? (options.Storage.Backend == StorageBackend.Local ? CanonicalPath.Of(options.Storage.LocalRoot)
+            : options.Storage.Directory is null ? options.Storage.Location
+            : CanonicalPath.Of(options.Storage.Location));
+        var settings = new OwnershipSettings(await IdentifyAsync(options.Metadata, cancellationToken), storage)
+        {
+            IsRemote = isRemote,
+            IsReadOnly = IsReadOnly,
+            ReplicaOf = isRemote ? null : options.Cluster?.Self.Id,
+            HasOfflineDisks = () => pool?.Disks.Unusable.IsEmpty == false,
+            Predecessor = IsClusterConversion ? await IdentifyAsync(options.Metadata with { Engine = MetadataEngine.Sqlite }, cancellationToken) : null,
+            HasUnknownBoots = storageFactory.HighestBoot > boots.Select(row => row.Boot).DefaultIfEmpty().Max(),
+        };
+        Protection = pool is null || options.Cluster is not null
+            ? null
+            : await MetadataProtection.OpenAsync(
+                SnapshotConfiguration.Of(options, environment, metadata), environment.Time, metadata, pool.Disks, CreateSnapshotLogger, cancellationToken);
+        return new StorageOwnership(metadata, metadata.IsDurable ? storageFactory.OwnerFile : null, settings, environment.Time) { History = Protection };
+    }
+
+    private Task RequireSameStoreAsync(StorageFactory storage, bool mustExist, CancellationToken cancellationToken)
+        => storage.StoreId is not { } present ? (mustExist ? throw EmptyStorage() : Task.CompletedTask)
+            : metadata.IsDurable && present != metadata.StoreId ? throw new ForeignStoreException(storage.Name, present, metadata.StoreId)
+            : HalfRestoredDatabase.RejectAsync(metadata, options.Metadata.Location, static () => Task.FromResult(true), cancellationToken);
+
+    private void RequireTiers(IEnumerable<string> used)
+    {
+        if (used.FirstOrDefault(name => !options.Tiers.Any(tier => tier.Definition.Name == name)) is { } missing)
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"The store keeps data in the tier {missing}, which is missing from storage.tiers. Add it again. "
+                + $"To remove a tier, first run 'bleepstore tier recall {missing}', and wait until its deleted data has been collected.");
+        }
+    }
+
+    private void RequireNoPool(bool usesPool, DiskAccess access)
+    {
+        if (usesPool)
+        {
+            throw new StartException(
+                ExitCodes.StoreUnavailable,
+                $"The store keeps its objects on several disks, but no disk was found at {options.Storage.Location}. "
+                + "Check that the disks are mounted, and list their directories on the command line or in storage.disks.");
+        }
+
+        if (access == DiskAccess.Serve && options.Storage.Pool.Code is { Width: > 1 } code)
+        {
+            throw new StartException(
+                ExitCodes.Usage, $"storage.code {code} needs {code.Width} disks. List their directories on the command line or in storage.disks.");
+        }
+    }
+
+    private StartException EmptyStorage() => new(
+        ExitCodes.StoreUnavailable,
+        $"The metadata references stored objects, but {options.Storage.Location} has no readable store.json. "
+        + "Check that the disk is mounted and that the storage settings and permissions are correct. "
+        + "If the storage is permanently lost, restore a backup, or run 'bleepstore storage claim --offline --force' to continue without the lost data.");
+
+    /// <summary>Returns the identity that an owner file records for the database.</summary>
+    public async Task<DatabaseIdentity> IdentifyAsync(MetadataOptions database, CancellationToken cancellationToken) => new(
+        database.Directory is { } directory ? (options.Storage.IsRemote ? $"{GetInstanceId(directory)} {Path.GetFileName(database.Location)}" : null)
+            : metadata is SharedMetadataStore shared ? await shared.ReadIdentityAsync(cancellationToken)
+            : null,
+        database.IsOnDisk ? CanonicalPath.Of(database.Location) : null);
+
+    // The instance ID distinguishes a database from its copies. The ID is stored in a separate file next to the database, so a moved data
+    // directory keeps its ID, but a copy of the database file alone gets a new one.
+    private string GetInstanceId(string directory)
+    {
+        var path = Path.Join(directory, InstanceFile);
+        var id = File.Exists(path) ? File.ReadAllText(path).Trim() : "";
+        if (id.Length == 0 && !IsReadOnly)
+        {
+            id = RandomNumberGenerator.GetHexString(32, lowercase: true);
+            DurableFile.Write(path, id + "\n");
+        }
+
+        return id;
+    }
+}

@@ -1,0 +1,33 @@
+using BleepStore.Common;
+using BleepStore.Maintenance.Ownership;
+using BleepStore.S3.Rules.Replication;
+
+namespace BleepStore.Provisioning.Store;
+
+/// <summary>Tells a metadata database from its copies, so that a copy does not replicate to the original's destinations.</summary>
+internal static class StoreHome
+{
+    // These file systems keep inode numbers across mounts. Others may not, and would pause replication at every start.
+    private static readonly string[] StableFileSystems = ["ext2", "ext3", "ext4", "xfs", "btrfs", "zfs", "tmpfs"];
+
+    /// <summary>
+    /// An embedded database is identified by its path and, where possible, by the inode and birth time of its directory. These reveal a copy
+    /// at the same path. The inode alone would not, because ext4 gives a new directory the inode of one that was just deleted.
+    /// </summary>
+    public static ReplicationHome Of(DatabaseIdentity database)
+        => new(database.Path is not { } path ? database.Id ?? "memory" : $"{database.Id} {path} {IdentifyDirectory(Path.GetDirectoryName(path)!)}");
+
+    private static string? IdentifyDirectory(string directory)
+    {
+        try
+        {
+            return OperatingSystem.IsLinux() && StableFileSystems.Contains(new DriveInfo(directory).DriveFormat, StringComparer.Ordinal)
+                ? $"{LinuxCalls.Identify(directory)?.Inode} {LinuxCalls.FindBirthTime(directory)}"
+                : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+}

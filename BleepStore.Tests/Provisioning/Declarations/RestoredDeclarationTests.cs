@@ -1,0 +1,35 @@
+using BleepStore.Api.CommandLine;
+
+namespace BleepStore.Tests.Provisioning.Declarations;
+
+/// <summary>A restored copy of a store that starts with the original's configuration.</summary>
+public sealed class RestoredDeclarationTests
+{
+    private const string Rule = "{Status: Enabled, Filter: {}, DeleteMarkerReplication: {Status: Enabled}, Destination: {Bucket: 'arn:aws:s3:::copy'}}";
+
+    [Fact]
+    [Slow]
+    public async Task A_declared_destination_that_the_backup_lacks_is_paused_until_replication_is_resumed()
+    {
+        await using var original = new DeclaredSite();
+        await using var copy = new DeclaredSite();
+        await original.StartAsync("server: {buckets: [one]}");
+        await original.RunAsync(0, "backup", original.Join("backup"), "--with-root-key");
+        await using var output = new StringWriter();
+        (await CommandLineApp.RunAsync(["restore", original.Join("backup"), "--data", copy.Join("data")], new Dictionary<string, string>(), output, output))
+            .ShouldBe(0, output.ToString());
+
+        await copy.StartAsync(Declare("one"));
+        await copy.Root.S3Async("PUT", "/one/key", "data");
+
+        (await DeclaredSite.RunAsync(copy.Server, "replication", "status", "one")).Output.ShouldContain("paused");
+        (await copy.Root.S3Async("GET", "/copy/key")).Status.ShouldBe(404);
+        await copy.RunAsync(0, "replication", "resume", "one");
+        await TestTimeout.UntilAsync(async () => (await copy.Root.S3Async("GET", "/copy/key")).Status == 200);
+
+        await copy.ApplyAsync(Declare("two"));
+        (await DeclaredSite.RunAsync(copy.Server, "replication", "status", "two")).Output.ShouldNotContain("paused");
+    }
+
+    private static string Declare(string bucket) => $"server: {{buckets: [{{name: copy, versioning: true}}, {{name: {bucket}, replication: [{Rule}]}}]}}";
+}
