@@ -4,7 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 using BleepStore.Configuration;
 using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Authentication.Signatures;

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 using BleepStore.Configuration;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Storage.CloudCredentials;

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 using BleepStore.Configuration;
 
 namespace BleepStore.Api.CommandLine;

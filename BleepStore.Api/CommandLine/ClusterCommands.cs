@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 using BleepStore.Cluster;
 using BleepStore.Configuration;
 using BleepStore.Metadata;

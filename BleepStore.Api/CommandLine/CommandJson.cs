@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 
 namespace BleepStore.Api.CommandLine;
 

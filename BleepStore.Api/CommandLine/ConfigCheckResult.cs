@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 
 namespace BleepStore.Api.CommandLine;
 

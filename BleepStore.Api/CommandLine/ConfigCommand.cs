@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 using BleepStore.Api.Hosting;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Declarations;

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Accounts;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Accounts;
+using BleepStore.Admin.Routes;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Declarations;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using BleepStore.Api.Disks;
+using BleepStore.Admin.Disks;
 using BleepStore.Configuration;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage.Pool.Repair;

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 using BleepStore.Configuration;
 using BleepStore.Minio.Import;
 using BleepStore.Provisioning.Startup;

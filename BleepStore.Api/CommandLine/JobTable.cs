@@ -1,6 +1,6 @@
 using System.Globalization;
-using BleepStore.Api.Admin;
-using BleepStore.Api.Disks;
+using BleepStore.Admin.Disks;
+using BleepStore.Admin.Routes;
 
 namespace BleepStore.Api.CommandLine;
 

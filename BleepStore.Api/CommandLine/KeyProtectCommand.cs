@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 using BleepStore.Configuration;
 using BleepStore.Provisioning.RootKeys;
 using BleepStore.Provisioning.Startup;

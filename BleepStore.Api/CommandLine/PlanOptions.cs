@@ -1,5 +1,5 @@
 using System.CommandLine;
-using BleepStore.Api.Disks;
+using BleepStore.Admin.Disks;
 
 namespace BleepStore.Api.CommandLine;
 

@@ -3,14 +3,14 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using BleepStore.Api.Disks;
+using BleepStore.Admin.Disks;
 using BleepStore.Configuration;
 using BleepStore.Metadata.Records;
 using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Rules.Replication;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Transfer.Replication;
-using View = BleepStore.Api.Admin.ReplicationRoutes.ReplicationView;
+using View = BleepStore.Admin.Routes.ReplicationRoutes.ReplicationView;
 
 namespace BleepStore.Api.CommandLine;
 

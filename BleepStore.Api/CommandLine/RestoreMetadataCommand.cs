@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
-using BleepStore.Api.Disks;
+using BleepStore.Admin.Disks;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Snapshots;
 using BleepStore.Provisioning.Startup;

@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 using BleepStore.Configuration;
 
 namespace BleepStore.Api.CommandLine;

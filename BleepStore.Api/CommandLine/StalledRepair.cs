@@ -1,4 +1,4 @@
-using BleepStore.Api.Disks;
+using BleepStore.Admin.Disks;
 using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Api.CommandLine;

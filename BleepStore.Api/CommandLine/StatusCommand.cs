@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Api.CommandLine;

@@ -1,7 +1,7 @@
 using System.Globalization;
-using BleepStore.Api.Admin;
-using BleepStore.Api.Disks;
-using BleepStore.Api.Observability;
+using BleepStore.Admin.Disks;
+using BleepStore.Admin.Observability;
+using BleepStore.Admin.Routes;
 using BleepStore.Cluster;
 using BleepStore.Configuration;
 

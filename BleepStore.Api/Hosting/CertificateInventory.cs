@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using BleepStore.Api.Observability.Health;
+using BleepStore.Admin.Observability.Health;
 using BleepStore.Configuration;
 using BleepStore.Metadata.Postgres;
 using BleepStore.Provisioning.Store;

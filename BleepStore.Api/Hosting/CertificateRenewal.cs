@@ -1,5 +1,5 @@
 using System.Globalization;
-using BleepStore.Api.Observability.Health;
+using BleepStore.Admin.Observability.Health;
 using BleepStore.Common;
 
 namespace BleepStore.Api.Hosting;

@@ -1,4 +1,4 @@
-using BleepStore.Api.Observability;
+using BleepStore.Admin.Observability;
 using BleepStore.Configuration;
 using BleepStore.Maintenance;
 using BleepStore.Minio;

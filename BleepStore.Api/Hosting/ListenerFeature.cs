@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 using BleepStore.Api.Hosting.Http1;
 using BleepStore.S3.Pipeline.Admission;
 

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 using BleepStore.Api.Hosting.Http1;
 using BleepStore.Configuration;
 using BleepStore.Provisioning.Startup;

@@ -1,6 +1,6 @@
-using BleepStore.Api.Clustering;
-using BleepStore.Api.Observability;
-using BleepStore.Api.Observability.Tracing;
+using BleepStore.Admin.Clustering;
+using BleepStore.Admin.Observability;
+using BleepStore.Admin.Observability.Tracing;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;

@@ -1,4 +1,4 @@
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 using BleepStore.Configuration;
 using BleepStore.Metadata;
 

@@ -1,5 +1,5 @@
-using BleepStore.Api.Admin;
-using BleepStore.Api.Observability;
+using BleepStore.Admin.Observability;
+using BleepStore.Admin.Routes;
 using BleepStore.Minio;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Wire.Protocol;

@@ -1,5 +1,5 @@
-using BleepStore.Api.Admin;
-using BleepStore.Api.Disks;
+using BleepStore.Admin.Disks;
+using BleepStore.Admin.Routes;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Snapshots;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 using BleepStore.Configuration;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Wire.Protocol;

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using BleepStore.Api.Observability;
+using BleepStore.Admin.Observability;
 using BleepStore.Cluster.Log;
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Lifecycle;

@@ -1,7 +1,7 @@
-using BleepStore.Api.Disks;
+using BleepStore.Admin.Disks;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Storage.Pool.Disks;
-using BleepStore.Tests.Api.Disks;
+using BleepStore.Tests.Admin.Disks;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Faults;

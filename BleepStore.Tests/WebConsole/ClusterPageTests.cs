@@ -1,5 +1,5 @@
 using System.Text.Json;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 using BleepStore.Tests.Cluster;
 using Microsoft.Playwright;
 

@@ -1,4 +1,4 @@
-using BleepStore.Tests.Api.Disks;
+using BleepStore.Tests.Admin.Disks;
 using Microsoft.Playwright;
 
 namespace BleepStore.Tests.WebConsole;

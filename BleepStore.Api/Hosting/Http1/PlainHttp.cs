@@ -1,4 +1,4 @@
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 using BleepStore.S3.Wire.Protocol;
 using Microsoft.AspNetCore.Connections;
 

@@ -1,7 +1,7 @@
 using System.Net.Http.Json;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Api.Accounts;
+using BleepStore.Admin.Accounts;
 using BleepStore.Api.CommandLine;
 using BleepStore.Tests.Support.Servers;
 

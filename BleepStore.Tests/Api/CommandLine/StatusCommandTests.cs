@@ -1,11 +1,11 @@
 using System.Text.Json.Nodes;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Disks;
+using BleepStore.Admin.Routes;
 using BleepStore.Api.CommandLine;
-using BleepStore.Api.Disks;
 using BleepStore.Configuration;
 using BleepStore.ServiceDefaults;
 using BleepStore.Storage.Pool.Status;
-using BleepStore.Tests.Api.Disks;
+using BleepStore.Tests.Admin.Disks;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;

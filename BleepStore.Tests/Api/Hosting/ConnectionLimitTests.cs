@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 using BleepStore.Api.Hosting;
 using BleepStore.Tests.Support.Http;
 using BleepStore.Tests.Support.Servers;

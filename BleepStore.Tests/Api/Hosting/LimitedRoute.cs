@@ -1,4 +1,4 @@
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 using BleepStore.Minio.Admin;
 using BleepStore.S3.Operations.QueryApi;
 using BleepStore.S3.Pipeline;

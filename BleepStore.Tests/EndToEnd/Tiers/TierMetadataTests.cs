@@ -1,5 +1,5 @@
 using BleepStore.Storage.Tiers;
-using BleepStore.Tests.Api.Disks;
+using BleepStore.Tests.Admin.Disks;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.Support.Servers;
 using Microsoft.Extensions.DependencyInjection;

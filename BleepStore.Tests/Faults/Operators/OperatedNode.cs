@@ -1,6 +1,6 @@
 using System.Text.Json;
+using BleepStore.Admin.Disks;
 using BleepStore.Api.CommandLine;
-using BleepStore.Api.Disks;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Support.Processes;
 

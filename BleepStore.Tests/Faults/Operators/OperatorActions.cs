@@ -1,5 +1,5 @@
 using System.Globalization;
-using BleepStore.Api.Disks;
+using BleepStore.Admin.Disks;
 using BleepStore.Storage.Pool.Coding;
 using BleepStore.Tests.Faults.Crash.Recording;
 

@@ -6,7 +6,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Writing;
 using BleepStore.ServiceDefaults;
-using BleepStore.Tests.Api.Disks;
+using BleepStore.Tests.Admin.Disks;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.EndToEnd.Clients;
 using BleepStore.Tests.Events;

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using Amazon.S3.Model;
 using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Content.Writing;
-using BleepStore.Tests.Api.Disks;
+using BleepStore.Tests.Admin.Disks;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Maintenance.Tiering;

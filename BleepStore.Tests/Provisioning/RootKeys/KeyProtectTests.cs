@@ -5,7 +5,7 @@ using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Rules.Encryption.KeyServices;
-using BleepStore.Tests.Api.Disks;
+using BleepStore.Tests.Admin.Disks;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.Maintenance.Ownership;
 using BleepStore.Transfer.Backups;

@@ -1,7 +1,7 @@
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
-using BleepStore.Api.Admin;
+using BleepStore.Admin.Routes;
 using BleepStore.S3.Operations;
 using BleepStore.S3.Operations.QueryApi;
 using BleepStore.S3.Pipeline.Audit;

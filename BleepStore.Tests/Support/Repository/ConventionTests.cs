@@ -14,7 +14,7 @@ public sealed class ConventionTests
     private const int MaxColumns = 160;
 
     private static readonly string[] ServerLibraries =
-        ["BleepStore.S3", "BleepStore.Maintenance", "BleepStore.Transfer", "BleepStore.Minio", "BleepStore.WebConsole", "BleepStore.Configuration", "BleepStore.Provisioning"];
+        ["BleepStore.S3", "BleepStore.Maintenance", "BleepStore.Transfer", "BleepStore.Minio", "BleepStore.WebConsole", "BleepStore.Configuration", "BleepStore.Provisioning", "BleepStore.Admin"];
 
     [Theory]
     [InlineData("BleepStore.Common")]
@@ -30,6 +30,7 @@ public sealed class ConventionTests
     [InlineData("BleepStore.WebConsole", "BleepStore.S3")]
     [InlineData("BleepStore.Configuration", "BleepStore.Transfer", "BleepStore.Minio", "BleepStore.WebConsole", "BleepStore.Cluster")]
     [InlineData("BleepStore.Provisioning", "BleepStore.Configuration")]
+    [InlineData("BleepStore.Admin", "BleepStore.Provisioning")]
     [InlineData("BleepStore.Aspire.Client")]
     [InlineData("BleepStore.Aspire.Hosting")]
     [InlineData("BleepStore.Benchmarks", "BleepStore.Api", "BleepStore.Metadata", "BleepStore.Storage", "BleepStore.ServiceDefaults")]

@@ -1,4 +1,4 @@
-using BleepStore.Api.Clustering;
+using BleepStore.Admin.Clustering;
 using BleepStore.Maintenance.Background;
 using BleepStore.Maintenance.Lifecycle;
 using BleepStore.Maintenance.Ownership;

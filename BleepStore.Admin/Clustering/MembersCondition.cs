@@ -1,0 +1,16 @@
+using BleepStore.Cluster.Monitoring;
+using BleepStore.ServiceDefaults;
+
+namespace BleepStore.Admin.Clustering;
+
+/// <summary>Reports this node as degraded while any cluster member is unreachable.</summary>
+internal sealed class MembersCondition(ClusterMonitor monitor) : IHealthCondition
+{
+    public const string Key = "cluster";
+
+    public string Name => Key;
+
+    public string? FindProblem() => monitor.Latest is { } status && status.Nodes.Count(node => !node.IsReachable) is > 0 and var count
+        ? $"{count} of {status.Nodes.Length} nodes are unavailable. Run 'bleepstore cluster status' for details."
+        : null;
+}

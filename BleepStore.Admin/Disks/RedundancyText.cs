@@ -1,0 +1,77 @@
+using System.Globalization;
+using BleepStore.Storage.Pool.Status;
+
+namespace BleepStore.Admin.Disks;
+
+/// <summary>Builds the sentences that tell operators which failures the object data and the metadata survive.</summary>
+internal static class RedundancyText
+{
+    public static string Count(long count, string noun) => string.Create(CultureInfo.InvariantCulture, $"{count:N0} {noun}{(count == 1 ? "" : "s")}");
+
+    public static string OfPool(PoolStatus status, bool isCluster)
+    {
+        var (code, survives) = (status.Code, status.CurrentTolerance);
+        var members = status.Disks.Where(disk => disk.State is DiskState.Active or DiskState.Failed).ToList();
+        var name = code.Data > 1 ? $"Erasure code {code}" : $"Code {code} ({Count(code.Width, "replica")})";
+        List<string> sentences =
+            [$"{name} on {Count(members.Count, "disk")} {Survives(survives.Disks, "disk")}{(survives == status.Tolerance ? "" : " at the moment")}."];
+        if (survives.Devices < survives.Disks)
+        {
+            sentences.Add($"Some disks share a device, so the data {Survives(survives.Devices, "device")}.");
+        }
+
+        if (isCluster)
+        {
+            sentences.Add($"It {Survives(survives.Nodes, "node")}.");
+        }
+
+        if (members.Exists(disk => disk.Status.Zone is not null))
+        {
+            sentences.Add($"It {Survives(survives.Zones, "zone")}.");
+        }
+
+        var mayNeedRepair = status.IsSurveying || status.Queued.Blobs > 0;
+        if (members.Count(disk => !disk.Status.IsOnline && (disk.State == DiskState.Active || mayNeedRepair)) is > 0 and var offline)
+        {
+            var effect = status.Unreadable.Blobs > 0 ? "and some objects cannot be read" : "so redundancy is reduced";
+            sentences.Add($"{Count(offline, "disk")} {(offline == 1 ? "is" : "are")} offline, {effect}.");
+        }
+
+        if (status.UnderReplicated.Blobs > 0)
+        {
+            sentences.Add("Under-replicated objects survive fewer failures until they are repaired.");
+        }
+        else if (status.IsChecking || status.IsSurveying)
+        {
+            sentences.Add("This is not yet confirmed for the existing objects.");
+        }
+
+        return string.Join(' ', sentences.Append(status.HeldCodeNote).OfType<string>());
+    }
+
+    /// <summary>Describes the failures that a cluster's metadata survives.</summary>
+    /// <param name="voters">The zone of each voting member, or null if it has none, and whether the member is running.</param>
+    public static string OfQuorum((string? Zone, bool IsUp)[] voters)
+    {
+        var (quorum, up) = ((voters.Length / 2) + 1, Array.FindAll(voters, voter => voter.IsUp));
+        var (spare, down, lost) = (up.Length - quorum, voters.Length - up.Length, 0);
+        var text = $"It is replicated on {Count(voters.Length, "node")} and needs a quorum of {quorum}";
+        var outage = $"{Count(down, "node")} {(down == 1 ? "is" : "are")} unreachable";
+        if (spare < 0)
+        {
+            return $"{text}. {outage}, so the cluster has no quorum.";
+        }
+
+        text += down == 0 ? $", so it {Survives(spare, "node")}." : $". {outage}, so it {Survives(spare, "node")} at the moment.";
+        var sizes = up.Select((voter, index) => voter.Zone ?? $" {index}")
+            .CountBy(zone => zone, StringComparer.Ordinal)
+            .Select(zone => zone.Value)
+            .OrderDescending();
+        return Array.TrueForAll(voters, voter => voter.Zone is null)
+            ? text
+            : $"{text} It {Survives(sizes.TakeWhile(size => (lost += size) <= spare).Count(), "zone")}.";
+    }
+
+    public static string Survives(int count, string noun)
+        => count <= 0 ? $"does not survive the loss of a {noun}" : $"survives the loss of any {Count(count, noun)}";
+}

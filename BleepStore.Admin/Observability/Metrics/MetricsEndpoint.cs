@@ -1,0 +1,103 @@
+using System.Buffers;
+using System.Net;
+using System.Security.Cryptography;
+using System.Text;
+using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Wire.Protocol;
+using Microsoft.Net.Http.Headers;
+
+namespace BleepStore.Admin.Observability.Metrics;
+
+/// <summary>Access settings for <c>/metrics</c>.</summary>
+/// <param name="IsPublic">Allows unauthenticated access (<c>observability.metrics_public</c>).</param>
+/// <param name="AdminToken">An optional bearer token that grants access.</param>
+internal sealed record MetricsAccess(bool IsPublic, string? AdminToken);
+
+/// <summary>Serves <c>/metrics</c>. Remote callers need the admin token unless metrics are public.</summary>
+internal sealed class MetricsEndpoint(
+    MetricsRegistry registry, StoreGauges gauges, MetricsAccess access, HealthGauges? health = null, AuditLog? audit = null, UsageGauges? usage = null,
+    ReplicationGauges? replication = null, TierGauges? tiers = null)
+{
+    private readonly byte[]? _tokenHash = string.IsNullOrEmpty(access.AdminToken) ? null : Hash(access.AdminToken);
+
+    public async Task WriteAsync(HttpContext context)
+    {
+        var response = context.Response;
+        response.Headers.CacheControl = "no-store";
+        if (!IsAllowed(context))
+        {
+            response.StatusCode = StatusCodes.Status401Unauthorized;
+            response.Headers.WWWAuthenticate = "Bearer";
+            response.ContentLength = 0;
+            if (context.Request.Headers.Authorization.Count > 0)
+            {
+                audit?.Write(new AuditRecord(context, "-", "metrics") { Action = "GET /metrics", Status = response.StatusCode, IsFailedSignIn = true });
+            }
+
+            return;
+        }
+
+        await Task.WhenAll(
+            gauges.RefreshAsync(context.RequestAborted),
+            health?.RefreshAsync(context.RequestAborted) ?? Task.CompletedTask,
+            replication?.RefreshAsync(context.RequestAborted) ?? Task.CompletedTask,
+            tiers?.RefreshAsync(context.RequestAborted) ?? Task.CompletedTask,
+            usage?.RefreshAsync(context.RequestAborted) ?? Task.CompletedTask);
+        var isOpenMetrics = PrefersOpenMetrics(context.Request.Headers.Accept.ToString());
+        var bytes = new ArrayBufferWriter<byte>(16 * 1024);
+        var text = new PrometheusText(bytes, isOpenMetrics);
+        registry.Collect(text.Write);
+        text.End();
+        response.ContentType = isOpenMetrics ? PrometheusText.OpenMetricsContentType : PrometheusText.ContentType;
+        response.Headers.Vary = "Accept";
+        response.ContentLength = bytes.WrittenCount;
+        await response.BodyWriter.WriteAsync(bytes.WrittenMemory, context.RequestAborted);
+    }
+
+    /// <summary>Returns true if the Accept header prefers a supported OpenMetrics version to plain text.</summary>
+    internal static bool PrefersOpenMetrics(string accept)
+    {
+        if (!MediaTypeHeaderValue.TryParseList([accept], out var types))
+        {
+            return false;
+        }
+
+        double openMetrics = 0, text = 0;
+        foreach (var type in types)
+        {
+            var quality = type.Quality ?? 1;
+            if (type.MediaType.Equals("application/openmetrics-text", StringComparison.OrdinalIgnoreCase))
+            {
+                var version = type.Parameters.FirstOrDefault(parameter => parameter.Name.Equals("version", StringComparison.OrdinalIgnoreCase));
+                openMetrics = version is null || version.Value.Value?.Trim('"') == "1.0.0" ? Math.Max(openMetrics, quality) : openMetrics;
+            }
+            else if (type.MediaType.Equals("text/plain", StringComparison.OrdinalIgnoreCase))
+            {
+                text = Math.Max(text, quality);
+            }
+        }
+
+        return openMetrics > 0 && openMetrics >= text;
+    }
+
+    private bool IsAllowed(HttpContext context) => access.IsPublic || IsLocal(context) || HasToken(context.Request.Headers.Authorization.ToString());
+
+    // If a proxy runs on the same host, even remote requests arrive from a loopback address. A forwarded request is therefore never treated
+    // as local.
+    private static bool IsLocal(HttpContext context)
+        => context.Connection.RemoteIpAddress is { } address
+        && IPAddress.IsLoopback(address)
+        && context.Features.Get<ForwardedFeature>() is null
+        && !context.Request.Headers.ContainsKey("Forwarded")
+        && !context.Request.Headers.ContainsKey("X-Forwarded-For");
+
+    private bool HasToken(string authorization)
+    {
+        const string scheme = "Bearer ";
+        return _tokenHash is not null
+            && authorization.StartsWith(scheme, StringComparison.OrdinalIgnoreCase)
+            && CryptographicOperations.FixedTimeEquals(Hash(authorization[scheme.Length..].Trim()), _tokenHash);
+    }
+
+    private static byte[] Hash(string token) => SHA256.HashData(Encoding.UTF8.GetBytes(token));
+}

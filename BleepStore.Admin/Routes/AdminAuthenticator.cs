@@ -1,0 +1,93 @@
+using System.Security.Cryptography;
+using System.Text;
+using BleepStore.Configuration;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Authorization;
+using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Wire.Bodies;
+using BleepStore.S3.Wire.Protocol;
+
+namespace BleepStore.Admin.Routes;
+
+/// <summary>
+/// Authenticates admin API requests. A request must either carry the admin bearer token or have a SigV4 Authorization header signed with
+/// the root credentials. The client is not told what is wrong with its credentials.
+/// </summary>
+internal sealed class AdminAuthenticator(VerifiedRequest.Verifier verifier, BleepStoreOptions options)
+{
+    private const string BearerScheme = "Bearer ";
+    private const string SignatureScheme = "AWS4-HMAC-SHA256 ";
+
+    // Comparing hashes keeps the comparison constant-time for any token length.
+    private readonly byte[]? _tokenHash = options.Server.AdminToken is { } token ? SHA256.HashData(Encoding.UTF8.GetBytes(token)) : null;
+
+    /// <summary>
+    /// Authenticates a request. Returns null if the caller is not an administrator. Otherwise, returns the payload mode, which says how to
+    /// verify the body against the signature, and a check that the credential is still valid.
+    /// </summary>
+    /// <param name="record">Receives the caller, or the reason that authentication failed.</param>
+    /// <exception cref="AdminException">A header required for signing is missing, or the request is signed for another region.</exception>
+    public async ValueTask<Administrator?> AuthenticateAsync(IncomingRequest request, AuditRecord record, CancellationToken cancellationToken)
+    {
+        if (request.Headers.Authorization is not [{ } authorization])
+        {
+            return null;
+        }
+
+        if (authorization.StartsWith(BearerScheme, StringComparison.OrdinalIgnoreCase) && IsToken(authorization[BearerScheme.Length..]))
+        {
+            record.Principal = "admin token";
+
+            // The token cannot change while the server runs.
+            return new Administrator(new PayloadMode.Unsigned(), _ => ValueTask.CompletedTask);
+        }
+
+        // Presigned URLs are rejected because they would give admin access to anyone with the URL.
+        var signed = authorization.StartsWith(SignatureScheme, StringComparison.Ordinal) ? await VerifyAsync(request, record, cancellationToken) : null;
+        record.IsFailedSignIn = record.Principal is null;
+        return signed;
+    }
+
+    /// <summary>Returns true if an admin token is configured and the value matches it.</summary>
+    public bool IsToken(string sent)
+        => _tokenHash is not null && CryptographicOperations.FixedTimeEquals(SHA256.HashData(Encoding.UTF8.GetBytes(sent)), _tokenHash);
+
+    private async ValueTask<Administrator?> VerifyAsync(IncomingRequest request, AuditRecord record, CancellationToken cancellationToken)
+    {
+        // Older curl versions omit x-amz-content-sha256. The error can safely name this header, because that reveals nothing about the
+        // credentials.
+        if (!request.Headers.ContainsKey(PayloadDeclaration.HeaderName))
+        {
+            throw new AdminException(AdminResponse.BadRequest($"Missing required header for this request: {PayloadDeclaration.HeaderName}"));
+        }
+
+        try
+        {
+            var verified = await verifier.VerifyAsync(request, cancellationToken);
+            record.SetCaller(verified.Caller);
+            return verified is { IsPresigned: false, Caller: Caller.Account { IsRoot: true } }
+                ? new Administrator(verified.Payload, async token => await verifier.RefreshAsync(verified, token))
+                : null;
+        }
+        catch (S3Exception e)
+        {
+            record.SetRejection(e.Error);
+
+            // The region is checked before the credentials, and the S3 port reveals it too.
+            if (e.Error.Details.Any(detail => detail.Key == "Region"))
+            {
+                record.IsFailedSignIn = true;
+                throw new AdminException(AdminResponse.Error(
+                    StatusCodes.Status403Forbidden,
+                    "AccessDenied",
+                    $"The request is signed for the wrong region. This server's region (server.region) is {options.Server.Region}."));
+            }
+
+            return null;
+        }
+    }
+}
+
+/// <summary>The result of authenticating an admin request.</summary>
+/// <param name="Recheck">Throws if the root credentials have changed, which another server that shares the store can cause.</param>
+internal sealed record Administrator(PayloadMode Payload, Recheck Recheck);

@@ -1,0 +1,64 @@
+using BleepStore.Admin.Accounts;
+using BleepStore.Admin.Observability;
+using BleepStore.Admin.Observability.Metrics;
+using BleepStore.Minio;
+using BleepStore.S3.Authentication.Identities;
+
+namespace BleepStore.Admin.Routes;
+
+/// <summary>Registers the admin API.</summary>
+internal static class AdminRegistration
+{
+    public static IServiceCollection AddAdmin(this IServiceCollection services, bool hasMetrics)
+    {
+        services.AddSingleton<AdminAuthenticator>();
+        services.AddSingleton<AdminPipeline>();
+        services.AddSingleton<CredentialStore>();
+        services.AddSingleton<IAdminRoutes, RestoreRoutes>();
+        services.AddSingleton<IAdminRoutes, RewindRoutes>();
+        services.AddSingleton<IAdminRoutes, TierRecallRoutes>();
+        services.AddSingleton<IAdminRoutes, DiskRoutes>();
+        services.AddSingleton<IAdminRoutes, ServerRoutes>();
+        services.AddSingleton<IAdminRoutes, OverviewRoutes>();
+        services.AddSingleton<IAdminRoutes, JobRoutes>();
+        services.AddSingleton<TierReporter>();
+        services.AddSingleton<IAdminRoutes, TierRoutes>();
+        services.AddSingleton<IAdminRoutes, CredentialRoutes>();
+        services.AddSingleton<IAdminRoutes, IntegrityRoutes>();
+        services.AddSingleton<IAdminRoutes, StorageRoutes>();
+        services.AddSingleton<IAdminRoutes, StorageSummaryRoutes>();
+        services.AddSingleton<IAdminRoutes, BackupRoutes>();
+        services.AddSingleton<IAdminRoutes, EventRoutes>();
+        services.AddSingleton<AdminAccounts>();
+        services.AddSingleton<IAdminRoutes, IdentityRoutes>();
+        services.AddSingleton<IAdminRoutes, LdapRoutes>();
+        services.AddSingleton<MinioKeys>();
+        services.AddSingleton<IAdminRoutes, IamImportRoutes>();
+        services.AddSingleton<IAdminRoutes, PolicyRoutes>();
+        services.AddSingleton<IAdminRoutes, RootKeyRoutes>();
+        services.AddSingleton<IAdminRoutes, KeyServiceRoutes>();
+        services.AddSingleton<BucketReassignment>();
+        services.AddSingleton<IAdminRoutes, BucketOwnerRoutes>();
+        services.AddSingleton<IAdminRoutes, BucketSettingsRoutes>();
+        services.AddSingleton<IAdminRoutes, BucketSpaceRoutes>();
+        services.AddSingleton<IAdminRoutes, QuotaRoutes>();
+        services.AddSingleton<IAdminRoutes, ReplicationTargetRoutes>();
+        services.AddSingleton<IAdminRoutes, ReplicationVerifyRoutes>();
+        services.AddSingleton<IAdminRoutes, ReplicationSkipRoutes>();
+        services.AddSingleton<IAdminRoutes, ReplicationRoutes>();
+        services.AddSingleton<IAdminRoutes, SiteRoutes>();
+        services.AddSingleton<IAdminRoutes, DeclarationRoutes>();
+        services.AddSingleton<IAdminRoutes, TaskRoutes>();
+        services.AddSingleton<IAdminRoutes, ClusterRoutes>();
+        if (hasMetrics)
+        {
+            services.AddSingleton<IAdminRoutes, MetricsRoutes>();
+            services.AddSingleton<ReplicationGauges>();
+            services.AddSingleton<TierGauges>();
+            services.AddSingleton<MetricsHistory>();
+            services.AddHostedService(provider => provider.GetRequiredService<MetricsHistory>());
+        }
+
+        return services;
+    }
+}

@@ -1,0 +1,85 @@
+using System.Diagnostics.CodeAnalysis;
+using BleepStore.Configuration;
+using BleepStore.Provisioning.Startup;
+using BleepStore.Provisioning.Store;
+using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Backups.Targets;
+
+namespace BleepStore.Admin.Routes;
+
+/// <summary>The body of <c>POST /admin/backup</c>. See <see cref="BackupSettings"/>.</summary>
+internal sealed record BackupRequest : BackupTargetRequest
+{
+    public int? Keep { get; init; }
+
+    public bool WithRootKey { get; init; }
+
+    /// <summary>The maximum number of bytes to read per second, such as <c>50MiB</c>.</summary>
+    public string? Rate { get; init; }
+}
+
+/// <summary><c>/admin/backup</c>: POST starts a backup, GET returns its status, and DELETE cancels it.</summary>
+internal sealed class BackupRoutes(
+    BackupJobs jobs, BackupStatus status, BackupHistory history, BleepStoreOptions options, HostEnvironmentValues environment) : IAdminRoutes
+{
+    public IEnumerable<AdminRoute> Routes =>
+    [
+        new("POST", "/admin/backup", StartAsync),
+        new("GET", "/admin/backup", async (_, token) => AdminResponse.Ok(await ViewAsync(token))),
+        new("DELETE", "/admin/backup", StopAsync),
+    ];
+
+    [SuppressMessage("Reliability", "CA2000", Justification = "The job disposes the target.")]
+    private async ValueTask<AdminResponse> StartAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var body = await request.ReadJsonAsync<BackupRequest>(cancellationToken);
+        var rate = 0L;
+        if (body.Rate is not null && !ByteSizes.TryParse(body.Rate, out rate))
+        {
+            return AdminResponse.BadRequest("rate must be a number of bytes per second, such as 50MiB, or 0 for no limit.");
+        }
+
+        if (body.Keep < 1)
+        {
+            return AdminResponse.BadRequest("keep must be at least 1.");
+        }
+
+        try
+        {
+            var target = BackupLocations.OpenTarget(
+                body.RequireTarget(), options, () => body.ResolveAccess(options.Backup.UseManagedIdentity, environment.Variables));
+            return await jobs.TryStartAsync(target, new BackupSettings(body.Keep, body.WithRootKey, rate))
+                ? AdminResponse.Accepted(await ViewAsync(cancellationToken))
+                : AdminResponse.Conflict($"A backup to {jobs.Target} is running. Use GET /admin/backup for its status, or DELETE to cancel it.");
+        }
+        catch (BackupTargetException e)
+        {
+            return AdminResponse.BadRequest(e.Message);
+        }
+    }
+
+    private async ValueTask<AdminResponse> StopAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        await jobs.Slot.StopAsync();
+        return AdminResponse.Ok(await ViewAsync(cancellationToken));
+    }
+
+    private async Task<BackupView> ViewAsync(CancellationToken cancellationToken)
+    {
+        // Read the run's state before the snapshot name. In the opposite order, the run could finish between the two reads, and the
+        // response would show a finished run with no snapshot.
+        var run = IntegrityRoutes.View(jobs.Slot.Run);
+        var (target, snapshot, settings) = (jobs.Target, jobs.Snapshot, options.Backup);
+        var schedule = settings.IsScheduled && !options.Server.IsReadOnly
+            ? new ScheduleView(settings.Target, Durations.Format(settings.Interval), settings.Keep == 0 ? null : settings.Keep)
+            : null;
+        var last = await history.FindLastSuccessAsync(cancellationToken);
+        return new BackupView(target, snapshot, run, schedule, last, status.FindProblem(last));
+    }
+
+    /// <summary>The last backup and the schedule.</summary>
+    /// <param name="Schedule">Null if this server makes no scheduled backups.</param>
+    internal sealed record BackupView(string? Target, string? Snapshot, object Backup, ScheduleView? Schedule, DateTimeOffset? LastSuccess, string? Problem);
+
+    internal sealed record ScheduleView(string Target, string Interval, int? Keep);
+}

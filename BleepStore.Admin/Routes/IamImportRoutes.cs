@@ -1,0 +1,102 @@
+using System.Text.Json;
+using BleepStore.Configuration;
+using BleepStore.Metadata;
+using BleepStore.Minio;
+using BleepStore.Minio.Import;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Authentication.Ldap;
+using BleepStore.S3.Pipeline.Admission;
+using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Rules.Policies;
+
+namespace BleepStore.Admin.Routes;
+
+/// <summary>
+/// The admin route that imports MinIO's users, groups, service accounts and policies. The route is available even if MinIO compatibility
+/// mode is off.
+/// </summary>
+internal sealed class IamImportRoutes(
+    IMetadataStore metadata, IdentityEditor identities, MinioKeys keys, AdminAccounts accounts, RootAccount root, BleepStoreOptions options, AuditLog audit,
+    MemoryBudget budget, LdapDirectory directory, DirectoryIdentities records) : IAdminRoutes
+{
+    public const string Path = "/admin/import/minio-iam";
+
+    public IEnumerable<AdminRoute> Routes => [new("POST", Path, ImportAsync) { MaxBodyBytes = IamArchive.MaxBytes }];
+
+    private async ValueTask<AdminResponse> ImportAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var account = await accounts.GetIdAsync(request, cancellationToken);
+        var (isDryRun, delete) = (IsSet(request, "dry_run"), IsSet(request, "delete"));
+        RequireMemory(request.ContentLength is { } length and <= IamArchive.MaxBytes ? IamArchiveSize.Copies * length : 0);
+        var archive = Parse(await request.ReadBytesAsync(cancellationToken));
+        var rootUser = request.Query("root_user") ?? (account == root.Id ? options.Auth.AccessKey : null);
+        var plan = new IamImportPlan();
+        var planner = new IdentityPlanner(identities, keys, archive, account, plan);
+        try
+        {
+            var users = await planner.PlanAsync(cancellationToken);
+            var directoryUsers = await new DirectoryPlanner(directory, records, identities, planner, archive, plan)
+                .PlanAsync(account, delete, cancellationToken);
+            await new KeyPlanner(metadata, keys, archive, account, rootUser, plan).PlanAsync(users, directoryUsers, delete, cancellationToken);
+        }
+        catch (LdapException e)
+        {
+            return LdapRoutes.Unavailable($"Nothing was imported, because the archive has LDAP users and the directory cannot be read. {e.Message}");
+        }
+        catch (PolicyException e)
+        {
+            return AdminResponse.BadRequest(e.Message);
+        }
+
+        await planner.PlanDeletionsAsync(delete, cancellationToken);
+        request.Audit.Details.Add(("dry_run", isDryRun ? "true" : "false"));
+        return AdminResponse.Ok(await plan.ExecuteAsync(isDryRun, (subject, verb) => Audit(request.Audit, subject, verb), cancellationToken));
+    }
+
+    // One audit record cannot hold thousands of names, so each change gets its own record with the same request ID.
+    private void Audit(AuditRecord request, string subject, string verb)
+    {
+        var record = request.CreateRelated();
+        (record.Resource, record.Status) = (subject, StatusCodes.Status200OK);
+        record.Details.Add(("change", verb));
+        audit.Write(record);
+    }
+
+    private static bool IsSet(AdminRequest request, string name) => request.Query(name) switch
+    {
+        "true" or "" => true,
+        "false" or null => false,
+        _ => throw new AdminException(AdminResponse.BadRequest($"{name} must be true or false.")),
+    };
+
+    private void RequireMemory(long bytes)
+    {
+        if (bytes > budget.MaxDocumentBytes)
+        {
+            throw new AdminException(AdminResponse.BadRequest(
+                $"The import needs at least {bytes >> 20} MiB of memory, but one request can use only {budget.MaxDocumentBytes >> 20} MiB. "
+                + "Give the server more memory, or raise limits.request_memory."));
+        }
+    }
+
+    private IamArchive Parse(byte[] body)
+    {
+        try
+        {
+            var size = new IamArchiveSize();
+            size.Add(body, entryDepth: 2);
+            RequireMemory(size.ImportBytes);
+            return JsonSerializer.Deserialize(body, IamArchiveJson.Default.IamArchive) is { IsComplete: true } archive
+                ? archive
+                : throw new AdminException(AdminResponse.BadRequest("The body must have policies, users, groups, svcaccts, user_mappings and group_mappings."));
+        }
+        catch (InvalidDataException e)
+        {
+            throw new AdminException(AdminResponse.BadRequest(e.Message), e);
+        }
+        catch (JsonException e)
+        {
+            throw new AdminException(AdminResponse.BadRequest($"The IAM export has an invalid value at {e.Path ?? $"byte {e.BytePositionInLine}"}."), e);
+        }
+    }
+}

@@ -1,0 +1,179 @@
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Listing;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Operations.QueryApi.Iam;
+
+namespace BleepStore.Admin.Routes;
+
+/// <summary>
+/// Routes under <c>/admin/users</c>, <c>/admin/groups</c> and <c>/admin/accounts</c>. The <c>account</c> parameter takes a canonical ID or account
+/// number and defaults to the root account.
+/// </summary>
+internal sealed class IdentityRoutes(
+    IMetadataStore metadata, CredentialStore credentials, IdentityEditor identities, AdminAccounts accounts, TimeProvider time) : IAdminRoutes
+{
+    private const int DefaultPageSize = 100;
+    private const int MaxPageSize = 1000;
+
+    public IEnumerable<AdminRoute> Routes =>
+    [
+        new("GET", "/admin/accounts", ListAccountsAsync),
+        .. RoutesOf("/admin/users", IdentityKind.User),
+        .. RoutesOf("/admin/groups", IdentityKind.Group),
+        new("GET", "/admin/users/{}/keys", ListKeysAsync),
+        new("POST", "/admin/users/{}/keys", CreateKeyAsync),
+        new("PUT", "/admin/users/{}/groups", (request, token) => SetGroupAsync(request, name => new JoinGroup(name, IamLimits.MaxGroupsPerUser), token)),
+        new("DELETE", "/admin/users/{}/groups", (request, token) => SetGroupAsync(request, name => new LeaveGroup(name), token)),
+    ];
+
+    private IEnumerable<AdminRoute> RoutesOf(string path, IdentityKind kind) =>
+    [
+        new("GET", path, (request, token) => ListAsync(request, kind, token)),
+        new("POST", path, (request, token) => CreateAsync(request, kind, token)),
+        new("GET", path + "/{}", (request, token) => GetAsync(request, kind, token)),
+        new("DELETE", path + "/{}", (request, token) => DeleteAsync(request, kind, token)),
+        new("PUT", path + "/{}/status", (request, token) => SetStatusAsync(request, kind, token)),
+    ];
+
+    private async ValueTask<AdminResponse> ListAccountsAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var limit = AdminPipeline.ParseLimit(request.Query("limit"), DefaultPageSize, MaxPageSize);
+        var page = await metadata.ListAccountsAsync(request.Query("after"), limit + 1, cancellationToken);
+        return AdminResponse.Ok(new AccountPage(
+            [.. page.Take(limit).Select(account => new AccountView(account.Id, AccountNumber.Of(account.Id), account.DisplayName, account.Email))],
+            page.Length > limit ? page[limit - 1].Id : null));
+    }
+
+    private async ValueTask<AdminResponse> ListAsync(AdminRequest request, IdentityKind kind, CancellationToken cancellationToken)
+    {
+        var limit = AdminPipeline.ParseLimit(request.Query("limit"), DefaultPageSize, MaxPageSize);
+        var account = await accounts.GetIdAsync(request, cancellationToken);
+        var page = await metadata.EnumerateIdentitiesAsync(account, kind, request.Query("after"), cancellationToken)
+            .Take(limit + 1).Select(AdminIdentity.View).ToArrayAsync(cancellationToken);
+        var items = page.Take(limit).ToArray();
+        var next = page.Length > limit ? page[limit - 1].Name : null;
+        return AdminResponse.Ok(kind == IdentityKind.User ? new UserPage(items, next) : new GroupPage(items, next));
+    }
+
+    private async ValueTask<AdminResponse> CreateAsync(AdminRequest request, IdentityKind kind, CancellationToken cancellationToken)
+    {
+        var account = await accounts.GetIdAsync(request, cancellationToken);
+        var body = await request.ReadJsonAsync<NewIdentity>(cancellationToken);
+        if (!IamNames.IsName(body.Name, kind == IdentityKind.User ? IamLimits.MaxUserName : IamLimits.MaxName))
+        {
+            return AdminResponse.BadRequest(
+                "name must have 1 to 64 characters for a user, or 1 to 128 for a group. Use only letters, digits and + = , . @ _ -");
+        }
+
+        if (body.Path is { } path && !IamNames.IsPath(path))
+        {
+            return AdminResponse.BadRequest("path must begin and end with a slash.");
+        }
+
+        var identity = new IdentityRecord
+        {
+            AccountId = account,
+            Kind = kind,
+            Name = body.Name,
+            Id = IdentityIds.Create(kind),
+            Path = body.Path ?? "/",
+            CreatedAt = time.GetUtcNow(),
+            Origin = CredentialOrigin.Admin,
+        };
+        var status = await metadata.ExecuteAsync(IamConventions.CreateCommand(identity), cancellationToken);
+        return status == IdentityStatus.Done ? AdminResponse.Created(AdminIdentity.View(identity)) : AdminIdentity.ToError(status, kind, body.Name);
+    }
+
+    private async ValueTask<AdminResponse> GetAsync(AdminRequest request, IdentityKind kind, CancellationToken cancellationToken)
+    {
+        var account = await accounts.GetIdAsync(request, cancellationToken);
+        return await metadata.FindIdentityAsync(account, kind, request.Argument, cancellationToken) is { } identity
+            ? AdminResponse.Ok(AdminIdentity.View(identity))
+            : AdminIdentity.ToError(IdentityStatus.Missing, kind, request.Argument);
+    }
+
+    private async ValueTask<AdminResponse> DeleteAsync(AdminRequest request, IdentityKind kind, CancellationToken cancellationToken)
+    {
+        var account = await accounts.GetIdAsync(request, cancellationToken);
+        if (request.Query("force") is "true" or ""
+            && await metadata.FindIdentityAsync(account, kind, request.Argument, cancellationToken) is { } identity
+            && await identities.RemoveDependenciesAsync(identity, cancellationToken) is { } conflict)
+        {
+            return AdminResponse.Conflict(conflict);
+        }
+
+        var status = await identities.DeleteAsync(account, kind, request.Argument, cancellationToken);
+        return status == IdentityStatus.Done ? AdminResponse.NoContent : AdminIdentity.ToError(status, kind, request.Argument);
+    }
+
+    private async ValueTask<AdminResponse> SetStatusAsync(AdminRequest request, IdentityKind kind, CancellationToken cancellationToken)
+    {
+        var account = await accounts.GetIdAsync(request, cancellationToken);
+        var body = await request.ReadJsonAsync<CredentialRoutes.NewStatus>(cancellationToken);
+        var status = await identities.ChangeAsync(account, kind, request.Argument, new ChangeAccess { IsDisabled = !body.Active }, cancellationToken);
+        return status == IdentityStatus.Done ? AdminResponse.NoContent : AdminIdentity.ToError(status, kind, request.Argument);
+    }
+
+    private async ValueTask<AdminResponse> ListKeysAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var account = await accounts.GetIdAsync(request, cancellationToken);
+        if (await metadata.FindIdentityAsync(account, IdentityKind.User, request.Argument, cancellationToken) is not { } user)
+        {
+            return AdminIdentity.ToError(IdentityStatus.Missing, IdentityKind.User, request.Argument);
+        }
+
+        return AdminResponse.Ok(new KeyList(await identities.EnumerateKeysAsync(user, cancellationToken)
+            .Select(key => new KeyView(key.AccessKey, key.Active, key.CreatedAt, key.ExpiresAt))
+            .ToArrayAsync(cancellationToken)));
+    }
+
+    private async ValueTask<AdminResponse> CreateKeyAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var account = await accounts.GetIdAsync(request, cancellationToken);
+        if (await metadata.FindIdentityAsync(account, IdentityKind.User, request.Argument, cancellationToken) is not { } user)
+        {
+            return AdminIdentity.ToError(IdentityStatus.Missing, IdentityKind.User, request.Argument);
+        }
+
+        var (credential, secret) = credentials.Generate(user, user.Name);
+        var status = await metadata.ExecuteAsync(
+            new CreateAccessKey { Time = credential.CreatedAt, Credential = credential, Limit = IamLimits.MaxAccessKeys }, cancellationToken);
+        request.Audit.Details.Add(("NewAccessKey", status == IdentityStatus.Done ? credential.AccessKey : null));
+        return status == IdentityStatus.Done
+            ? AdminResponse.Created(new NewKey(user.Name, credential.AccessKey, secret, credential.CreatedAt))
+            : AdminIdentity.ToError(status, IdentityKind.User, user.Name);
+    }
+
+    private async ValueTask<AdminResponse> SetGroupAsync(AdminRequest request, Func<string, IdentityChange> change, CancellationToken cancellationToken)
+    {
+        var account = await accounts.GetIdAsync(request, cancellationToken);
+        var group = request.Query("name") ?? throw new AdminException(AdminResponse.BadRequest("name must be the name of a group."));
+        var status = await identities.ChangeAsync(account, IdentityKind.User, request.Argument, change(group), cancellationToken);
+        return status switch
+        {
+            IdentityStatus.Done => AdminResponse.NoContent,
+            IdentityStatus.PartMissing => AdminIdentity.ToError(IdentityStatus.Missing, IdentityKind.Group, group),
+            _ => AdminIdentity.ToError(status, IdentityKind.User, request.Argument),
+        };
+    }
+
+    /// <summary>A request to create a user or group.</summary>
+    internal sealed record NewIdentity(string Name, string? Path = null);
+
+    internal sealed record AccountView(string Id, string Number, string DisplayName, string? Email);
+
+    internal sealed record AccountPage(AccountView[] Accounts, string? NextAfter);
+
+    internal sealed record UserPage(IdentityView[] Users, string? NextAfter);
+
+    internal sealed record GroupPage(IdentityView[] Groups, string? NextAfter);
+
+    internal sealed record KeyView(string AccessKey, bool Active, DateTimeOffset CreatedAt, DateTimeOffset? ExpiresAt);
+
+    internal sealed record KeyList(KeyView[] Keys);
+
+    internal sealed record NewKey(string User, string AccessKey, string SecretKey, DateTimeOffset CreatedAt);
+}

@@ -1,0 +1,62 @@
+using BleepStore.Configuration;
+using BleepStore.Maintenance.Integrity;
+
+namespace BleepStore.Admin.Routes;
+
+/// <summary>
+/// The <c>/admin/scrub</c> and <c>/admin/fsck</c> routes. Scrub verifies all object data, and fsck checks metadata and object data for consistency.
+/// POST starts a check, GET returns its status, and DELETE stops it.
+/// </summary>
+internal sealed class IntegrityRoutes(IntegrityChecks checks, ScrubOptions options) : IAdminRoutes
+{
+    public IEnumerable<AdminRoute> Routes =>
+    [
+        new("POST", "/admin/scrub", StartScrubAsync),
+        new("GET", "/admin/scrub", (_, _) => ValueTask.FromResult(AdminResponse.Ok(ViewScrub()))),
+        new("DELETE", "/admin/scrub", StopScrubAsync),
+        new("POST", "/admin/fsck", StartFsckAsync),
+        new("GET", "/admin/fsck", (_, _) => ValueTask.FromResult(AdminResponse.Ok(View(checks.Fsck.Run)))),
+        new("DELETE", "/admin/fsck", StopFsckAsync),
+    ];
+
+    private ValueTask<AdminResponse> StartScrubAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var rate = options.Rate;
+        if (request.Query("rate") is { } text && !ByteSizes.TryParse(text, out rate))
+        {
+            return ValueTask.FromResult(AdminResponse.BadRequest("rate must be a number of bytes per second, such as 50MiB, or 0 for unlimited."));
+        }
+
+        var started = checks.TryStartScrub(rate, request.Flag("checksums"), request.Flag("restart"), request.Flag("tiers"));
+        return ValueTask.FromResult(started is null ? AdminResponse.Conflict("A scrub is already running.") : AdminResponse.Accepted(ViewScrub()));
+    }
+
+    private async ValueTask<AdminResponse> StopScrubAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        await checks.Scrub.StopAsync();
+        return AdminResponse.Ok(ViewScrub());
+    }
+
+    private ValueTask<AdminResponse> StartFsckAsync(AdminRequest request, CancellationToken cancellationToken)
+        => ValueTask.FromResult(checks.TryStartFsck(request.Flag("tiers")) is { } started
+            ? AdminResponse.Accepted(View(started))
+            : AdminResponse.Conflict("An fsck is already running."));
+
+    private async ValueTask<AdminResponse> StopFsckAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        await checks.Fsck.StopAsync();
+        return AdminResponse.Ok(View(checks.Fsck.Run));
+    }
+
+    private ScrubView ViewScrub() => new(View(checks.Scrub.Run), checks.ScrubbedUpTo?.ToString(), checks.LastScrubbed);
+
+    internal static object View(CheckRun? run) => run is null ? new IdleView("idle") : CheckJson.View(run);
+
+    /// <summary>The scrub status response.</summary>
+    /// <param name="Scrub">The current or last run, or an idle state.</param>
+    /// <param name="ScrubbedUpTo">The ID of a blob (a stored piece of object data). An interrupted scrub resumes after this blob.</param>
+    /// <param name="LastScrubbed">The time of the last completed scrub.</param>
+    internal sealed record ScrubView(object Scrub, string? ScrubbedUpTo, DateTimeOffset? LastScrubbed);
+
+    internal sealed record IdleView(string State);
+}

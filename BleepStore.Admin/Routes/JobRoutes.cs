@@ -1,0 +1,32 @@
+using BleepStore.Common;
+
+namespace BleepStore.Admin.Routes;
+
+/// <summary>The <c>/admin/jobs</c> route. It reads only memory, so it also responds while the database or the storage hangs.</summary>
+internal sealed class JobRoutes(JobRunner jobs) : IAdminRoutes
+{
+    public IEnumerable<AdminRoute> Routes => [new("GET", "/admin/jobs", (_, _) => ValueTask.FromResult(AdminResponse.Ok(new JobsView(JobView.List(jobs)))))];
+
+    /// <summary>This server's background jobs, ordered by name.</summary>
+    internal sealed record JobsView(JobView[] Jobs);
+}
+
+/// <summary>A <see cref="JobStatus"/> in the admin API.</summary>
+/// <param name="State">The name of a <see cref="JobHealth"/> in lowercase.</param>
+internal sealed record JobView(
+    string Name,
+    string State,
+    DateTimeOffset? LastSuccess,
+    int ConsecutiveFailures,
+    long TotalFailures,
+    long FailedItems,
+    string? LastError,
+    DateTimeOffset? LastFailure)
+{
+    public static JobView[] List(JobRunner jobs) =>
+    [
+        .. jobs.List().Select(job => new JobView(
+            job.Name, job.Health.ToString().ToLowerInvariant(), job.LastSuccess, job.ConsecutiveFailures, job.Failures, job.FailedItems, job.LastError,
+            job.LastFailure)),
+    ];
+}

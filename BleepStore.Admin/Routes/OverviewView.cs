@@ -1,0 +1,75 @@
+using BleepStore.Admin.Disks;
+using BleepStore.Admin.Observability;
+using BleepStore.Cluster;
+using BleepStore.Transfer.Replication;
+
+namespace BleepStore.Admin.Routes;
+
+/// <summary>The response of <c>/admin/overview</c>, which <c>bleepstore status</c> and the console show. A part that could not be read is null.</summary>
+/// <param name="Health"><c>healthy</c> only if there are no <paramref name="Problems"/>; otherwise <c>degraded</c> or <c>unavailable</c>.</param>
+/// <param name="Warnings">Risks that do not affect the current health.</param>
+/// <param name="Cluster">Also null outside a cluster.</param>
+/// <param name="Replication">Also null if no bucket has replication rules.</param>
+internal sealed record OverviewView(
+    string Health,
+    string[] Problems,
+    string[] Warnings,
+    ServerSummary Server,
+    UsageSummary? Usage,
+    CapacitySummary? Capacity,
+    RedundancySummary? Redundancy,
+    BacklogSummary Backlog,
+    DisksView? Disks,
+    ClusterStatus? Cluster,
+    ReplicationSummary? Replication)
+{
+    public const string Healthy = "healthy";
+
+    /// <summary>The background jobs of the server that responded. Null from a server of version 0.2.</summary>
+    public JobView[]? Jobs { get; init; }
+
+    /// <summary>The storage tiers. Null from a server of version 0.2.</summary>
+    public TierView[]? Tiers { get; init; }
+}
+
+/// <summary>The server that responded.</summary>
+/// <param name="Storage">The name of the storage backend.</param>
+/// <param name="Metadata">The name of the metadata engine.</param>
+/// <param name="LastBackup">The time of the latest complete backup that this server knows of.</param>
+internal sealed record ServerSummary(
+    string Version, long UptimeSeconds, string Region, string Storage, string Metadata, bool ReadOnly, DateTimeOffset? LastBackup, DateTimeOffset? LastScrub);
+
+/// <summary>The contents of the store.</summary>
+/// <param name="Bytes">The logical size of all versions.</param>
+internal sealed record UsageSummary(long Buckets, long Objects, long Bytes);
+
+/// <summary>The space of the store. A value is null if it is unlimited or unknown.</summary>
+/// <param name="TotalBytes">The size of the file systems of the online, active disks. Directories that share a device count once.</param>
+/// <param name="AvailableBytes">The part of <paramref name="TotalBytes"/> that is neither used nor reserved by <c>storage.min_free</c>.</param>
+/// <param name="WritableBytes">An estimate of how much more object data fits, after parity.</param>
+internal sealed record CapacitySummary(long? TotalBytes, long? AvailableBytes, long? WritableBytes, long? MetadataFreeBytes);
+
+/// <summary>The events that await delivery. <see cref="DisksView.Repair"/> has the repair backlog.</summary>
+internal sealed record BacklogSummary(long? PendingEvents, long? DeadLetters);
+
+/// <summary>The totals of bucket replication.</summary>
+/// <param name="States">The number of destinations in each state. An otherwise active destination without enabled rules is <c>disabled</c>.</param>
+/// <param name="Pending">The number of changes that have not arrived, including the <paramref name="Failed"/> ones.</param>
+/// <param name="IsCounted">False if the numbers of changes may be too low.</param>
+/// <param name="RecoveryPoint">The earliest recovery point, or null if a destination has none.</param>
+internal sealed record ReplicationSummary(Dictionary<string, int> States, long Pending, long Failed, bool IsCounted, DateTimeOffset? RecoveryPoint)
+{
+    /// <inheritdoc cref="DestinationStatus.Differing"/>
+    public long Differing { get; init; }
+
+    public static ReplicationSummary Of(List<DestinationStatus> statuses) => new(
+        statuses.CountBy(status => status is { State: "active", IsDisabled: true } ? "disabled" : status.State, StringComparer.Ordinal)
+            .ToDictionary(StringComparer.Ordinal),
+        statuses.Sum(status => status.Pending),
+        statuses.Sum(status => status.Failed),
+        statuses.TrueForAll(status => status.IsCounted),
+        statuses.Exists(status => status.RecoveryPoint is null) ? null : statuses.Min(status => status.RecoveryPoint))
+    {
+        Differing = statuses.Sum(status => status.Differing),
+    };
+}

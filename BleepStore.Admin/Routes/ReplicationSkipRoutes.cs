@@ -1,0 +1,47 @@
+using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Replication;
+using BleepStore.Transfer.Replication;
+
+namespace BleepStore.Admin.Routes;
+
+/// <summary>Leaves a failing version out of replication.</summary>
+internal sealed class ReplicationSkipRoutes(IMetadataStore metadata, ReplicationSkip skip) : IAdminRoutes
+{
+    public IEnumerable<AdminRoute> Routes => [new("POST", "/admin/buckets/{}/replication/skip", SkipAsync)];
+
+    private async ValueTask<AdminResponse> SkipAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        if ((request.Query("key"), request.Query("version_id")) is not ({ Length: > 0 } key, { Length: > 0 } versionId))
+        {
+            return AdminResponse.BadRequest("The key and the version ID are required. 'bleepstore replication failures' lists them.");
+        }
+
+        request.Audit.Details.AddRange([("key", key), ("version_id", versionId)]);
+        ReadConsistency.IsLocal = false;
+        if (await metadata.FindBucketAsync(request.Argument, cancellationToken) is not { } bucket)
+        {
+            return AdminResponse.NotFound($"The bucket {request.Argument} does not exist.");
+        }
+
+        var (arn, skipped) = (request.Query("destination"), new List<SkippedVersion>());
+        foreach (var destination in (ReplicationPlan.Of(bucket)?.Destinations ?? []).Where(each => ReplicaArn.AreSame(each.Arn, arn ?? each.Arn)))
+        {
+            if (await skip.RunAsync(bucket, destination, key, versionId, cancellationToken) is { } failure)
+            {
+                skipped.Add(new SkippedVersion(destination.Arn, key, versionId, failure));
+                request.Audit.Details.Add(("destination", destination.Arn));
+            }
+        }
+
+        return skipped.Count > 0
+            ? AdminResponse.Ok(new SkipReport([.. skipped]))
+            : AdminResponse.NotFound("The version has no failed change to skip. 'bleepstore replication failures' lists the failed changes.");
+    }
+
+    /// <summary>A version that is now left out at one destination.</summary>
+    /// <param name="Failure">The reason that its last attempt failed.</param>
+    internal sealed record SkippedVersion(string Destination, string Key, string VersionId, string Failure);
+
+    internal sealed record SkipReport(SkippedVersion[] Skipped);
+}

@@ -1,0 +1,80 @@
+using BleepStore.Metadata;
+using BleepStore.S3.Accounts;
+using BleepStore.S3.Authentication.Identities;
+
+namespace BleepStore.Admin.Routes;
+
+/// <summary>Manages the remote targets of bucket replication. No response contains a secret key.</summary>
+internal sealed class ReplicationTargetRoutes(IMetadataStore metadata, RemoteTargets targets, RootAccount root) : IAdminRoutes
+{
+    public IEnumerable<AdminRoute> Routes =>
+    [
+        new("GET", "/admin/replication/targets", ListAsync),
+        new("PUT", "/admin/replication/targets/{}", PutAsync),
+        new("DELETE", "/admin/replication/targets/{}", DeleteAsync),
+    ];
+
+    private async ValueTask<AdminResponse> ListAsync(AdminRequest request, CancellationToken cancellationToken)
+        => AdminResponse.Ok(new TargetList(await targets.ListAsync(cancellationToken).ToArrayAsync(cancellationToken)));
+
+    private async ValueTask<AdminResponse> PutAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var sent = await request.ReadJsonAsync<NewTarget>(cancellationToken);
+        var target = new RemoteTarget(request.Argument, sent.Url, sent.AccessKey, sent.Accounts ?? [root.Id])
+        {
+            Region = sent.Region ?? RemoteTarget.DefaultRegion,
+            Bucket = sent.Bucket,
+            Protocol = sent.Protocol ?? RemoteTarget.AutoProtocol,
+            AllowUnversioned = sent.AllowUnversioned,
+            AllowUnencrypted = sent.AllowUnencrypted,
+            AllowUnlocked = sent.AllowUnlocked,
+            RecheckSeconds = sent.RecheckSeconds ?? RemoteTarget.DefaultRecheckSeconds,
+            CaCertificate = sent.CaCertificate,
+        };
+        if (target.FindProblem() is { } invalid)
+        {
+            return AdminResponse.BadRequest(invalid);
+        }
+
+        foreach (var account in target.Accounts.Where(account => account != "*" && !AccountNumber.IsNumber(account)))
+        {
+            if (await metadata.FindAccountAsync(account, cancellationToken) is null)
+            {
+                return AdminResponse.BadRequest($"The account {account} does not exist.");
+            }
+        }
+
+        request.Audit.Details.AddRange([("url", target.Url), ("accounts", string.Join(',', target.Accounts))]);
+        return await targets.PutAsync(target, sent.SecretKey, request.Flag("replace"), cancellationToken) is { } problem
+            ? AdminResponse.Conflict(problem)
+            : AdminResponse.Ok(target);
+    }
+
+    private async ValueTask<AdminResponse> DeleteAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var name = request.Argument;
+        if (!request.Flag("force") && await targets.FindUserAsync(name, cancellationToken) is { } user)
+        {
+            return AdminResponse.Conflict($"The bucket {user.Name} replicates to the target {name}. Delete its rules first, or force the removal.");
+        }
+
+        return await targets.RemoveAsync(name, cancellationToken) ? AdminResponse.NoContent : AdminResponse.NotFound($"The target {name} does not exist.");
+    }
+
+    /// <summary>The body of a request that defines a target. See <see cref="RemoteTarget"/>.</summary>
+    internal sealed record NewTarget(
+        string Url,
+        string AccessKey,
+        string SecretKey,
+        string[]? Accounts = null,
+        string? Region = null,
+        string? Bucket = null,
+        string? Protocol = null,
+        bool AllowUnversioned = false,
+        bool AllowUnencrypted = false,
+        bool AllowUnlocked = false,
+        int? RecheckSeconds = null,
+        string? CaCertificate = null);
+
+    internal sealed record TargetList(RemoteTarget[] Targets);
+}

@@ -1,0 +1,79 @@
+using System.Diagnostics.CodeAnalysis;
+using BleepStore.Provisioning.Startup;
+using BleepStore.S3.Wire.Protocol;
+using BleepStore.Transfer.Backups;
+using BleepStore.Transfer.Backups.Buckets;
+using BleepStore.Transfer.Backups.Targets;
+
+namespace BleepStore.Admin.Routes;
+
+/// <summary>The body of <c>POST /admin/restore</c>. See <see cref="BucketRestoreSettings"/>.</summary>
+internal sealed record RestoreRequest : BackupTargetRequest
+{
+    public required string Bucket { get; init; }
+
+    public string? Prefix { get; init; }
+
+    public string? Snapshot { get; init; }
+
+    public string? ToBucket { get; init; }
+
+    public bool Overwrite { get; init; }
+
+    public bool DryRun { get; init; }
+}
+
+/// <summary><c>/admin/restore</c>: POST starts a bucket restore, GET returns its status, and DELETE cancels it.</summary>
+internal sealed class RestoreRoutes(BucketRestoreJobs jobs, BackupOptions options, HostEnvironmentValues environment) : IAdminRoutes
+{
+    public IEnumerable<AdminRoute> Routes =>
+    [
+        new("POST", "/admin/restore", StartAsync),
+        new("GET", "/admin/restore", (_, _) => ValueTask.FromResult(AdminResponse.Ok(View()))),
+        new("DELETE", "/admin/restore", StopAsync),
+    ];
+
+    [SuppressMessage("Reliability", "CA2000", Justification = "The job disposes the target.")]
+    private async ValueTask<AdminResponse> StartAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var body = await request.ReadJsonAsync<RestoreRequest>(cancellationToken);
+        if ((BucketName.FindBrokenRule(body.Bucket) ?? BucketName.FindBrokenRule(body.ToBucket ?? body.Bucket)) is { } rule)
+        {
+            return AdminResponse.BadRequest($"bucket and to_bucket must be valid bucket names. {rule}");
+        }
+
+        if (body.Snapshot?.Any(char.IsControl) == true)
+        {
+            return AdminResponse.BadRequest("snapshot must be a snapshot name, a name prefix or a time.");
+        }
+
+        try
+        {
+            var target = BackupTargets.Open(body.RequireTarget(), () => body.ResolveAccess(options.UseManagedIdentity, environment.Variables));
+            var settings = new BucketRestoreSettings(body.Bucket, body.Prefix ?? "", body.Snapshot, body.ToBucket, body.Overwrite, body.DryRun);
+            return await jobs.TryStartAsync(target, settings)
+                ? AdminResponse.Accepted(View())
+                : AdminResponse.Conflict("A restore is running. Use GET /admin/restore for its status, or DELETE to cancel it.");
+        }
+        catch (BackupTargetException e)
+        {
+            return AdminResponse.BadRequest(e.Message);
+        }
+    }
+
+    private async ValueTask<AdminResponse> StopAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        await jobs.Slot.StopAsync();
+        return AdminResponse.Ok(View());
+    }
+
+    private RestoreView View()
+    {
+        // Read the run's state before its result. In the opposite order, the run could finish between the two reads, and the response would
+        // show a finished run with a partial result.
+        var run = IntegrityRoutes.View(jobs.Slot.Run);
+        return new RestoreView(jobs.Report?.Target, jobs.Report?.Snapshot, run, jobs.Report?.ToResult());
+    }
+
+    internal sealed record RestoreView(string? Target, string? Snapshot, object Restore, BucketRestoreResult? Result);
+}

@@ -1,0 +1,72 @@
+using BleepStore.Metadata;
+using BleepStore.Provisioning.RootKeys;
+using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Rules.Encryption;
+using BleepStore.S3.Rules.Encryption.KeyServices;
+
+namespace BleepStore.Admin.Routes;
+
+/// <summary>Routes under <c>/admin/root-key</c> that identify and rotate the root key, which encrypts stored secrets.</summary>
+internal sealed class RootKeyRoutes(
+    IMetadataStore metadata,
+    RootKey rootKey,
+    RootKeyRotation rotation,
+    StoreKeys storeKeys,
+    ServiceRotation? serviceRotation = null,
+    KeyServiceMonitor? monitor = null) : IAdminRoutes
+{
+    public IEnumerable<AdminRoute> Routes =>
+    [
+        new("GET", "/admin/root-key", async (_, token) => AdminResponse.Ok(await ViewAsync(rewrapped: null, token))),
+        new("POST", "/admin/root-key/rotate", RotateAsync),
+    ];
+
+    private async ValueTask<AdminResponse> RotateAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        try
+        {
+            // A background job finishes the rotation of a protected key. That of a key file must not end if the client disconnects.
+            var replacesStoreKey = request.Query("store_key") == "true";
+            var rewrapped = serviceRotation is null
+                ? await RotateFileAsync(force: request.Query("force") == "true", replacesStoreKey, CancellationToken.None)
+                : await serviceRotation.RotateAsync(replacesStoreKey, cancellationToken);
+            return AdminResponse.Ok(await ViewAsync(rewrapped, cancellationToken));
+        }
+        catch (Exception e) when (e is RootKeyException or KeyServiceException)
+        {
+            return AdminResponse.Conflict(e.Message);
+        }
+    }
+
+    private async Task<int> RotateFileAsync(bool force, bool replacesStoreKey, CancellationToken cancellationToken)
+    {
+        var rewrapped = await rotation.RotateAsync(force, cancellationToken);
+        if (replacesStoreKey)
+        {
+            await storeKeys.AddAsync(await storeKeys.GetNextIdAsync(cancellationToken), cancellationToken);
+        }
+
+        return rewrapped;
+    }
+
+    private async Task<RootKeyView> ViewAsync(int? rewrapped, CancellationToken cancellationToken)
+    {
+        var rows = await metadata.ListStoreKeysAsync(cancellationToken);
+        var keys = ProtectedKeys.Of(rows);
+        return new RootKeyView(
+            rootKey.Id,
+            keys.Root?.Service ?? rotation.Path ?? "environment or memory",
+            [.. rootKey.PreviousIds.Where(id => id != keys.NextRoot?.Id)],
+            rewrapped,
+            keys.IsRotating,
+            StoreKeys.FindCurrentId(rows),
+            [.. keys.Kms.Select(key => new KmsKeyView(key.Purpose, key.Id, key.Service))],
+            [.. monitor?.ListProblems() ?? []]);
+    }
+
+    internal sealed record RootKeyView(
+        string Id, string Source, string[] FormerIds, int? Rewrapped, bool Rotating, int StoreKey, KmsKeyView[] KmsKeys, string[] Problems);
+
+    /// <summary>SSE-KMS material that a key service has wrapped.</summary>
+    internal sealed record KmsKeyView(string Name, string Id, string Source);
+}

@@ -1,0 +1,21 @@
+using BleepStore.Metadata.Commands;
+using BleepStore.S3.Content.Writing;
+
+namespace BleepStore.Admin.Routes;
+
+/// <summary>Handles <c>GET /admin/tasks/{id}</c>, which reports the outcome of an asynchronous write.</summary>
+internal sealed class TaskRoutes(WriteQueue writes) : IAdminRoutes
+{
+    public IEnumerable<AdminRoute> Routes => [new("GET", "/admin/tasks/{}", ShowAsync)];
+
+    private async ValueTask<AdminResponse> ShowAsync(AdminRequest request, CancellationToken cancellationToken)
+        => await writes.FindAsync(request.Argument, cancellationToken) is { } outcome
+            ? AdminResponse.Ok(new TaskView(
+                request.Argument,
+                outcome.Status switch { WriteStatus.Done => "done", WriteStatus.Waiting => "waiting", _ => "refused" },
+                outcome.Status is WriteStatus.Done or WriteStatus.Waiting ? null : outcome.Status.ToString(),
+                outcome.VersionId))
+            : AdminResponse.NotFound("The task does not exist or finished more than 15 minutes ago.");
+
+    internal sealed record TaskView(string Id, string State, string? Reason, string? VersionId);
+}

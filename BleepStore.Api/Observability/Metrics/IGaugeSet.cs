@@ -1,4 +1,0 @@
-namespace BleepStore.Api.Observability.Metrics;
-
-/// <summary>Marks an optional service that registers its instruments when it is constructed. The metrics endpoint constructs each one.</summary>
-internal interface IGaugeSet;
