@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using BleepStore.Api.CommandLine;
 
 namespace BleepStore.Configuration;
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
+using BleepStore.Cli;
 using BleepStore.Configuration;
 using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;

@@ -3,6 +3,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using BleepStore.Admin.Routes;
 using BleepStore.Api.Hosting;
+using BleepStore.Cli;
 using BleepStore.Configuration;
 using BleepStore.Configuration.Declarations;
 using BleepStore.Provisioning.Startup;

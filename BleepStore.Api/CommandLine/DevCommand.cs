@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using BleepStore.Api.Hosting;
+using BleepStore.Cli;
 using BleepStore.Configuration;
 using BleepStore.Metadata.Files;
 using BleepStore.Provisioning.Startup;

@@ -1,4 +1,5 @@
 using BleepStore.Api.Hosting;
+using BleepStore.Cli;
 using BleepStore.Configuration;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;

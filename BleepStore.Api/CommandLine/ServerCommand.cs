@@ -1,4 +1,5 @@
 using System.CommandLine;
+using BleepStore.Cli;
 using BleepStore.Configuration;
 
 namespace BleepStore.Api.CommandLine;

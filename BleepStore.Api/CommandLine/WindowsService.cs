@@ -1,5 +1,6 @@
 using System.Runtime.Versioning;
 using System.ServiceProcess;
+using BleepStore.Cli;
 using BleepStore.Common;
 using BleepStore.Provisioning.Startup;
 using Microsoft.Extensions.Hosting.WindowsServices;

@@ -3,12 +3,12 @@ using System.Globalization;
 using System.Net.Http.Json;
 using System.Text.Json;
 using BleepStore.Admin.Disks;
-using BleepStore.Api.CommandLine;
 using BleepStore.Benchmarks.Load;
 using BleepStore.Benchmarks.Peers;
 using BleepStore.Benchmarks.Reports;
 using BleepStore.Benchmarks.Scale;
 using BleepStore.Benchmarks.Workloads;
+using BleepStore.Cli;
 
 namespace BleepStore.Benchmarks.Rebuild;
 

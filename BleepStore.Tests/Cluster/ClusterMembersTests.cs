@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using BleepStore.Api.CommandLine;
+using BleepStore.Cli;
 using BleepStore.Configuration;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Faults.Crash;

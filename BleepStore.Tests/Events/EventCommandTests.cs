@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Api.CommandLine;
+using BleepStore.Cli;
 using BleepStore.Configuration;
 using BleepStore.Events;
 using BleepStore.Events.Delivery;

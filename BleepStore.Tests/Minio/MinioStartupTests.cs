@@ -1,6 +1,7 @@
 using System.Text;
 using BleepStore.Api.CommandLine;
 using BleepStore.Api.Hosting;
+using BleepStore.Cli;
 using BleepStore.Configuration;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Support.Http;

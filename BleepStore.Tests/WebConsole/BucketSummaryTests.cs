@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using BleepStore.Api.CommandLine;
+using BleepStore.Cli;
 using BleepStore.Configuration;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Http;

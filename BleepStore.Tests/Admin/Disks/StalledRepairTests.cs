@@ -1,5 +1,5 @@
 using BleepStore.Admin.Disks;
-using BleepStore.Api.CommandLine;
+using BleepStore.Cli;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Status;

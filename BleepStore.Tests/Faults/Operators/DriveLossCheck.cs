@@ -1,4 +1,4 @@
-using BleepStore.Api.CommandLine;
+using BleepStore.Cli;
 using BleepStore.Storage.Pool.Status;
 using BleepStore.Tests.Support.Processes;
 

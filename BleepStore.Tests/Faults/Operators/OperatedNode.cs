@@ -1,6 +1,7 @@
 using System.Text.Json;
 using BleepStore.Admin.Disks;
 using BleepStore.Api.CommandLine;
+using BleepStore.Cli;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Support.Processes;
 

@@ -1,5 +1,5 @@
 using BleepStore.Admin.Disks;
-using BleepStore.Api.CommandLine;
+using BleepStore.Cli;
 using BleepStore.Storage;
 using BleepStore.Storage.Pool.Repair;
 

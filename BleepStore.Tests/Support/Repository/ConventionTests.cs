@@ -14,7 +14,7 @@ public sealed class ConventionTests
     private const int MaxColumns = 160;
 
     private static readonly string[] ServerLibraries =
-        ["BleepStore.S3", "BleepStore.Maintenance", "BleepStore.Transfer", "BleepStore.Minio", "BleepStore.WebConsole", "BleepStore.Configuration", "BleepStore.Provisioning", "BleepStore.Admin"];
+        ["BleepStore.S3", "BleepStore.Maintenance", "BleepStore.Transfer", "BleepStore.Minio", "BleepStore.WebConsole", "BleepStore.Configuration", "BleepStore.Provisioning", "BleepStore.Admin", "BleepStore.Cli"];
 
     [Theory]
     [InlineData("BleepStore.Common")]
@@ -31,6 +31,7 @@ public sealed class ConventionTests
     [InlineData("BleepStore.Configuration", "BleepStore.Transfer", "BleepStore.Minio", "BleepStore.WebConsole", "BleepStore.Cluster")]
     [InlineData("BleepStore.Provisioning", "BleepStore.Configuration")]
     [InlineData("BleepStore.Admin", "BleepStore.Provisioning")]
+    [InlineData("BleepStore.Cli", "BleepStore.Admin")]
     [InlineData("BleepStore.Aspire.Client")]
     [InlineData("BleepStore.Aspire.Hosting")]
     [InlineData("BleepStore.Benchmarks", "BleepStore.Api", "BleepStore.Metadata", "BleepStore.Storage", "BleepStore.ServiceDefaults")]

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using Amazon.S3;
 using Amazon.S3.Model;
 using BleepStore.Api.CommandLine;
+using BleepStore.Cli;
 using BleepStore.Configuration;
 using BleepStore.Events;
 using BleepStore.Metadata.Commands;

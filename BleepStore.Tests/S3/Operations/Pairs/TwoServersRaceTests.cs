@@ -3,7 +3,7 @@ using System.Net;
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
-using BleepStore.Api.CommandLine;
+using BleepStore.Cli;
 using BleepStore.Configuration;
 
 namespace BleepStore.Tests.S3.Operations.Pairs;

@@ -1,8 +1,0 @@
-using System.Collections.Immutable;
-using BleepStore.Admin.Routes;
-
-namespace BleepStore.Api.CommandLine;
-
-/// <summary>The output of <c>config check</c>.</summary>
-internal sealed record ConfigCheckResult(
-    bool Valid, ImmutableArray<string> Errors, ImmutableArray<string> Warnings, Dictionary<string, SettingView> Settings);

@@ -1,0 +1,35 @@
+using BleepStore.Configuration;
+using BleepStore.Provisioning.Startup;
+
+namespace BleepStore.Cli;
+
+/// <summary>Converts exceptions from a command into a message on standard error and an exit code.</summary>
+internal static class CommandGuard
+{
+    public static async Task<int> RunAsync(TextWriter errors, Func<Task<int>> command)
+    {
+        try
+        {
+            return await command();
+        }
+        catch (ConfigurationException e)
+        {
+            foreach (var line in e.Lines)
+            {
+                await errors.WriteLineAsync("bleepstore: " + line);
+            }
+
+            return ExitCodes.Usage;
+        }
+        catch (StartException e)
+        {
+            await errors.WriteLineAsync("bleepstore: " + e.Message.ReplaceLineEndings(" "));
+            return e.ExitCode;
+        }
+        catch (Exception e)
+        {
+            await errors.WriteLineAsync($"bleepstore: unexpected error: {e}");
+            return ExitCodes.Failure;
+        }
+    }
+}

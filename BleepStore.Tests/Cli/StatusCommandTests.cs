@@ -1,0 +1,152 @@
+using System.Text.Json.Nodes;
+using BleepStore.Admin.Disks;
+using BleepStore.Admin.Routes;
+using BleepStore.Api.CommandLine;
+using BleepStore.Cli;
+using BleepStore.Configuration;
+using BleepStore.ServiceDefaults;
+using BleepStore.Storage.Pool.Status;
+using BleepStore.Tests.Admin.Disks;
+using BleepStore.Tests.Cluster;
+using BleepStore.Tests.Support.Servers;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace BleepStore.Tests.Cli;
+
+/// <summary><c>bleepstore status</c> and the <c>/admin/overview</c> route behind it.</summary>
+public sealed class StatusCommandTests
+{
+    private const string Gateway = "storage:backend=aws storage:aws:bucket=upstream";
+    private const string Postgres = "metadata:engine=postgres metadata:postgres:connection_string=postgres://user:password@localhost/store";
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task A_store_on_one_disk_is_healthy_but_has_no_redundancy()
+    {
+        await using var server = await TestServer.StartAsync(options => options.Set("storage.min_free", "0").Set("server.buckets", "files").IsDurable = true);
+        await server.Client.PutObjectAsync(new() { BucketName = "files", Key = "a", ContentBody = "12345" }, Token);
+
+        var screen = await RunAsync(0, server.AdminEndpoint!);
+        var json = JsonNode.Parse(await RunAsync(0, server.AdminEndpoint!, "--json"))!;
+
+        screen.ShouldMatch(@"(?s)^Health +Healthy.*Stored +5 B in 1 object and 1 bucket.*Capacity +\[[#-]{20}\] \d+% used.*Redundancy +No redundancy");
+        ((string?)json["redundancy"]!["level"], (long)json["usage"]!["bytes"]!).ShouldBe(("none", 5));
+    }
+
+    [Fact]
+    public async Task A_disk_that_is_too_full_for_uploads_is_a_problem()
+    {
+        await using var server = await TestServer.StartAsync(options => options.Set("storage.min_free", "900TiB").IsDurable = true);
+
+        (await RunAsync(1, server.AdminEndpoint!)).ShouldMatch("(?s)DEGRADED.*The metadata disk is full.*The object storage is full.*100% used");
+    }
+
+    [Fact]
+    public async Task Failed_checks_fit_on_the_screen_and_stay_text()
+    {
+        await using var server = await TestServer.StartAsync(options => options.ConfigureServices = services =>
+        {
+            services.AddHealthChecks().AddCheck("broken", HealthCheckResult () => throw new IOException("a\u001b[2K\nHealth"));
+            foreach (var number in Enumerable.Range(0, 20))
+                services.AddSingleton<IHealthCondition>(new Condition($"condition-{number}"));
+        });
+
+        var screen = await RunAsync(1, server.AdminEndpoint!);
+
+        screen.ShouldMatch(@"(?s)^Health +UNAVAILABLE.*\.\.\. and 16 more");
+        screen.Split('\n').Length.ShouldBeLessThan(24);
+        var view = JsonNode.Parse(await RunAsync(1, server.AdminEndpoint!, "--json"))!;
+        view["problems"]!.AsArray().Count.ShouldBe(21);
+        view["problems"] = new JsonArray(view["problems"]!.AsArray().Single(problem => ((string)problem!).Contains("broken", StringComparison.Ordinal))!.DeepClone());
+        StatusScreen.Format(System.Text.Json.JsonSerializer.Deserialize(view, StatusClientJson.Default.OverviewView)!, server.AdminEndpoint!)
+            .ShouldMatch(@"Problems .*a\\u001B\[2K.+Health");
+    }
+
+    [Fact]
+    public async Task The_S3_port_works_and_a_stopped_server_exits_1()
+    {
+        Uri admin;
+        await using (var server = await TestServer.StartAsync())
+        {
+            admin = server.AdminEndpoint!;
+            await RunAsync(0, server.Endpoint);
+        }
+
+        (await RunAsync(1, admin)).ShouldContain("Cannot connect");
+    }
+
+    [Fact]
+    public async Task A_pool_counts_a_shared_device_once_and_reports_an_offline_disk()
+    {
+        await using var store = new PoolDeployment(disks: 3, "2+1");
+        await store.StartAsync();
+        await store.PutAsync("a", 300_000);
+        using var admin = new AdminClient(Load(""), store.Server.AdminEndpoint!.ToString());
+        JsonNode view = null!;
+        await TestTimeout.UntilAsync(async () => (string?)(view = await ReadAsync())["health"] == "healthy");
+        ((long)view["capacity"]!["total_bytes"]!).ShouldBe(new DriveInfo(store.Disks[0]).TotalSize);
+        (await store.RunAsync(0, "status")).ShouldMatch("(?s)Disks +3 active.*No redundancy, because disks share a device.*Log +.*since the snapshot.*Repair +0 blobs queued.*Rebalancing +balanced");
+
+        store.Unmount(store.Disks[1]);
+
+        await TestTimeout.UntilAsync(async () => (string?)(await ReadAsync())["redundancy"]!["level"] == "reduced");
+        (await store.RunAsync(1, "status")).ShouldMatch(@"(?s)DEGRADED.*is\s+offline.*Disks +2 active, 1 offline");
+
+        async Task<JsonNode> ReadAsync() => JsonNode.Parse(await admin.SendAsync("GET", OverviewRoutes.Path, body: null, Token))!;
+    }
+
+    [Theory]
+    [InlineData("metadata:engine=memory", "none", "lost when the server stops")]
+    [InlineData(Gateway, "none", "for the metadata")]
+    [InlineData(Postgres, "none", "No redundancy")]
+    [InlineData(Gateway + " " + Postgres, "external", "provider and the database")]
+    public void A_store_without_a_pool_is_only_as_redundant_as_its_weakest_part(string settings, string level, string text)
+    {
+        var view = new DisksView(Code: null, [], new RedundancyView("", "", Survives: null), Repair: null, MetadataSnapshot: null, []);
+
+        var summary = RedundancySummary.Of(view, cluster: null, Load(settings));
+
+        summary.Level.ShouldBe(level);
+        summary.Summary.ShouldContain(text);
+    }
+
+    [Theory]
+    [InlineData(null, false, 0, 0, "protected", "any 2 disks")]
+    [InlineData(null, true, 0, 0, "unverified", "not verified")]
+    [InlineData(null, false, 1, 0, "reduced", "reduced")]
+    [InlineData(null, false, 1, 1, "unreadable", "cannot be read")]
+    [InlineData("ok ok ok", false, 0, 0, "protected", "any 1 node")]
+    [InlineData("ok ok unreachable", false, 0, 0, "reduced", "no other node can fail")]
+    public void A_pool_is_protected_only_if_it_is_complete_and_a_cluster_keeps_its_quorum(
+        string? nodes, bool isCounting, int underReplicated, int unreadable, string level, string text)
+    {
+        var repair = new RepairView(new(underReplicated, 1), new(unreadable, 1), Lost: default, Queued: default, isCounting, RepairedShards: 0);
+        var view = new DisksView("1+2", [], new RedundancyView("", "", new FailureTolerance(2, 2, 2, 0)), repair, MetadataSnapshot: null, []);
+
+        var summary = RedundancySummary.Of(view, nodes is null ? null : ClusterAssessmentTests.Assess(nodes), Load(""));
+
+        summary.SpareNodes.ShouldBe(nodes is null ? null : level is "protected" ? 1 : 0);
+        summary.Level.ShouldBe(level);
+        summary.Summary.ShouldContain(text);
+    }
+
+    private static BleepStoreOptions Load(string settings) => ConfigurationLoader.Load(settings.Split(' ', StringSplitOptions.RemoveEmptyEntries)
+        .Select(setting => setting.Split('=')).ToDictionary(pair => pair[0], pair => new SourcedValue(pair[1], "test"), StringComparer.Ordinal));
+
+    private static async Task<string> RunAsync(int exitCode, Uri url, params string[] arguments)
+    {
+        await using var output = new StringWriter();
+        var actual = await CommandLineApp.RunAsync(["status", "--url", url.ToString(), .. arguments], new Dictionary<string, string>(), output, output);
+        actual.ShouldBe(exitCode, output.ToString());
+        return output.ToString();
+    }
+
+    private sealed class Condition(string name) : IHealthCondition
+    {
+        public string Name => name;
+
+        public string? FindProblem() => name;
+    }
+}
