@@ -34,7 +34,7 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
     /// <summary>Sends a request and returns the JSON response body, which may be empty.</summary>
     /// <param name="pathAndQuery">The path and query string, already percent-encoded.</param>
     /// <param name="body">The JSON request body, or null.</param>
-    /// <exception cref="StartException">The server returned an error or was unreachable.</exception>
+    /// <exception cref="CommandException">The server returned an error or was unreachable.</exception>
     public async Task<string> SendAsync(string method, string pathAndQuery, string? body, CancellationToken cancellationToken)
     {
         using var response = await OpenAsync(method, pathAndQuery, body, cancellationToken);
@@ -44,7 +44,7 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
     /// <summary>Requests every page of a list, and returns JSON in the form of one page that holds all items.</summary>
     /// <param name="itemsName">The property of a page that holds the items.</param>
     /// <param name="nextName">The property of a page that holds the <c>after</c> parameter of the next page.</param>
-    /// <exception cref="StartException">The server returned an error or was unreachable.</exception>
+    /// <exception cref="CommandException">The server returned an error or was unreachable.</exception>
     public async Task<string> ListAsync(string pathAndQuery, string itemsName, string nextName, CancellationToken cancellationToken)
     {
         var text = new ArrayBufferWriter<byte>();
@@ -72,7 +72,7 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
 
     /// <summary>Streams response lines until the server closes the response or the caller cancels.</summary>
     /// <param name="pathAndQuery">The path and query string, already percent-encoded.</param>
-    /// <exception cref="StartException">The server returned an error or was unreachable.</exception>
+    /// <exception cref="CommandException">The server returned an error or was unreachable.</exception>
     public async IAsyncEnumerable<string> ReadLinesAsync(
         string pathAndQuery, [EnumeratorCancellation] CancellationToken cancellationToken, string method = "GET", string? body = null)
     {
@@ -99,7 +99,7 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
             DataDirectoryCheck.Compare(options, _server, await response.Content.ReadAsStringAsync(cancellationToken));
             _isDataChecked = true;
         }
-        catch (StartException)
+        catch (CommandException)
         {
             // The command's own request reports an unavailable server or wrong credentials.
         }
@@ -158,7 +158,7 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
                     : text.Contains(ListenerProtocol.TlsRequired, StringComparison.Ordinal)
                         ? $"{_server} requires TLS. Pass the server's --config file, or an https:// address with --url."
                     : $"{_server} responded like an S3 port. This command needs the admin port (server.admin_port, 9001 by default).";
-                throw new StartException(
+                throw new CommandException(
                     ExitCodes.Failure,
                     $"Request failed ({(int)response.StatusCode}): {message}",
                     new HttpRequestException(text, inner: null, response.StatusCode));
@@ -166,7 +166,7 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
         }
         catch (HttpRequestException e)
         {
-            throw new StartException(ExitCodes.Failure, $"Cannot connect to the admin API at {_server}: {ServerConnection.Explain(e)}", e);
+            throw new CommandException(ExitCodes.Failure, $"Cannot connect to the admin API at {_server}: {ServerConnection.Explain(e)}", e);
         }
     }
 

@@ -38,7 +38,7 @@ internal static class BackupCommand
         {
             store = await StoreOpener.OpenForCheckAsync(options, mayRepair: false, new HostEnvironmentValues { Variables = environment }, signals.Stop);
         }
-        catch (StartException reason)
+        catch (CommandException reason)
         {
             // The store could not be opened, usually because a server is using it. Ask that server to run the backup.
             return await new RemoteBackup(options, arguments, report).RunAsync(signals.Stop, reason);

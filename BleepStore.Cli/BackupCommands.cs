@@ -187,15 +187,15 @@ internal sealed class BackupCommands(CommandBuilder cli)
             }
             catch (Exception e) when (e is BackupTargetException or CloudCredentialsException)
             {
-                throw new StartException(ExitCodes.Failure, e.Message, e);
+                throw new CommandException(ExitCodes.Failure, e.Message, e);
             }
             catch (BackupCorruptException e)
             {
-                throw new StartException(ExitCodes.DamageFound, e.Message, e);
+                throw new CommandException(ExitCodes.DamageFound, e.Message, e);
             }
             catch (OperationCanceledException e) when (e.InnerException is not TimeoutException)
             {
-                throw new StartException(ExitCodes.Interrupted, $"The {verb} command was interrupted. It is safe to run it again.", e);
+                throw new CommandException(ExitCodes.Interrupted, $"The {verb} command was interrupted. It is safe to run it again.", e);
             }
         });
     }

@@ -18,7 +18,7 @@ internal sealed class BackupStatusCommand(CommandBuilder cli)
         var view = JsonNode.Parse(json)!.AsObject();
         if (!view.ContainsKey("schedule"))
         {
-            throw new StartException(ExitCodes.Failure, $"The server at {client.Server} runs an earlier release, which does not report its backup status.");
+            throw new CommandException(ExitCodes.Failure, $"The server at {client.Server} runs an earlier release, which does not report its backup status.");
         }
 
         await cli.PrintAsync(parsed.GetValue(_json) ? json : Describe(view));

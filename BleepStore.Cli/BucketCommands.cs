@@ -56,7 +56,7 @@ internal sealed class BucketCommands(CommandBuilder cli)
     }
 
     // The SDK puts the name into the URL as it is, so "s3://photos" or "photos/a" would address something other than a bucket.
-    private static string CheckName(string name) => BucketName.CouldExist(name) ? name : throw new StartException(
+    private static string CheckName(string name) => BucketName.CouldExist(name) ? name : throw new CommandException(
         ExitCodes.Failure, BucketName.ToError(name).Message + (name.StartsWith("s3://", StringComparison.Ordinal) ? " Omit s3://." : ""));
 
     private async Task<object?> CreateAsync(Connection connection, string bucket, ParseResult parsed, CancellationToken cancellationToken)
@@ -127,11 +127,11 @@ internal sealed class BucketCommands(CommandBuilder cli)
             }
             catch (AmazonS3Exception e) when (e.StatusCode >= HttpStatusCode.BadRequest)
             {
-                throw new StartException(ExitCodes.Failure, $"Request failed ({(int)e.StatusCode}): {e.Message}", e);
+                throw new CommandException(ExitCodes.Failure, $"Request failed ({(int)e.StatusCode}): {e.Message}", e);
             }
             catch (Exception e) when (e is HttpRequestException or AmazonClientException)
             {
-                throw new StartException(ExitCodes.Failure, $"Cannot connect to {server}: {ServerConnection.Explain(e)}", e);
+                throw new CommandException(ExitCodes.Failure, $"Cannot connect to {server}: {ServerConnection.Explain(e)}", e);
             }
         });
 

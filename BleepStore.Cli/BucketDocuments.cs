@@ -35,11 +35,11 @@ internal sealed class BucketDocuments(BleepStoreOptions options, Uri server) : I
             }
             catch (S3CallException e)
             {
-                throw new StartException(ExitCodes.Failure, $"Request failed ({(int)e.Status}): {(e.Reason.Length > 0 ? e.Reason : e.Code)}", e);
+                throw new CommandException(ExitCodes.Failure, $"Request failed ({(int)e.Status}): {(e.Reason.Length > 0 ? e.Reason : e.Code)}", e);
             }
             catch (Exception e) when (e is HttpRequestException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
             {
-                throw new StartException(ExitCodes.Failure, $"Cannot connect to {address}: {ServerConnection.Explain(e)}", e);
+                throw new CommandException(ExitCodes.Failure, $"Cannot connect to {address}: {ServerConnection.Explain(e)}", e);
             }
         });
     }

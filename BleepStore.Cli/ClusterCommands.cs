@@ -48,8 +48,8 @@ internal sealed class ClusterCommands(CommandBuilder cli)
 
     private static ClusterSettings Require(ClusterSettings? settings) => settings switch
     {
-        null => throw new StartException(ExitCodes.Usage, "This server is not a cluster node: cluster.enabled is not true."),
-        { UsesDatabase: true } => throw new StartException(ExitCodes.Usage, "This command needs a Raft cluster, but metadata.engine is postgres."),
+        null => throw new CommandException(ExitCodes.Usage, "This server is not a cluster node: cluster.enabled is not true."),
+        { UsesDatabase: true } => throw new CommandException(ExitCodes.Usage, "This command needs a Raft cluster, but metadata.engine is postgres."),
         _ => settings,
     };
 
@@ -107,7 +107,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
         }
         catch (Exception e) when (e is ClusterChangeException or IOException)
         {
-            throw new StartException(ExitCodes.StoreUnavailable, e.Message, e);
+            throw new CommandException(ExitCodes.StoreUnavailable, e.Message, e);
         }
 
         return await cli.PrintAsync(
@@ -129,7 +129,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
         }
         catch (Exception e) when (e is ClusterChangeException or IOException or InvalidDataException or MetadataFormatException)
         {
-            throw new StartException(e is ClusterChangeException ? ExitCodes.Usage : ExitCodes.StoreUnavailable, e.Message, e);
+            throw new CommandException(e is ClusterChangeException ? ExitCodes.Usage : ExitCodes.StoreUnavailable, e.Message, e);
         }
 
         return await cli.PrintAsync("Added this node to the member list. Start it, and run 'bleepstore cluster add ADDRESS' for each of the other nodes.");
@@ -165,7 +165,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
         // Only a node that was added and has not started can be the result of an interrupted run.
         if (atAddress is not (null or { Id: "", State: "expected" }) && atAddress != old)
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.Failure,
                 DiskTable.Escape($"{address} is already the member {atAddress.Id}, so no node would be added. Check the address. ")
                 + (old is null ? "" : "If that node is the replacement, use 'bleepstore cluster remove'. ") + "Nothing was changed.");
@@ -215,7 +215,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
                 await _plan.PrintAsync(plan, isDryRun ? cli.Output : cli.Errors);
             }
         }
-        catch (StartException e) when (!isDryRun && e.InnerException is HttpRequestException { StatusCode: not HttpStatusCode.Conflict })
+        catch (CommandException e) when (!isDryRun && e.InnerException is HttpRequestException { StatusCode: not HttpStatusCode.Conflict })
         {
             // An older server has no plans, and a forced removal must also work while the metadata cannot be read.
         }

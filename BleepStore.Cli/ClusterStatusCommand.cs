@@ -42,7 +42,7 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
 
     private static string[] ReadProblems(string response)
         => ReadMessages(response, "problems")
-            ?? throw new StartException(ExitCodes.Failure, "The server runs an older release that does not report cluster health.");
+            ?? throw new CommandException(ExitCodes.Failure, "The server runs an older release that does not report cluster health.");
 
     private static async Task WriteAsync(TextWriter errors, string label, IEnumerable<string> messages)
     {
@@ -106,8 +106,8 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
         catch (OperationCanceledException e)
         {
             throw cancellationToken.IsCancellationRequested
-                ? new StartException(ExitCodes.Interrupted, "The wait was interrupted.", e)
-                : new StartException(ExitCodes.Failure, $"The cluster did not become healthy within {Durations.Format(timeout)}.", e);
+                ? new CommandException(ExitCodes.Interrupted, "The wait was interrupted.", e)
+                : new CommandException(ExitCodes.Failure, $"The cluster did not become healthy within {Durations.Format(timeout)}.", e);
         }
     }
 
@@ -118,7 +118,7 @@ internal sealed class ClusterStatusCommand(CommandBuilder cli)
             return await CheckAsync(client, cancellationToken);
         }
         catch (Exception e) when (e is HttpRequestException
-            or StartException { InnerException: HttpRequestException { StatusCode: null or >= System.Net.HttpStatusCode.InternalServerError } })
+            or CommandException { InnerException: HttpRequestException { StatusCode: null or >= System.Net.HttpStatusCode.InternalServerError } })
         {
             return ("", [e.Message]);
         }

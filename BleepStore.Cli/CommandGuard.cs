@@ -21,7 +21,7 @@ internal static class CommandGuard
 
             return ExitCodes.Usage;
         }
-        catch (StartException e)
+        catch (CommandException e)
         {
             await errors.WriteLineAsync("bleepstore: " + e.Message.ReplaceLineEndings(" "));
             return e.ExitCode;

@@ -44,7 +44,7 @@ internal sealed class ConfigApplyCommand(CommandBuilder cli)
             client.DisableTimeout();
             return await client.SendAsync(HttpMethods.Post, target, body, cancellationToken);
         }
-        catch (StartException e) when (e.InnerException is HttpRequestException { StatusCode: HttpStatusCode.BadRequest, Message: ['{', ..] json })
+        catch (CommandException e) when (e.InnerException is HttpRequestException { StatusCode: HttpStatusCode.BadRequest, Message: ['{', ..] json })
         {
             using var error = JsonDocument.Parse(json);
             throw new ConfigurationException([.. (error.RootElement.GetProperty("message").GetString() ?? "").Split('\n')]);

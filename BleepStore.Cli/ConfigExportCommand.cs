@@ -79,7 +79,7 @@ internal sealed class ConfigExportCommand(CommandBuilder cli)
         }
         catch (IOException e)
         {
-            throw new StartException(ExitCodes.Failure, $"The export was interrupted: {e.Message}", e);
+            throw new CommandException(ExitCodes.Failure, $"The export was interrupted: {e.Message}", e);
         }
     }
 
@@ -112,7 +112,7 @@ internal sealed class ConfigExportCommand(CommandBuilder cli)
 
         if (!isComplete)
         {
-            throw new StartException(ExitCodes.Failure, "The server ended the export early. See its log.");
+            throw new CommandException(ExitCodes.Failure, "The server ended the export early. See its log.");
         }
 
         if (writesSecrets)

@@ -43,7 +43,7 @@ internal sealed class ConversionCommands(CommandBuilder cli)
                 : RunAsync(options, (ledger, record) => UndoAsync(ledger, record, options, token), token)),
     };
 
-    private static StartException AlreadyConfirmed() => new(ExitCodes.Failure, "The conversion was confirmed and can no longer be undone.");
+    private static CommandException AlreadyConfirmed() => new(ExitCodes.Failure, "The conversion was confirmed and can no longer be undone.");
 
     /// <summary>Waits until all nodes have reached a stage. Returns the nodes that have not.</summary>
     private static async Task<string[]> WaitForNodesAsync(
@@ -71,11 +71,11 @@ internal sealed class ConversionCommands(CommandBuilder cli)
     {
         if (!options.Metadata.HoldsCluster)
         {
-            throw new StartException(ExitCodes.Usage, "This command needs the configuration of a cluster node with metadata.engine set to postgres.");
+            throw new CommandException(ExitCodes.Usage, "This command needs the configuration of a cluster node with metadata.engine set to postgres.");
         }
 
         var fence = RaftFence.Find(options.Cluster!);
-        var missing = new StartException(
+        var missing = new CommandException(
             ExitCodes.StoreUnavailable,
             fence is { IsFinal: false } ? DatabaseConversion.DescribeOtherDatabase(options.Metadata) : $"{options.Metadata.Location} has no conversion.");
         try
@@ -92,7 +92,7 @@ internal sealed class ConversionCommands(CommandBuilder cli)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"{e.Message} You can safely run the command again.", e);
+            throw new CommandException(ExitCodes.StoreUnavailable, $"{e.Message} You can safely run the command again.", e);
         }
     }
 
@@ -108,14 +108,14 @@ internal sealed class ConversionCommands(CommandBuilder cli)
             current => current.State switch
             {
                 ConversionState.Confirmed => current,
-                ConversionState.Undone => throw new StartException(ExitCodes.Failure, DatabaseConversion.UndoneMessage),
-                ConversionState.Copying => throw new StartException(
+                ConversionState.Undone => throw new CommandException(ExitCodes.Failure, DatabaseConversion.UndoneMessage),
+                ConversionState.Copying => throw new CommandException(
                     ExitCodes.Failure, "The metadata has not been copied yet. Run 'bleepstore cluster conversion status', and check the logs of the nodes."),
-                _ when !wasConfirmed && RaftFence.Find(options.Cluster!) is null => throw new StartException(
+                _ when !wasConfirmed && RaftFence.Find(options.Cluster!) is null => throw new CommandException(
                     ExitCodes.Failure,
                     "This node is not being converted, so the copy may be outdated. If you ran 'undo --force', drop the schema and convert again. "
                     + "Otherwise, run this command on a node that took part in the copy."),
-                _ when !wasConfirmed && !isForced && current.ListBefore(NodeStage.Serving) is [_, ..] absent => throw new StartException(
+                _ when !wasConfirmed && !isForced && current.ListBefore(NodeStage.Serving) is [_, ..] absent => throw new CommandException(
                     ExitCodes.Failure,
                     DiskTable.Escape($"These nodes have not started with the database: {string.Join(", ", absent)}. Start them, or use --force.")),
                 _ => current with { State = ConversionState.Confirmed },
@@ -123,7 +123,7 @@ internal sealed class ConversionCommands(CommandBuilder cli)
             cancellationToken);
         if (await WaitForNodesAsync(ledger, record, NodeStage.Confirmed, ConfirmTimeout, cancellationToken) is [_, ..] late)
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.Failure,
                 DiskTable.Escape($"The conversion is confirmed, but these nodes have not resumed writes: {string.Join(", ", late)}. Check that they run."));
         }

@@ -133,7 +133,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
             disk = Array.Find(view.Disks, other => other.Id == disk.Id) ?? disk with { State = DiskReporter.NameOf(DiskState.Drained), SafeToRemove = true };
             return disk.State is "draining" or "drained"
                 ? disk.SafeToRemove && !view.Problems.Contains(PoolStatus.Unconfirmed, StringComparer.Ordinal)
-                : throw new StartException(ExitCodes.Failure, $"The drain of disk {disk.Id} was canceled.");
+                : throw new CommandException(ExitCodes.Failure, $"The drain of disk {disk.Id} was canceled.");
         }
     }
 
@@ -193,7 +193,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
     /// Polling continues if the server restarts.
     /// </summary>
     private async Task WaitAsync(
-        AdminClient client, TimeSpan timeout, Func<DisksView, StartException?> findStall, Func<DisksView, bool> isDone, CancellationToken cancellationToken)
+        AdminClient client, TimeSpan timeout, Func<DisksView, CommandException?> findStall, Func<DisksView, bool> isDone, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(timeout);
@@ -215,12 +215,12 @@ internal sealed class DiskCommands(CommandBuilder cli)
                         }
                     }
 
-                    var repair = view.Repair ?? throw new StartException(ExitCodes.Failure, "The server no longer has a disk pool.");
+                    var repair = view.Repair ?? throw new CommandException(ExitCodes.Failure, "The server no longer has a disk pool.");
                     stall.ThrowIfLasting(findStall(view));
                     lines = [.. view.Problems, DiskTable.Describe(repair)];
                 }
                 catch (Exception e) when (e is HttpRequestException
-                    or StartException { InnerException: HttpRequestException { StatusCode: null or >= HttpStatusCode.InternalServerError } })
+                    or CommandException { InnerException: HttpRequestException { StatusCode: null or >= HttpStatusCode.InternalServerError } })
                 {
                     lines = [e.Message];
                 }
@@ -236,8 +236,8 @@ internal sealed class DiskCommands(CommandBuilder cli)
         catch (OperationCanceledException e)
         {
             throw cancellationToken.IsCancellationRequested
-                ? new StartException(ExitCodes.Interrupted, "The wait was interrupted. The server continues in the background.", e)
-                : new StartException(
+                ? new CommandException(ExitCodes.Interrupted, "The wait was interrupted. The server continues in the background.", e)
+                : new CommandException(
                     ExitCodes.Failure, $"The work did not finish within {Durations.Format(timeout)}. The server continues in the background.", e);
         }
     }

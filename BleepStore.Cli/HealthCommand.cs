@@ -39,7 +39,7 @@ internal sealed class HealthCommand(CommandBuilder cli)
         }
         catch (Exception e) when (e is HttpRequestException or TaskCanceledException && !cancellationToken.IsCancellationRequested)
         {
-            throw new StartException(ExitCodes.Failure, $"Cannot connect to {server}: {ServerConnection.Explain(e)}", e);
+            throw new CommandException(ExitCodes.Failure, $"Cannot connect to {server}: {ServerConnection.Explain(e)}", e);
         }
     }
 }

@@ -104,9 +104,9 @@ internal sealed class ImportCommand(CommandBuilder cli)
             progress.WriteLine($"bleepstore: The import was interrupted. Run it again to resume. {Describe(progress, settings.IsDryRun, verifies)}");
             return ExitCodes.Interrupted;
         }
-        catch (Exception e) when (ImportRetries.IsFailure(e, signals.Stop))
+        catch (Exception e) when (RemoteRetries.IsFailure(e, signals.Stop))
         {
-            throw new StartException(ExitCodes.Failure, $"Failed to list the source's buckets. {LogText.Escape(ImportRetries.Describe(e))}", e);
+            throw new CommandException(ExitCodes.Failure, $"Failed to list the source's buckets. {LogText.Escape(RemoteRetries.Describe(e))}", e);
         }
 
         var counts = new JsonObject(Enum.GetValues<ImportCount>()
@@ -183,7 +183,7 @@ internal sealed class ImportCommand(CommandBuilder cli)
         }
         catch (BackupTargetException e)
         {
-            throw new StartException(ExitCodes.Usage, e.Message, e);
+            throw new CommandException(ExitCodes.Usage, e.Message, e);
         }
     }
 }

@@ -37,7 +37,7 @@ internal sealed class LdapCommands(CommandBuilder cli)
     {
         ({ } user, null) => "user=" + Uri.EscapeDataString(user),
         (null, { } group) => "group=" + Uri.EscapeDataString(group),
-        _ => throw new StartException(ExitCodes.Usage, "Pass either --user or --group."),
+        _ => throw new CommandException(ExitCodes.Usage, "Pass either --user or --group."),
     };
 
     private Command Request(string verb, string description, string method, Func<ParseResult, string> path, params Symbol[] symbols)

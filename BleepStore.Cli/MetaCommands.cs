@@ -45,7 +45,7 @@ internal sealed class MetaCommands(CommandBuilder cli)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or MetadataFormatException or RootKeyException)
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"Export failed. {e.Message}", e);
+            throw new CommandException(ExitCodes.StoreUnavailable, $"Export failed. {e.Message}", e);
         }
     }
 
@@ -109,12 +109,12 @@ internal sealed class MetaCommands(CommandBuilder cli)
     {
         if (options.Engine == MetadataEngine.Memory)
         {
-            throw new StartException(ExitCodes.Usage, "Cannot export the memory engine, because its metadata exists only inside the server process.");
+            throw new CommandException(ExitCodes.Usage, "Cannot export the memory engine, because its metadata exists only inside the server process.");
         }
 
         if (options.IsOnDisk && !Path.Exists(options.Location))
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"No store found: {options.Location} does not exist.");
+            throw new CommandException(ExitCodes.StoreUnavailable, $"No store found: {options.Location} does not exist.");
         }
     }
 }

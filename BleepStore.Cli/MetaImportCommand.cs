@@ -69,16 +69,16 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         }
         catch (OperationCanceledException) when (signals.Stop.IsCancellationRequested)
         {
-            throw new StartException(ExitCodes.Interrupted, "The import was interrupted. Run the same command again to finish it.");
+            throw new CommandException(ExitCodes.Interrupted, "The import was interrupted. Run the same command again to finish it.");
         }
         catch (RootKeyException e)
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable, $"Import failed. {e.Message} Configure the matching root key, or export with --include-credentials.", e);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or MetadataFormatException)
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"Import failed. {e.Message}", e);
+            throw new CommandException(ExitCodes.StoreUnavailable, $"Import failed. {e.Message}", e);
         }
     }
 
@@ -90,7 +90,7 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         }
         catch (Exception e) when (e is InvalidDataException or FileNotFoundException or DirectoryNotFoundException or UnauthorizedAccessException)
         {
-            throw new StartException(ExitCodes.Usage, $"Cannot read {path}. {e.Message} Nothing was imported.", e);
+            throw new CommandException(ExitCodes.Usage, $"Cannot read {path}. {e.Message} Nothing was imported.", e);
         }
     }
 
@@ -121,7 +121,7 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
 
         if (report.HasErrors)
         {
-            throw new StartException(ExitCodes.Failure, "Nothing was imported.");
+            throw new CommandException(ExitCodes.Failure, "Nothing was imported.");
         }
 
         var counts = workspace.Count();
@@ -207,7 +207,7 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
             var servers = (await metadata.ListServersAsync(cancellationToken)).Servers;
             if (servers.FirstOrDefault(server => !before.Contains((server.Boot, server.Beat))) is { } running)
             {
-                throw new StartException(ExitCodes.StoreUnavailable, $"A server on {running.Name} is using the database. Stop all servers before importing.");
+                throw new CommandException(ExitCodes.StoreUnavailable, $"A server on {running.Name} is using the database. Stop all servers before importing.");
             }
         }
     }
@@ -240,7 +240,7 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
                     return await storageFactory.OpenAsync(cancellationToken);
                 }
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or StartException or PoolChangeException)
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or CommandException or PoolChangeException)
             {
                 reason = e.Message;
             }

@@ -52,7 +52,7 @@ internal sealed class PublicFolderCommands(CommandBuilder cli)
         var literal = BucketKey.EscapeWildcards(folder.Prefix);
         if (literal != folder.Prefix && !IsOnly(policy["Version"], Version))
         {
-            throw new StartException(ExitCodes.Failure, $"A folder name with *, ? or $ needs a bucket policy of version {Version}. Nothing was changed.");
+            throw new CommandException(ExitCodes.Failure, $"A folder name with *, ? or $ needs a bucket policy of version {Version}. Nothing was changed.");
         }
 
         var (resource, statements) = ($"arn:aws:s3:::{folder.Bucket}/{literal}*", Several(policy["Statement"]));
@@ -89,9 +89,9 @@ internal sealed class PublicFolderCommands(CommandBuilder cli)
         return (await documents.ProbeAsync(folder.Bucket, key, cancellationToken), isPublic) switch
         {
             (HttpStatusCode.OK, true) or (HttpStatusCode.Forbidden, false) => key,
-            (HttpStatusCode.OK, false) => throw new StartException(
+            (HttpStatusCode.OK, false) => throw new CommandException(
                 ExitCodes.Failure, $"The folder no longer has its own policy statement, but another statement or an ACL keeps {key} public. {advice}"),
-            (HttpStatusCode.Forbidden, true) => throw new StartException(
+            (HttpStatusCode.Forbidden, true) => throw new CommandException(
                 ExitCodes.Failure, $"The policy allows public access, but Block Public Access, a Deny or its owner keeps {key} private. {advice}"),
             _ => null,
         };

@@ -40,7 +40,7 @@ internal sealed class QuotaCommands(CommandBuilder cli)
             var hasObjects = TryRead(parsed, objects, QuotaSettings.Objects, out var maxObjects);
             if (!hasBytes && !hasObjects)
             {
-                throw new StartException(ExitCodes.Usage, "Pass --max-bytes, --max-objects or both.");
+                throw new CommandException(ExitCodes.Usage, "Pass --max-bytes, --max-objects or both.");
             }
 
             var current = JsonSerializer.Deserialize(await client.SendAsync(HttpMethods.Get, PathOf(parsed), body: null, token), AdminJson.Default.QuotaView)!;
@@ -63,6 +63,6 @@ internal sealed class QuotaCommands(CommandBuilder cli)
     {
         limit = null;
         return parsed.GetValue(option) is { } text
-            && (type.Parse(text, out limit) ? true : throw new StartException(ExitCodes.Usage, $"{option.Name} must be {type.Allowed}."));
+            && (type.Parse(text, out limit) ? true : throw new CommandException(ExitCodes.Usage, $"{option.Name} must be {type.Allowed}."));
     }
 }

@@ -19,14 +19,14 @@ internal sealed class RemoteBackup(BleepStoreOptions options, BackupArguments ar
     /// <param name="reason">
     /// The exception from a failed attempt to open the store in this process, if any. It is rethrown if no server responds either.
     /// </param>
-    public async Task<int> RunAsync(CancellationToken stop, StartException? reason = null)
+    public async Task<int> RunAsync(CancellationToken stop, CommandException? reason = null)
     {
         using var client = new AdminClient(options, arguments.Url);
         try
         {
             _ = await client.SendAsync(HttpMethods.Get, "/admin/backup", body: null, stop);
         }
-        catch (StartException e) when (reason is not null && e.InnerException is HttpRequestException)
+        catch (CommandException e) when (reason is not null && e.InnerException is HttpRequestException)
         {
             throw reason;
         }

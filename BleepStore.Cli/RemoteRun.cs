@@ -27,7 +27,7 @@ internal static class RemoteRun
                     await client.SendAsync(stop.IsCancellationRequested ? HttpMethods.Delete : HttpMethods.Get, path, body: null, CancellationToken.None));
                 if (!RunOf(view).TryGetProperty("started_at", out var started) || started.GetString() != startedAt)
                 {
-                    throw new StartException(
+                    throw new CommandException(
                         ExitCodes.Failure, $"The server restarted or started another {job}, so the result is unknown. See the server log.");
                 }
 

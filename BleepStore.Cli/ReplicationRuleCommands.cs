@@ -46,7 +46,7 @@ internal sealed class ReplicationRuleCommands(CommandBuilder cli)
             if (symbols.Contains(_yes) && !parsed.GetValue(_yes)
                 && !await cli.ConfirmAsync("If no other rule has this destination, changes that have not reached it are never sent. Remove the rule?"))
             {
-                throw new StartException(ExitCodes.Failure, "Nothing was changed.");
+                throw new CommandException(ExitCodes.Failure, "Nothing was changed.");
             }
 
             var rules = new ReplicationRuleEditor(await documents.FindAsync(bucket, Subresource, cancellationToken));
@@ -64,7 +64,7 @@ internal sealed class ReplicationRuleCommands(CommandBuilder cli)
             ? destination
             : throw new ConfigurationException("DESTINATION must be BUCKET or TARGET/BUCKET. Define a target with 'bleepstore replication target add'.");
 
-    private XElement GetRule(ParseResult parsed, ReplicationRuleEditor rules) => rules.Find(parsed.GetRequiredValue(_rule)) ?? throw new StartException(
+    private XElement GetRule(ParseResult parsed, ReplicationRuleEditor rules) => rules.Find(parsed.GetRequiredValue(_rule)) ?? throw new CommandException(
         ExitCodes.Failure, $"The bucket has no rule with the ID {parsed.GetValue(_rule)}. Run 'bleepstore replication rule list {parsed.GetValue(_bucket)}'.");
 
     private void Apply(ParseResult parsed, XElement rule)

@@ -79,10 +79,10 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
         }
 
         return !waits ? ExitCodes.Success
-            : first.Destinations.Length == 0 ? throw new StartException(ExitCodes.Failure, "Nothing will arrive, because no bucket has replication rules.")
-            : FindWaiting(first, last) is { } waiting ? throw new StartException(ExitCodes.Failure, $"Timed out waiting for {waiting}")
+            : first.Destinations.Length == 0 ? throw new CommandException(ExitCodes.Failure, "Nothing will arrive, because no bucket has replication rules.")
+            : FindWaiting(first, last) is { } waiting ? throw new CommandException(ExitCodes.Failure, $"Timed out waiting for {waiting}")
             : FindDisabled(last) is { } disabled
-                ? throw new StartException(ExitCodes.Failure, $"New changes to {disabled} will not arrive, because its rules are disabled.")
+                ? throw new CommandException(ExitCodes.Failure, $"New changes to {disabled} will not arrive, because its rules are disabled.")
             : ExitCodes.Success;
     };
 
@@ -111,7 +111,7 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
                 await Task.Delay(PollInterval, limit.Token);
                 (json, problem) = (await client.SendAsync(HttpMethods.Get, path, body: null, limit.Token), null);
             }
-            catch (StartException e) when (e.InnerException is HttpRequestException { StatusCode: null or >= System.Net.HttpStatusCode.InternalServerError })
+            catch (CommandException e) when (e.InnerException is HttpRequestException { StatusCode: null or >= System.Net.HttpStatusCode.InternalServerError })
             {
                 problem = e.Message;
             }
@@ -130,7 +130,7 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
         foreach (var wanted in first.Destinations)
         {
             var status = Array.Find(last.Destinations, each => each.Bucket == wanted.Bucket && ReplicaArn.AreSame(each.Destination, wanted.Destination))
-                ?? throw new StartException(ExitCodes.Failure, $"The destination {wanted.Destination} was removed from the rules of {wanted.Bucket}.");
+                ?? throw new CommandException(ExitCodes.Failure, $"The destination {wanted.Destination} was removed from the rules of {wanted.Bucket}.");
             if (!(status.RecoveryPoint >= first.Time) || status.OldestSequence <= first.Sequence)
             {
                 return $"{status.Bucket} -> {status.Destination}: {DescribeBacklog(status)}. {Escape(status.Reason)}".TrimEnd();

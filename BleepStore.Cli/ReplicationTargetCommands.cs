@@ -49,7 +49,7 @@ internal sealed class ReplicationTargetCommands(CommandBuilder cli)
 
     private static Option<string?> Text(string name, string helpName, string description) => new(name) { Description = description, HelpName = helpName };
 
-    private static StartException Usage(string message) => new(ExitCodes.Usage, message);
+    private static CommandException Usage(string message) => new(ExitCodes.Usage, message);
 
     private static string? ReadFile(ParseResult parsed, Option<string?> option)
         => parsed.GetValue(option) is not { } path ? null

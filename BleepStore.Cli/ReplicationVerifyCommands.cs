@@ -52,6 +52,6 @@ internal sealed class ReplicationVerifyCommands(CommandBuilder cli)
                 await (line.Type == VerifyLine.Progress ? cli.Errors : cli.Output).WriteLineAsync(parsed.GetValue(_json) ? text : Format(line));
             }
 
-            throw new StartException(ExitCodes.Failure, "The server ended the comparison early. See its log, and run the command again.");
+            throw new CommandException(ExitCodes.Failure, "The server ended the comparison early. See its log, and run the command again.");
         });
 }

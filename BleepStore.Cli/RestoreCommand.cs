@@ -148,7 +148,7 @@ internal static class RestoreCommand
             .FirstOrDefaultAsync(snapshot => snapshot.RootKeyId == needed && snapshot.RootKey is not null, cancellationToken);
         return holder?.RootKey is { } hex ? RootKey.Parse(hex, "the snapshot") : throw Missing();
 
-        StartException Missing() => new(
+        CommandException Missing() => new(
             ExitCodes.StoreUnavailable,
             $"The snapshot needs the root key {needed}, but {found}. Copy the key file to {options.RootKeyPath} or set {EncryptionOptions.RootKeyVariable}. "
             + "Only backups made with --with-root-key include the key. "
@@ -167,7 +167,7 @@ internal static class RestoreCommand
         }
         catch (KeyServiceException e)
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"Failed to unwrap the snapshot's root key, so nothing was restored. {e.Message}", e);
+            throw new CommandException(ExitCodes.StoreUnavailable, $"Failed to unwrap the snapshot's root key, so nothing was restored. {e.Message}", e);
         }
     }
 

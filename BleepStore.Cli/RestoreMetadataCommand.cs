@@ -65,9 +65,9 @@ internal sealed class RestoreMetadataCommand(CommandBuilder cli)
         {
             await StoreOpener.ClaimAsync(options, acceptEmptyStorage: false, environment, cancellationToken, restored.LeavesHistory);
         }
-        catch (StartException e)
+        catch (CommandException e)
         {
-            throw new StartException(
+            throw new CommandException(
                 e.ExitCode,
                 $"The metadata was restored as of {DiskTable.Time(restored.Time)}. {e.Message} "
                     + "Fix the cause, and run 'bleepstore storage claim --offline'.",

@@ -75,7 +75,7 @@ internal sealed class RewindCommand(CommandBuilder cli)
         var isRelative = PastedTime.Parse(request.To)!.At is null;
         if (!request.DryRun && !parsed.GetValue(_yes) && !await cli.ConfirmAsync($"Rewind {subject} to {request.To} {(isRelative ? "ago" : "(UTC)")}?"))
         {
-            throw new StartException(ExitCodes.Failure, "Nothing was changed.");
+            throw new CommandException(ExitCodes.Failure, "Nothing was changed.");
         }
 
         using var signals = new StopSignals(cancellationToken);
@@ -101,7 +101,7 @@ internal sealed class RewindCommand(CommandBuilder cli)
 
         var resume = request.DryRun ? "" : $" To resume, run the same command again{(isRelative && start is not null ? $" with --to {start.To}" : "")}."
             + (start is null || request.KeepAfter is not null ? "" : $" To skip keys that clients have written since, add --keep-after {start.StartedAt}.");
-        throw new StartException(
+        throw new CommandException(
             signals.Stop.IsCancellationRequested ? ExitCodes.Interrupted : ExitCodes.Failure, $"The rewind did not finish. {problem}{resume}");
     }
 

@@ -60,7 +60,7 @@ internal sealed class SiteCommands(CommandBuilder cli)
                 items[(item.Kind, item.Name)] = item;
             }
         }
-        catch (Exception e) when (e is StartException or IOException or JsonException)
+        catch (Exception e) when (e is CommandException or IOException or JsonException)
         {
             problem = (e, (e.InnerException as HttpRequestException)?.StatusCode) switch
             {
@@ -70,7 +70,7 @@ internal sealed class SiteCommands(CommandBuilder cli)
             };
         }
 
-        throw new StartException(ExitCodes.Failure, $"Failed to read the settings of {client.Server}, so nothing was compared. {problem}");
+        throw new CommandException(ExitCodes.Failure, $"Failed to read the settings of {client.Server}, so nothing was compared. {problem}");
     }
 
     private static IEnumerable<(bool IsNote, string Text)> Compare(SiteItem? here, SiteItem? there)

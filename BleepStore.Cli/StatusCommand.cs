@@ -27,13 +27,13 @@ internal sealed class StatusCommand(CommandBuilder cli)
             var json = await client.SendAsync("GET", OverviewRoutes.Path + "?verify=true", body: null, limit.Token);
             return JsonSerializer.Deserialize(json, StatusClientJson.Default.OverviewView) is { Health: not null } view ? (view, json) : throw NoStatus(client);
         }
-        catch (Exception e) when (e is JsonException or StartException { InnerException: HttpRequestException { StatusCode: HttpStatusCode.NotFound } })
+        catch (Exception e) when (e is JsonException or CommandException { InnerException: HttpRequestException { StatusCode: HttpStatusCode.NotFound } })
         {
             throw NoStatus(client);
         }
-        catch (StartException e) when (e.InnerException is HttpRequestException { StatusCode: HttpStatusCode.ServiceUnavailable })
+        catch (CommandException e) when (e.InnerException is HttpRequestException { StatusCode: HttpStatusCode.ServiceUnavailable })
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.Failure,
                 $"The server at {client.Server} is unavailable: its database is down, its cluster has no quorum, or it is overloaded. "
                     + "Run 'bleepstore health'. With server.admin_token, this command also works without the database.",
@@ -41,11 +41,11 @@ internal sealed class StatusCommand(CommandBuilder cli)
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new StartException(ExitCodes.Failure, $"The server at {client.Server} did not respond within {Timeout.TotalSeconds:0} seconds.", e);
+            throw new CommandException(ExitCodes.Failure, $"The server at {client.Server} did not respond within {Timeout.TotalSeconds:0} seconds.", e);
         }
     }
 
-    private static StartException NoStatus(AdminClient client)
+    private static CommandException NoStatus(AdminClient client)
         => new(ExitCodes.Failure, $"{client.Server} does not report a status. Check that it is the admin port, and that the server runs this release.");
 
     private async Task<int> RunAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)

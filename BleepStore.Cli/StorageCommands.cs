@@ -106,9 +106,9 @@ internal sealed class StorageCommands(CommandBuilder cli)
         }
         catch (IOException e)
         {
-            throw new StartException(ExitCodes.Failure, Interrupted, e);
+            throw new CommandException(ExitCodes.Failure, Interrupted, e);
         }
 
-        return isComplete ? ExitCodes.Success : throw new StartException(ExitCodes.Failure, Interrupted);
+        return isComplete ? ExitCodes.Success : throw new CommandException(ExitCodes.Failure, Interrupted);
     }
 }

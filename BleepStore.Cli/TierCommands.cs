@@ -136,6 +136,6 @@ internal sealed class TierCommands(CommandBuilder cli)
         var (exitCode, cause) = signals.Stop.IsCancellationRequested
             ? (ExitCodes.Interrupted, "It was interrupted.")
             : (ExitCodes.Failure, "The server closed the connection. It may have stopped, or the credential may have been revoked.");
-        throw new StartException(exitCode, $"The recall did not finish. {cause} To continue, run the same command again.");
+        throw new CommandException(exitCode, $"The recall did not finish. {cause} To continue, run the same command again.");
     }
 }

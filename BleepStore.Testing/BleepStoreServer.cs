@@ -58,7 +58,7 @@ public sealed class BleepStoreServer : IAsyncDisposable
         {
             throw new ArgumentException(e.Message, nameof(options), e);
         }
-        catch (StartException e)
+        catch (CommandException e)
         {
             throw new InvalidOperationException(e.Message, e);
         }

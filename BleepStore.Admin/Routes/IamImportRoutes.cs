@@ -31,13 +31,13 @@ internal sealed class IamImportRoutes(
         var archive = Parse(await request.ReadBytesAsync(cancellationToken));
         var rootUser = request.Query("root_user") ?? (account == root.Id ? options.Auth.AccessKey : null);
         var plan = new IamImportPlan();
-        var planner = new IdentityPlanner(identities, keys, archive, account, plan);
+        var planner = new IdentityImportPlanner(identities, keys, archive, account, plan);
         try
         {
             var users = await planner.PlanAsync(cancellationToken);
             var directoryUsers = await new DirectoryPlanner(directory, records, identities, planner, archive, plan)
                 .PlanAsync(account, delete, cancellationToken);
-            await new KeyPlanner(metadata, keys, archive, account, rootUser, plan).PlanAsync(users, directoryUsers, delete, cancellationToken);
+            await new KeyImportPlanner(metadata, keys, archive, account, rootUser, plan).PlanAsync(users, directoryUsers, delete, cancellationToken);
         }
         catch (LdapException e)
         {

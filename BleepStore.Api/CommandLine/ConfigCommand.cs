@@ -46,7 +46,7 @@ internal sealed class ConfigCommand(CommandBuilder cli)
                 [.. options.Warnings, .. ServeCommand.FindWarnings(options, arguments.Environment), .. FindUnknownAccounts(options)],
                 SettingsView.Of(options).Settings);
         }
-        catch (Exception e) when (e is ConfigurationException or StartException)
+        catch (Exception e) when (e is ConfigurationException or CommandException)
         {
             return new ConfigCheckResult(Valid: false, e is ConfigurationException invalid ? [.. invalid.Lines] : [e.Message], Warnings: [], Settings: []);
         }

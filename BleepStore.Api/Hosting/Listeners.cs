@@ -75,7 +75,7 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
                 _ => $"cannot be bound: {e.Message}",
             };
             var port = ((IPEndPoint)endPoint).Port.ToString(CultureInfo.InvariantCulture);
-            throw new StartException(ExitCodes.AddressUnavailable, $"{key} = {port}: {endPoint} {reason}; set {key} to another value.", e);
+            throw new CommandException(ExitCodes.AddressUnavailable, $"{key} = {port}: {endPoint} {reason}; set {key} to another value.", e);
         }
     }
 

@@ -17,7 +17,7 @@ internal static class ReadyFile
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new StartException(ExitCodes.Usage, $"--ready-file = {path}: cannot be written: {e.Message}", e);
+            throw new CommandException(ExitCodes.Usage, $"--ready-file = {path}: cannot be written: {e.Message}", e);
         }
     }
 

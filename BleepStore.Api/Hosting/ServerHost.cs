@@ -58,7 +58,7 @@ internal sealed partial class ServerHost : IAsyncDisposable
 
     /// <summary>Opens the store and binds the listeners. When the task completes, the server is accepting requests.</summary>
     /// <exception cref="ConfigurationException">A configuration value is invalid.</exception>
-    /// <exception cref="StartException">The store or an address cannot be used.</exception>
+    /// <exception cref="CommandException">The store or an address cannot be used.</exception>
     public static async Task<ServerHost> StartAsync(
         BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {

@@ -24,7 +24,7 @@ internal sealed class DueTransitions(IMetadataStore metadata, TransitionTargets 
         var evaluator = new TransitionEvaluator(rules, new LifecycleCalendar(settings.Day), name => targets.FindTier(name) is not null);
         foreach (var prefix in LifecycleEvaluator.DistinctPrefixes(evaluator.Rules))
         {
-            for (var cursor = new VersionCursor(metadata, start.BucketId, prefix); cursor.HasMore;)
+            for (var cursor = new VersionHistoryCursor(metadata, start.BucketId, prefix); cursor.HasMore;)
             {
                 if (await metadata.FindBucketAsync(bucketName, cancellationToken) is not { } bucket || bucket.BucketId != start.BucketId
                     || bucket.Configurations.GetValueOrDefault(ExpireObjects.Configuration) != text)

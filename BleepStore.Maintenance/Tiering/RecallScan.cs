@@ -30,7 +30,7 @@ internal sealed class RecallScan(IMetadataStore metadata, VersionMover mover, Tr
         BucketRecord bucket, RecallSettings settings, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var away = CreateEvaluator(bucket, name => targets.FindTier(name) is { } tier && tier != settings.Target);
-        for (var cursor = new VersionCursor(metadata, bucket.BucketId, settings.Prefix); cursor.HasMore;)
+        for (var cursor = new VersionHistoryCursor(metadata, bucket.BucketId, settings.Prefix); cursor.HasMore;)
         {
             foreach (var placed in await cursor.ReadAsync(cancellationToken))
             {

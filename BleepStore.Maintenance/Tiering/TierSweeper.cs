@@ -22,10 +22,6 @@ internal sealed class TierSweeper(
 
     private NodeBoot Current => boot with { Boot = heartbeat.Boot };
 
-    /// <summary>Returns true if a server that has stopped may have left blobs in the tier that nothing references.</summary>
-    public async ValueTask<bool> MayHaveOrphansAsync(StorageTier tier, CancellationToken cancellationToken)
-        => (await ListEndedAsync(tier, cancellationToken)).Count > 0;
-
     /// <summary>Lists the tier's orphans in batches that may be empty. An orphan of unknown origin has no writer.</summary>
     public async IAsyncEnumerable<List<Orphan>> ScanAsync(
         StorageTier tier, Func<BlobId, bool> filter, [EnumeratorCancellation] CancellationToken cancellationToken)

@@ -10,7 +10,7 @@ namespace BleepStore.Minio.Import;
 /// <summary>Plans the import of an archive's LDAP policy mappings, and of the users that own LDAP keys. Each DN is resolved in the directory.</summary>
 /// <param name="local">The planner of the local identities, which has already run.</param>
 internal sealed class DirectoryPlanner(
-    LdapDirectory directory, DirectoryIdentities records, IdentityEditor identities, IdentityPlanner local, IamArchive archive, IamImportPlan plan)
+    LdapDirectory directory, DirectoryIdentities records, IdentityEditor identities, IdentityImportPlanner local, IamArchive archive, IamImportPlan plan)
 {
     private const int EntriesPerConnection = 100;
 

@@ -27,7 +27,7 @@ internal static class DiskMatch
 
     /// <summary>Checks the configured directories of a standalone server whose metadata references blobs of a pool.</summary>
     /// <param name="isExternal">True if the metadata is in an external database.</param>
-    /// <exception cref="StartException">The directories hold disks, but the metadata knows none of them.</exception>
+    /// <exception cref="CommandException">The directories hold disks, but the metadata knows none of them.</exception>
     public static async Task RequireKnownAsync(
         LocalDiskSettings settings, IMetadataStore metadata, PoolMap? map, bool isExternal, CancellationToken cancellationToken)
     {
@@ -56,7 +56,7 @@ internal static class DiskMatch
         if (unknown.Count > 0)
         {
             var place = map is null ? "" : $" Its disks were last seen at {string.Join(", ", map.Disks.Select(entry => entry.Path).Distinct())}.";
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"The disks at {string.Join(", ", unknown.Order(StringComparer.Ordinal))} do not hold the objects of this metadata.{place} "
                 + (isExternal ? DumpRemedy : Remedy));
@@ -64,7 +64,7 @@ internal static class DiskMatch
     }
 
     /// <summary>Checks the disks with which a server turns its single directory into a pool.</summary>
-    /// <exception cref="StartException">The directory that holds the blobs is not among the disks.</exception>
+    /// <exception cref="CommandException">The directory that holds the blobs is not among the disks.</exception>
     public static void RequireSingleDirectory(LocalDiskSettings settings, string single)
     {
         // A disk of an earlier pool has the same store ID. Of several candidates, the metadata was used with the one that was started last.
@@ -73,14 +73,14 @@ internal static class DiskMatch
             .OrderByDescending(found => found.Content.Store!.HighestBoot).Select(found => found.Path).FirstOrDefault();
         if ((holder is null || !settings.Directories.Contains(holder)) && settings.Directories.Any(path => Read(path, settings.StoreId).Store is not null))
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"The listed disks do not hold the objects of this metadata, which are in {holder ?? "a single directory"}. {Remedy}");
         }
     }
 
     /// <summary>Checks a single storage directory.</summary>
-    /// <exception cref="StartException">The metadata was restored from a backup, and the directory was not.</exception>
+    /// <exception cref="CommandException">The metadata was restored from a backup, and the directory was not.</exception>
     public static async Task RequireRestoredAsync(StorageFactory storage, IMetadataStore metadata, CancellationToken cancellationToken)
     {
         // A restore skips many boot numbers, and records the new one in both the metadata and the storage.
@@ -88,7 +88,7 @@ internal static class DiskMatch
             && boots.Min(row => (long)row.Boot) - storage.HighestBoot >= Restore.RestoreTarget.MinBootIncrement / 2)
         {
             await storage.DisposeAsync();
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"{storage.Name} does not hold the objects of this metadata, which was restored from a backup. "
                 + "Use the directory that the backup was restored to, or restore it again. Nothing was changed.");

@@ -25,7 +25,7 @@ internal static class FileOwners
             : null;
 
     /// <summary>Checks that an offline command may write to the store. A store that does not exist yet belongs to the owner of its directories.</summary>
-    /// <exception cref="StartException">The store belongs to another user.</exception>
+    /// <exception cref="CommandException">The store belongs to another user.</exception>
     public static async Task RequireForCommandAsync(BleepStoreOptions options, CancellationToken cancellationToken)
     {
         if (await FindDeniedAsync(options, cancellationToken) is { } denied)
@@ -44,7 +44,7 @@ internal static class FileOwners
 
     /// <summary>Checks that a command may write to a backup folder.</summary>
     /// <param name="store">The store that is being backed up, if any. A new folder must be usable by its server.</param>
-    /// <exception cref="StartException">The folder, or the store for a new folder, belongs to another user.</exception>
+    /// <exception cref="CommandException">The folder, or the store for a new folder, belongs to another user.</exception>
     public static async Task RequireForBackupAsync(string folder, BleepStoreOptions? store, CancellationToken cancellationToken)
     {
         if (!IsRoot)
@@ -63,7 +63,7 @@ internal static class FileOwners
     }
 
     /// <summary>Returns an error if this user may not read a part of the store. Such a disk is not lost, although it looks empty.</summary>
-    public static async Task<StartException?> FindDeniedAsync(BleepStoreOptions options, CancellationToken cancellationToken)
+    public static async Task<CommandException?> FindDeniedAsync(BleepStoreOptions options, CancellationToken cancellationToken)
     {
         if (!OperatingSystem.IsLinux() || IsRoot)
         {
@@ -79,7 +79,7 @@ internal static class FileOwners
         }
 
         var (path, owner) = FindExisting(denied);
-        return new StartException(
+        return new CommandException(
             ExitCodes.StoreUnavailable,
             $"The store cannot be opened. Permission denied: {path} belongs to the user {NameOf(owner)}, but this process runs as {Environment.UserName}. "
                 + "Run it as the owner, or change the owner of the store's directories with chown -R.");
@@ -127,7 +127,7 @@ internal static class FileOwners
     {
         if (FindOther(target) is var (path, name))
         {
-            throw new StartException(
+            throw new CommandException(
                 exitCode,
                 $"{path} belongs to the user {name}, who could not use the files that root writes. Nothing was changed. "
                     + $"Run the command as that user: sudo -u {(char.IsAsciiDigit(name[0]) ? $"'#{name}'" : name)} bleepstore ... "

@@ -27,7 +27,7 @@ internal sealed class InspectedTiers : IAsyncDisposable
                     _opened[definition.Name] = await factory.OpenAsync(cancellationToken);
                 }
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or StartException)
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or CommandException)
             {
                 warn($"Tier {definition.Name} is unavailable. {e.Message}");
             }

@@ -161,7 +161,7 @@ internal static class MetadataStoreFactory
         }
         catch (ArgumentException e)
         {
-            throw new StartException(ExitCodes.Usage, $"metadata.postgres.connection_string is invalid: {e.Message}", e);
+            throw new CommandException(ExitCodes.Usage, $"metadata.postgres.connection_string is invalid: {e.Message}", e);
         }
     }
 
@@ -195,7 +195,7 @@ internal static class MetadataStoreFactory
             cancellationToken);
         if (credentials is null && emulator is null)
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.Usage,
                 "No Firestore credentials found. "
                 + "Set metadata.firestore.use_managed_identity, metadata.firestore.credentials_file or GOOGLE_APPLICATION_CREDENTIALS.");
@@ -228,7 +228,7 @@ internal static class MetadataStoreFactory
         }
         catch (Exception e) when (e is ArgumentException or FormatException)
         {
-            throw new StartException(ExitCodes.Usage, "metadata.cosmos.connection_string is invalid. Expected AccountEndpoint=…;AccountKey=…", e);
+            throw new CommandException(ExitCodes.Usage, "metadata.cosmos.connection_string is invalid. Expected AccountEndpoint=…;AccountKey=…", e);
         }
     }
 
@@ -242,6 +242,6 @@ internal static class MetadataStoreFactory
 
     // The Google and Cosmos DB SDKs require dynamic code. The check for dynamic code support cannot move into this helper: Native AOT trims
     // an SDK only if the check directly guards the call that uses the SDK.
-    private static StartException NotInNativeBinary(string engine)
+    private static CommandException NotInNativeBinary(string engine)
         => new(ExitCodes.Usage, $"metadata.engine {engine} is not available in the native binary. Use the .NET tool or the container image.");
 }

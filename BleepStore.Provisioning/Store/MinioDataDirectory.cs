@@ -32,12 +32,12 @@ internal static class MinioDataDirectory
     /// Stops a command before it writes to MinIO's directory. If a BleepStore store already exists at the configured paths, the command may
     /// continue.
     /// </summary>
-    /// <exception cref="StartException">The directory holds MinIO's data, and no BleepStore store exists.</exception>
+    /// <exception cref="CommandException">The directory holds MinIO's data, and no BleepStore store exists.</exception>
     public static void Reject(BleepStoreOptions options)
     {
         if (Find(options) is { } directory && !HasStore(options))
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable, $"{directory} holds MinIO's data (.minio.sys), which BleepStore cannot read. Nothing was changed. {Advice}");
         }
     }

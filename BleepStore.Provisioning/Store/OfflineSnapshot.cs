@@ -54,7 +54,7 @@ internal static class OfflineSnapshot
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or MetadataFormatException or RootKeyException
-            or PoolChangeException or StartException)
+            or PoolChangeException or CommandException)
         {
             await errors.WriteLineAsync(
                 $"bleepstore: warning: Failed to save a metadata snapshot. The server takes one at its next start. {e.Message.ReplaceLineEndings(" ")}");

@@ -171,7 +171,7 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
         var needsExistingObjects = hasLegacyBlobs && !request.AcceptsEmptyStorage;
         if (needsExistingObjects && !listed.IsEmpty && !listed.Any(StorageRoot.IsThere) && (request.Cluster is null || StorageRoot.IsThere(single)))
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"None of the listed disks holds the store's existing objects. "
                 + $"Add the directory that holds them{(StorageRoot.IsThere(single) ? $", {single}," : "")} to the list. "
@@ -180,7 +180,7 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
 
         if (request.Options is { Cluster: null, Storage.Pool.Code: { } code } && !listed.IsEmpty && code.Width > settings.Directories.Length)
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.Usage, $"storage.code {code} needs {code.Width} disks, but only {listed.Length} are listed. Nothing was changed.");
         }
     }

@@ -33,7 +33,7 @@ internal sealed class SingleServerCheck(IMetadataStore metadata, string location
     /// <summary>Waits until each registered server is known to have stopped. Call this method before the storage is opened.</summary>
     /// <param name="isUsed">True if the storage has been used before, so that a registered server is probably this server's previous run.</param>
     /// <param name="onWaiting">Receives a message if the check has to wait.</param>
-    /// <exception cref="StartException">Another server is running.</exception>
+    /// <exception cref="CommandException">Another server is running.</exception>
     public async Task RequireAloneAsync(bool isUsed, Action<string> onWaiting, CancellationToken cancellationToken)
     {
         var registered = await ListAsync(cancellationToken);
@@ -60,7 +60,7 @@ internal sealed class SingleServerCheck(IMetadataStore metadata, string location
 
     /// <summary>Decides between servers that passed <see cref="RequireAloneAsync"/> at the same time. The one that registered first continues.</summary>
     /// <param name="boot">The boot number with which this server has just registered.</param>
-    /// <exception cref="StartException">Another server registered first.</exception>
+    /// <exception cref="CommandException">Another server registered first.</exception>
     public async Task RequireFirstAsync(uint boot, CancellationToken cancellationToken)
     {
         if ((await ListAsync(cancellationToken)).FirstOrDefault(server => server.Boot > _highestChecked && server.Boot < boot) is { } first)
@@ -101,5 +101,5 @@ internal sealed class SingleServerCheck(IMetadataStore metadata, string location
         return servers;
     }
 
-    private StartException Reject(ServerRecord other) => new(ExitCodes.StoreUnavailable, Describe(other));
+    private CommandException Reject(ServerRecord other) => new(ExitCodes.StoreUnavailable, Describe(other));
 }

@@ -125,7 +125,7 @@ internal abstract class StorageFactory : IAsyncDisposable
         if (options.UseManagedIdentity)
         {
             var endpoint = options.FindEndpoint(environment.Variables)
-                ?? throw new StartException(
+                ?? throw new CommandException(
                     ExitCodes.Usage,
                     "storage.azure.use_managed_identity requires an account name in storage.azure.account or an HTTPS URL in storage.azure.endpoint_url.");
             var credentials = await AzureCredentials.OpenAsync(AzureCredentials.StorageScope, environment.Variables, environment.Time, cancellationToken);
@@ -137,7 +137,7 @@ internal abstract class StorageFactory : IAsyncDisposable
         }
 
         var connection = options.FindConnectionString(environment.Variables)
-            ?? throw new StartException(
+            ?? throw new CommandException(
                 ExitCodes.Usage,
                 "No Azure credentials found. "
                 + "Set storage.azure.use_managed_identity, storage.azure.connection_string, AZURE_STORAGE_CONNECTION_STRING, "
@@ -148,7 +148,7 @@ internal abstract class StorageFactory : IAsyncDisposable
         }
         catch (FormatException e)
         {
-            throw new StartException(ExitCodes.Usage, $"Invalid Azure connection string: {e.Message}", e);
+            throw new CommandException(ExitCodes.Usage, $"Invalid Azure connection string: {e.Message}", e);
         }
     }
 
@@ -158,7 +158,7 @@ internal abstract class StorageFactory : IAsyncDisposable
         // Google's SDK requires dynamic code. This check lets Native AOT trim the rest of the method.
         if (!RuntimeFeature.IsDynamicCodeSupported)
         {
-            throw new StartException(ExitCodes.Usage, "storage.backend gcp is not available in the native binary. Use the .NET tool or the container image.");
+            throw new CommandException(ExitCodes.Usage, "storage.backend gcp is not available in the native binary. Use the .NET tool or the container image.");
         }
 
         return ConnectAsync();
@@ -176,7 +176,7 @@ internal abstract class StorageFactory : IAsyncDisposable
                 cancellationToken);
             if (credentials is null && isGoogle)
             {
-                throw new StartException(
+                throw new CommandException(
                     ExitCodes.Usage,
                     "No Google Cloud Storage credentials found. "
                     + "Set storage.gcp.use_managed_identity, storage.gcp.credentials_file or GOOGLE_APPLICATION_CREDENTIALS.");

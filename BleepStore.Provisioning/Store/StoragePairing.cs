@@ -55,7 +55,7 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
         if (usedBackends.FirstOrDefault(backend => backend != configured) is { } other)
         {
             var described = storage.IsMemorySnapshot ? "memory with persistence: snapshot" : configured;
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"The metadata references objects in the storage backend {other}, but storage.backend is {described}. "
                 + (storage is { Backend: StorageBackend.Memory } && other == "sqlite"
@@ -151,7 +151,7 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
     {
         if (used.FirstOrDefault(name => !options.Tiers.Any(tier => tier.Definition.Name == name)) is { } missing)
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"The store keeps data in the tier {missing}, which is missing from storage.tiers. Add it again. "
                 + $"To remove a tier, first run 'bleepstore tier recall {missing}', and wait until its deleted data has been collected.");
@@ -162,7 +162,7 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
     {
         if (usesPool)
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"The store keeps its objects on several disks, but no disk was found at {options.Storage.Location}. "
                 + "Check that the disks are mounted, and list their directories on the command line or in storage.disks.");
@@ -170,12 +170,12 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
 
         if (access == DiskAccess.Serve && options.Storage.Pool.Code is { Width: > 1 } code)
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.Usage, $"storage.code {code} needs {code.Width} disks. List their directories on the command line or in storage.disks.");
         }
     }
 
-    private StartException EmptyStorage() => new(
+    private CommandException EmptyStorage() => new(
         ExitCodes.StoreUnavailable,
         $"The metadata references stored objects, but {options.Storage.Location} has no readable store.json. "
         + "Check that the disk is mounted and that the storage settings and permissions are correct. "

@@ -39,7 +39,7 @@ internal static class StoreOpener
     private static readonly NodeBoot NoBoot = new(Node, uint.MaxValue);
 
     /// <summary>Opens the store for serving.</summary>
-    /// <exception cref="StartException">The store cannot be opened.</exception>
+    /// <exception cref="CommandException">The store cannot be opened.</exception>
     [SuppressMessage("Reliability", "CA2000", Justification = "The caller owns the returned store.")]
     public static async Task<OpenedStore> OpenAsync(
         BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
@@ -54,23 +54,23 @@ internal static class StoreOpener
         }
         catch (PeerPortException e)
         {
-            throw new StartException(ExitCodes.AddressUnavailable, e.Message, e);
+            throw new CommandException(ExitCodes.AddressUnavailable, e.Message, e);
         }
         catch (Exception e) when (e is UnauthorizedAccessException || e.Message.Contains("--force", StringComparison.Ordinal))
         {
             // A disk that this user cannot read looks lost, and the remedy for lost disks gives up their data.
             throw await FileOwners.FindDeniedAsync(options, cancellationToken)
-                ?? e as StartException ?? new StartException(ExitCodes.StoreUnavailable, $"The store cannot be opened. {e.Message}", e);
+                ?? e as CommandException ?? new CommandException(ExitCodes.StoreUnavailable, $"The store cannot be opened. {e.Message}", e);
         }
         catch (Exception e) when (IsExpected(e))
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"The store cannot be opened. {e.Message}", e);
+            throw new CommandException(ExitCodes.StoreUnavailable, $"The store cannot be opened. {e.Message}", e);
         }
     }
 
     /// <summary>Opens a stopped store for an offline command, without recording a boot or creating accounts and buckets.</summary>
     /// <param name="mayRepair">True to allow writes; false to change nothing except the lock files.</param>
-    /// <exception cref="StartException">The store cannot be opened.</exception>
+    /// <exception cref="CommandException">The store cannot be opened.</exception>
     public static async Task<OfflineStore> OpenForCheckAsync(
         BleepStoreOptions options, bool mayRepair, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
@@ -93,7 +93,7 @@ internal static class StoreOpener
             var advice = e is StoreLockedException or MetadataUnavailableException { InnerException: IOException }
                 ? " To check a running server, add --online, or use POST /admin/fsck or POST /admin/scrub on its admin port."
                 : "";
-            throw new StartException(ExitCodes.StoreUnavailable, $"The store cannot be opened. {e.Message}{advice}", e);
+            throw new CommandException(ExitCodes.StoreUnavailable, $"The store cannot be opened. {e.Message}{advice}", e);
         }
     }
 
@@ -102,7 +102,7 @@ internal static class StoreOpener
     /// the sets of <see cref="KeptMetadata"/> as well.
     /// </summary>
     /// <param name="keepsHistory">See <see cref="MetadataProtection.KeepsHistory"/>.</param>
-    /// <exception cref="StartException">The store cannot be opened or claimed.</exception>
+    /// <exception cref="CommandException">The store cannot be opened or claimed.</exception>
     public static async Task<(StorageOwnership Ownership, string[] Kept)> ClaimAsync(
         BleepStoreOptions options, bool acceptEmptyStorage, HostEnvironmentValues environment, CancellationToken cancellationToken, bool? keepsHistory = null)
     {
@@ -133,7 +133,7 @@ internal static class StoreOpener
         }
         catch (Exception e) when (IsExpected(e))
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"Failed to claim the storage. {e.Message}", e);
+            throw new CommandException(ExitCodes.StoreUnavailable, $"Failed to claim the storage. {e.Message}", e);
         }
     }
 
@@ -201,7 +201,7 @@ internal static class StoreOpener
     {
         if (options.Cluster is not null)
         {
-            throw new StartException(ExitCodes.Usage, $"{feature} is not supported on a cluster node.");
+            throw new CommandException(ExitCodes.Usage, $"{feature} is not supported on a cluster node.");
         }
     }
 
@@ -211,14 +211,14 @@ internal static class StoreOpener
         MinioDataDirectory.Reject(options);
         if (options.Metadata.Engine == MetadataEngine.Memory || options.Storage.Backend == StorageBackend.Memory)
         {
-            throw new StartException(ExitCodes.Usage, "There is no store to open: an in-memory store exists only inside its server process.");
+            throw new CommandException(ExitCodes.Usage, "There is no store to open: an in-memory store exists only inside its server process.");
         }
 
         var hasOnePath = !options.Storage.IsRemote && !mayLackStorage && !new DiskLocations(options).NeedsPool;
         string?[] paths = [options.Metadata.IsOnDisk ? options.Metadata.Location : null, hasOnePath ? options.Storage.Location : null];
         if (Array.Find(paths, path => path is not null && !Path.Exists(path)) is { } missing)
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable, $"There is no store: {missing} does not exist. Pass the server's data directory or its --config file.");
         }
     }

@@ -9,7 +9,7 @@ namespace BleepStore.Provisioning.Store;
 internal static class StoreRequirements
 {
     /// <summary>Checks the settings that startup would otherwise reject while it opens the store.</summary>
-    /// <exception cref="StartException">The settings are unusable.</exception>
+    /// <exception cref="CommandException">The settings are unusable.</exception>
     public static void Check(BleepStoreOptions options)
     {
         var problem = options switch
@@ -24,7 +24,7 @@ internal static class StoreRequirements
         };
         if (problem is not null)
         {
-            throw new StartException(ExitCodes.Usage, problem);
+            throw new CommandException(ExitCodes.Usage, problem);
         }
     }
 

@@ -104,7 +104,7 @@ internal sealed partial class StoreStartup
         var usesSqliteFile = options.Engine == MetadataEngine.Sqlite || options.Etcd.Cluster is not null;
         if (usesSqliteFile && !File.Exists(options.SqlitePath) && File.Exists(options.SqlitePath + LocalRestoreTarget.UnfinishedSuffix))
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable, $"The restore to {Path.GetFullPath(options.SqlitePath)} is incomplete. Run 'bleepstore restore' again.");
         }
     }

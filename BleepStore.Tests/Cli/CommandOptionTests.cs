@@ -45,7 +45,7 @@ public sealed class CommandOptionTests(TestServerFixture fixture) : IClassFixtur
         (await new QueryClient(fixture.Server, key, secret).S3Async("GET", "/")).Code.ShouldBe("AccessDenied");
         await RunAsync(fixture.Server, 0, "user", "key", "disable", "tenant", "--account", "tenant");
         await RunAsync(fixture.Server, 2, "events", "drop", "--yes", "--account", "tenant");
-        (await Should.ThrowAsync<StartException>(() => admin.SendAsync("DELETE", "/admin/events/dead-letters?all=true&account=tenant", null, Token))).Message.ShouldContain("(400)");
+        (await Should.ThrowAsync<CommandException>(() => admin.SendAsync("DELETE", "/admin/events/dead-letters?all=true&account=tenant", null, Token))).Message.ShouldContain("(400)");
     }
 
     [Fact]

@@ -88,7 +88,7 @@ public sealed class ClonedNodeTests
 
     private static async Task ShouldFailAsync(TestDeployment node, string reason)
     {
-        var error = await Should.ThrowAsync<StartException>(node.StartAsync);
+        var error = await Should.ThrowAsync<CommandException>(node.StartAsync);
         error.Message.ShouldContain(reason);
         error.ExitCode.ShouldBe(ExitCodes.StoreUnavailable);
     }

@@ -115,7 +115,7 @@ public sealed class ClusterProcedureTests : IAsyncDisposable
     {
         await RestartAndWriteAsync(isClustered: true);
         Node.Settings["cluster.secret"] = NewSecret;
-        (await Should.ThrowAsync<StartException>(Node.StartAsync)).Message.ShouldContain("cluster.previous_secret");
+        (await Should.ThrowAsync<CommandException>(Node.StartAsync)).Message.ShouldContain("cluster.previous_secret");
 
         Node.Settings["cluster.previous_secret"] = InProcessCluster.Secret;
         await RestartAndWriteAsync(isClustered: true);

@@ -80,7 +80,7 @@ public sealed class AcceptedKeyTests
         Load(DatabaseCluster + "}").Deletion.GracePeriod.ShouldBe(TimeSpan.FromHours(1));
         Load(Cluster + "advertise_addr: 'a:1'}").Deletion.GracePeriod.ShouldBe(TimeSpan.Zero);
         Should.Throw<ConfigurationException>(() => Load(DatabaseCluster + "etcd: {endpoints: ['http://a:1']}}")).Message.ShouldContain("uses no etcd");
-        Should.Throw<StartException>(() => StoreRequirements.Check(Load(DatabaseCluster + "}\nstorage: {backend: aws, aws: {bucket: a}}")))
+        Should.Throw<CommandException>(() => StoreRequirements.Check(Load(DatabaseCluster + "}\nstorage: {backend: aws, aws: {bucket: a}}")))
             .Message.ShouldContain("storage.backend must be local");
     }
 

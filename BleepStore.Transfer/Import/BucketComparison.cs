@@ -86,9 +86,9 @@ internal sealed class BucketComparison(ImportRun run, RemoteBucket source, Remot
                     Report(subject, difference);
                 }
             }
-            catch (Exception e) when (ImportRetries.IsFailure(e, cancellationToken))
+            catch (Exception e) when (RemoteRetries.IsFailure(e, cancellationToken))
             {
-                run.Progress.Report(ImportCount.Failed, NotCompared, subject, ImportRetries.Describe(e));
+                run.Progress.Report(ImportCount.Failed, NotCompared, subject, RemoteRetries.Describe(e));
             }
         }
     }

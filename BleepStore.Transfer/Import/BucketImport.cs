@@ -234,10 +234,10 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
             Count(version, ImportCount.Copied, losses);
             return true;
         }
-        catch (Exception e) when (ImportRetries.IsFailure(e, cancellationToken))
+        catch (Exception e) when (RemoteRetries.IsFailure(e, cancellationToken))
         {
             _isIncomplete = true;
-            _progress.NotCopied(Subject(version.Source), ImportRetries.Describe(e));
+            _progress.NotCopied(Subject(version.Source), RemoteRetries.Describe(e));
             return false;
         }
     }
@@ -249,12 +249,12 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
             var (result, losses) = await _copier.RefreshAsync(version, run.Options.IsDryRun, cancellationToken);
             Count(version, result, losses);
         }
-        catch (Exception e) when (ImportRetries.IsFailure(e, cancellationToken))
+        catch (Exception e) when (RemoteRetries.IsFailure(e, cancellationToken))
         {
             // The update failed, so the copy may lack a lock or tag that would keep a lifecycle rule from deleting it. Mark the import as
             // incomplete, so that the lifecycle rules are not applied.
             _isIncomplete = true;
-            _progress.NotPreserved(Subject(version.Source), $"The copy could not be brought up to date. {ImportRetries.Describe(e)}");
+            _progress.NotPreserved(Subject(version.Source), $"The copy could not be brought up to date. {RemoteRetries.Describe(e)}");
         }
     }
 
@@ -293,9 +293,9 @@ internal sealed class BucketImport(ImportRun run, BucketMapping mapping, RemoteB
                 subject,
                 reasonToKeep ?? (run.Options.IsDryRun ? "It would be removed." : "It was removed."));
         }
-        catch (Exception e) when (ImportRetries.IsFailure(e, cancellationToken))
+        catch (Exception e) when (RemoteRetries.IsFailure(e, cancellationToken))
         {
-            _progress.Report(ImportCount.Failed, "not removed", subject, ImportRetries.Describe(e));
+            _progress.Report(ImportCount.Failed, "not removed", subject, RemoteRetries.Describe(e));
         }
     }
 

@@ -32,7 +32,7 @@ internal sealed class ImportRun(S3Endpoint source, S3Endpoint target, ImportOpti
 
     public TimeProvider Time { get; } = time;
 
-    public ImportRetries Retries { get; } = new(time);
+    public RemoteRetries Retries { get; } = new(time);
 
     public async Task<List<BucketMapping>> ListBucketsAsync(CancellationToken cancellationToken)
     {
@@ -129,9 +129,9 @@ internal sealed class ImportRun(S3Endpoint source, S3Endpoint target, ImportOpti
             {
                 await process(bucket);
             }
-            catch (Exception e) when (ImportRetries.IsFailure(e, cancellationToken))
+            catch (Exception e) when (RemoteRetries.IsFailure(e, cancellationToken))
             {
-                Progress.Report(ImportCount.Failed, finding, $"bucket {bucket.Source}", ImportRetries.Describe(e));
+                Progress.Report(ImportCount.Failed, finding, $"bucket {bucket.Source}", RemoteRetries.Describe(e));
             }
         });
     }

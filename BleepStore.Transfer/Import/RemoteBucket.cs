@@ -14,10 +14,10 @@ internal sealed class RemoteBucket
 {
     private const int SampleCount = 16;
 
-    private readonly ImportRetries _retries;
+    private readonly RemoteRetries _retries;
     private string? _ownerId;
 
-    private RemoteBucket(S3Endpoint endpoint, ImportRetries retries, string name, bool? isVersioned)
+    private RemoteBucket(S3Endpoint endpoint, RemoteRetries retries, string name, bool? isVersioned)
         => (Endpoint, _retries, Name, Listing) = (endpoint, retries, name, new RemoteListing(endpoint, retries, name, isVersioned));
 
     public S3Endpoint Endpoint { get; }
@@ -42,7 +42,7 @@ internal sealed class RemoteBucket
 
     /// <summary>Opens a bucket and verifies that it can be listed.</summary>
     public static async Task<RemoteBucket> OpenAsync(
-        S3Endpoint endpoint, ImportRetries retries, string name, string prefix, CancellationToken cancellationToken)
+        S3Endpoint endpoint, RemoteRetries retries, string name, string prefix, CancellationToken cancellationToken)
     {
         bool? isVersioned;
         try

@@ -95,7 +95,7 @@ internal sealed class RemoteSettings(SettingsResponse server)
                 .Select(value => value?.ToJsonString())
                 .FirstOrDefault(bytes => bytes is not (null or "0"));
         }
-        catch (Exception e) when (ImportRetries.IsFailure(e, cancellationToken))
+        catch (Exception e) when (RemoteRetries.IsFailure(e, cancellationToken))
         {
             IsQuotaUnknown = e is not S3CallException { Status: HttpStatusCode.NotFound };
         }
@@ -115,9 +115,9 @@ internal sealed class RemoteSettings(SettingsResponse server)
         {
             await read();
         }
-        catch (Exception e) when (e is PolicyException || ImportRetries.IsFailure(e, cancellationToken))
+        catch (Exception e) when (e is PolicyException || RemoteRetries.IsFailure(e, cancellationToken))
         {
-            Losses.Add((title, $"The setting could not be read. {(e is PolicyException invalid ? invalid.Explanation : ImportRetries.Describe(e))}"));
+            Losses.Add((title, $"The setting could not be read. {(e is PolicyException invalid ? invalid.Explanation : RemoteRetries.Describe(e))}"));
         }
     }
 

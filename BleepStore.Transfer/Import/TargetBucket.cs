@@ -9,7 +9,7 @@ using BleepStore.Transfer.Remote;
 namespace BleepStore.Transfer.Import;
 
 /// <summary>Sends the import's requests to one bucket on the target server, using <see cref="ImportProtocol"/>.</summary>
-internal sealed class TargetBucket(S3Endpoint endpoint, ImportRetries retries, string name)
+internal sealed class TargetBucket(S3Endpoint endpoint, RemoteRetries retries, string name)
 {
     public string Name { get; } = name;
 

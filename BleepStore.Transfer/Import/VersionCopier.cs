@@ -14,7 +14,7 @@ namespace BleepStore.Transfer.Import;
 /// <param name="bucket">Information about the target bucket and its server, such as the available KMS keys.</param>
 /// <param name="onUnverified">Called for each copy whose data could not be verified, with the version as the source describes it.</param>
 internal sealed class VersionCopier(
-    RemoteBucket source, TargetBucket target, ImportRetries retries, ImportMark origin, SettingsResponse bucket, Action<ObjectRecord> onUnverified)
+    RemoteBucket source, TargetBucket target, RemoteRetries retries, ImportMark origin, SettingsResponse bucket, Action<ObjectRecord> onUnverified)
 {
     private const int ParallelParts = 4;
 
@@ -179,7 +179,7 @@ internal sealed class VersionCopier(
 
             return [.. losses, .. stored.Losses];
         }
-        catch (Exception e) when (ImportRetries.IsFailure(e, cancellationToken))
+        catch (Exception e) when (RemoteRetries.IsFailure(e, cancellationToken))
         {
             await AbortAsync(request, cancellationToken);
             throw;
@@ -227,7 +227,7 @@ internal sealed class VersionCopier(
         {
             await target.SendAsync(ImportProtocol.AbortUpload, request, content: null, cancellationToken);
         }
-        catch (Exception e) when (ImportRetries.IsFailure(e, cancellationToken))
+        catch (Exception e) when (RemoteRetries.IsFailure(e, cancellationToken))
         {
             // Ignore the failure. The next attempt to copy the version aborts the leftover upload.
         }

@@ -12,7 +12,7 @@ internal sealed record RemoteVersion(string Key, string VersionId, bool IsDelete
 
 /// <summary>Lists the versions of a bucket on any S3 server, one page at a time.</summary>
 /// <param name="isVersioned">Null if the bucket's versioning state is unknown.</param>
-internal sealed class RemoteListing(S3Endpoint endpoint, ImportRetries retries, string bucket, bool? isVersioned)
+internal sealed class RemoteListing(S3Endpoint endpoint, RemoteRetries retries, string bucket, bool? isVersioned)
 {
     public const int PageSize = 1000;
 

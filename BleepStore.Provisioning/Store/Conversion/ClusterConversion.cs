@@ -37,7 +37,7 @@ internal sealed class ClusterConversion : IAsyncDisposable
     public string StoreId => _store.StoreId;
 
     /// <summary>Starts the conversion. Call before the node joins the cluster. Returns null if there is no standalone store to convert.</summary>
-    /// <exception cref="StartException">The configuration lists other nodes, or the standalone database and the cluster metadata belong to
+    /// <exception cref="CommandException">The configuration lists other nodes, or the standalone database and the cluster metadata belong to
     /// different stores.</exception>
     public static async Task<ClusterConversion?> BeginAsync(ClusterSettings cluster, MetadataOptions options, bool isGateway)
     {
@@ -64,7 +64,7 @@ internal sealed class ClusterConversion : IAsyncDisposable
         // finished.
         if (isGateway && new FileInfo(markerPath) is { Exists: true, Length: 0 })
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"This node has both a standalone database and cluster metadata. If the cluster has served requests, move {database} elsewhere. "
                 + $"Otherwise, move {cluster.Directory} elsewhere to repeat the conversion.");
@@ -72,7 +72,7 @@ internal sealed class ClusterConversion : IAsyncDisposable
 
         if (!cluster.Others.IsEmpty)
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"This node has a standalone store at {database}. "
                 + "To convert it, list only this node in cluster.peers, start it, then add the other nodes. "
@@ -134,7 +134,7 @@ internal sealed class ClusterConversion : IAsyncDisposable
     {
         if (File.Exists(_markerPath) && File.ReadAllText(_markerPath) is { Length: > 0 } marker && !marker.Contains(StoreId, StringComparison.Ordinal))
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"The database {_database} belongs to a different store than the cluster metadata in {cluster.Directory}. "
                 + "Restore the original database, or move one of the two elsewhere.");

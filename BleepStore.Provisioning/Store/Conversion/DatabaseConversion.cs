@@ -25,7 +25,7 @@ internal sealed class DatabaseConversion(ConversionLedger ledger, ClusterSetting
             && await pool.OwnerFile.ReadAsync(cancellationToken) is { } content
             && IsPostgres(OwnerMarker.TryParse(content)?.Database.Id))
         {
-            throw new StartException(ExitCodes.StoreUnavailable, "This node's disks belong to a store in PostgreSQL. Set metadata.engine to postgres.");
+            throw new CommandException(ExitCodes.StoreUnavailable, "This node's disks belong to a store in PostgreSQL. Set metadata.engine to postgres.");
         }
     }
 
@@ -33,7 +33,7 @@ internal sealed class DatabaseConversion(ConversionLedger ledger, ClusterSetting
     /// Starts or resumes the conversion if the node has Raft metadata, and waits until the database holds the store. Returns null unless
     /// the conversion awaits confirmation. Call it before a node of a database cluster opens the store.
     /// </summary>
-    /// <exception cref="StartException">The node and the database do not belong to the same conversion, or it was undone.</exception>
+    /// <exception cref="CommandException">The node and the database do not belong to the same conversion, or it was undone.</exception>
     public static async Task<DatabaseConversion?> PrepareAsync(
         BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
@@ -59,7 +59,7 @@ internal sealed class DatabaseConversion(ConversionLedger ledger, ClusterSetting
 
             if (fence is not null && record?.Id != fence.Conversion)
             {
-                throw new StartException(ExitCodes.StoreUnavailable, DescribeOtherDatabase(options.Metadata));
+                throw new CommandException(ExitCodes.StoreUnavailable, DescribeOtherDatabase(options.Metadata));
             }
 
             if (fence is null && hasReplica)
@@ -139,7 +139,7 @@ internal sealed class DatabaseConversion(ConversionLedger ledger, ClusterSetting
         conversion,
         current => (current.State switch
         {
-            ConversionState.Copying => throw new StartException(
+            ConversionState.Copying => throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"{options.Metadata.Location} was restored to a time at which the conversion had not copied all metadata. Restore a later backup."),
             ConversionState.Copied => current with { State = ConversionState.Confirmed },
@@ -155,7 +155,7 @@ internal sealed class DatabaseConversion(ConversionLedger ledger, ClusterSetting
         StaleNodeDetector.RequireNoConflict(cluster);
         if (RaftCoordinator.IsNew(cluster) || await new ReplicaDirectory(cluster.ReplicaDirectory).FindStoreIdAsync(cancellationToken) is not { } storeId)
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 "This node's Raft cluster cannot be converted yet. If it uses an external etcd, keep the cluster.etcd settings. "
                 + "Otherwise, run the node without metadata.engine until the cluster is healthy. Nothing was changed.");
@@ -169,7 +169,7 @@ internal sealed class DatabaseConversion(ConversionLedger ledger, ClusterSetting
 
         if (record?.StoreId != storeId)
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"This node belongs to a Raft cluster, and {options.Metadata.Location} already holds other metadata. "
                 + "To convert the cluster, choose an empty schema. Otherwise, remove metadata.engine. Nothing was changed.");
@@ -178,7 +178,7 @@ internal sealed class DatabaseConversion(ConversionLedger ledger, ClusterSetting
         if (record.State == ConversionState.Copied
             || (record.State == ConversionState.Copying && record.Nodes.GetValueOrDefault(cluster.Self.Id) != NodeStage.Waiting))
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 "This node may have run with Raft since the conversion began, so the copy may be outdated. "
                 + "Run 'bleepstore cluster conversion undo', drop the schema, and convert again.");
@@ -188,7 +188,7 @@ internal sealed class DatabaseConversion(ConversionLedger ledger, ClusterSetting
         var identity = await ledger.Retries.ReadAsync(ledger.Database.ReadIdentityAsync, cancellationToken);
         if (record.State == ConversionState.Confirmed && !await new DiskLocations(options).HasOwnerAsync(owner => owner == identity, cancellationToken))
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"{options.Metadata.Location} holds a conversion that was confirmed without this node, so it may lack writes that Raft has accepted. "
                 + "To convert the cluster, choose an empty schema. Otherwise, remove metadata.engine. "
@@ -216,7 +216,7 @@ internal sealed class DatabaseConversion(ConversionLedger ledger, ClusterSetting
         {
             case ConversionState.Undone:
                 await ReleaseAsync(cancellationToken);
-                throw new StartException(ExitCodes.StoreUnavailable, UndoneMessage);
+                throw new CommandException(ExitCodes.StoreUnavailable, UndoneMessage);
             case ConversionState.Confirmed:
                 // Nothing has shown yet that a node without a fence belongs to this cluster.
                 if (isFenced)

@@ -22,7 +22,7 @@ internal static class StandaloneConversion
 
     /// <summary>Runs the conversion.</summary>
     /// <param name="discardsEvents">True to proceed even if events have not been delivered.</param>
-    /// <exception cref="StartException">The cluster cannot be converted.</exception>
+    /// <exception cref="CommandException">The cluster cannot be converted.</exception>
     public static async Task RunAsync(
         BleepStoreOptions options, ClusterSettings cluster, bool discardsEvents, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
@@ -40,7 +40,7 @@ internal static class StandaloneConversion
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or RootKeyException)
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"Cannot convert the cluster. {e.Message}", e);
+            throw new CommandException(ExitCodes.StoreUnavailable, $"Cannot convert the cluster. {e.Message}", e);
         }
 
         await StoreOpener.ClaimAsync(options.AsStandalone(), acceptEmptyStorage: false, environment, cancellationToken);

@@ -34,7 +34,7 @@ internal sealed class LocalRestoreTarget : RestoreTarget
         // SQLite would replay a leftover WAL into the restored database.
         if (File.Exists(database) || SqliteDatabase.HasWal(database))
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"A store already exists at {database}. Restore to an empty location, or move the existing store, including its -wal file.");
         }
@@ -93,7 +93,7 @@ internal sealed class LocalRestoreTarget : RestoreTarget
             var hint = File.Exists(Path.Join(root, DiskIdentity.FileName))
                 ? " If only the metadata of a single node is lost, run 'bleepstore disk restore-metadata' instead, which also restores the later changes."
                 : "";
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable, $"{root} is not empty. Restore to an empty directory, or move the existing files elsewhere.{hint}");
         }
     }

@@ -29,7 +29,7 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
     {
         if (options.Metadata.Engine == MetadataEngine.Memory || options.Storage.Backend == StorageBackend.Memory)
         {
-            throw new StartException(ExitCodes.Usage, "Cannot restore to an in-memory store. Configure a persistent metadata engine and storage backend.");
+            throw new CommandException(ExitCodes.Usage, "Cannot restore to an in-memory store. Configure a persistent metadata engine and storage backend.");
         }
 
         // Check the storage first. Opening the metadata creates a database with the backup's store ID. If the storage then turned out to
@@ -43,7 +43,7 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
             if (metadata.StoreId != storeId || !(await metadata.ListBootsAsync(node: 0, cancellationToken)).IsEmpty
                 || !(await metadata.ListAccountsAsync(after: null, limit: 1, cancellationToken)).IsEmpty)
             {
-                throw new StartException(
+                throw new CommandException(
                     ExitCodes.StoreUnavailable,
                     $"A store already exists at {options.Metadata.Location}. Restore to an empty location, or remove the existing store.");
             }
@@ -63,12 +63,12 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
     }
 
     /// <summary>Throws if a restore into this metadata has started but not finished.</summary>
-    /// <exception cref="StartException">A restore is running or was interrupted.</exception>
+    /// <exception cref="CommandException">A restore is running or was interrupted.</exception>
     public static async Task RequireRestoredAsync(IMetadataStore metadata, string name, CancellationToken cancellationToken)
     {
         if ((await metadata.ListBootsAsync(RestoreMarkerNode, cancellationToken)).Any(mark => !mark.Swept))
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"The restore to {name} is incomplete. "
                 + "If it is no longer running, remove the partial metadata and object data, then run bleepstore restore again.");
@@ -96,7 +96,7 @@ internal sealed class MarkedRestoreTarget : RestoreTarget
         await using var storage = await storageFactory.OpenAsync(cancellationToken);
         if (storageFactory.StoreId is not null || await storage.ListAsync(cancellationToken).AnyAsync(cancellationToken))
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"{storageFactory.Name} is not empty: it contains a store or an interrupted restore. Configure empty metadata and storage locations.");
         }

@@ -30,13 +30,13 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
     public string? Kept { get; init; }
 
     /// <summary>Prevents a server from starting with new, empty metadata when its disks already hold the object data of a store.</summary>
-    /// <exception cref="StartException">The metadata is missing.</exception>
+    /// <exception cref="CommandException">The metadata is missing.</exception>
     public static void RequireMetadata(BleepStoreOptions options)
     {
         var lacksLocalMetadata = options is { Cluster: null, Metadata.IsOnDisk: true } && !HasMetadata(options.Metadata);
         if (lacksLocalMetadata && Array.Find(DisksOf(options), StorageRoot.IsThere) is { } disk)
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"{disk} belongs to an existing store, but the metadata {options.Metadata.DatabaseFile.Path} is missing. "
                 + "Check that the metadata disk is mounted and that the 'data' setting is correct. "
@@ -54,7 +54,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
     }
 
     /// <summary>Restores the newest intact snapshot, and replays the log.</summary>
-    /// <exception cref="StartException">Metadata exists, a server is running, there is no intact snapshot, or changes may be missing.</exception>
+    /// <exception cref="CommandException">Metadata exists, a server is running, there is no intact snapshot, or changes may be missing.</exception>
     public async Task<RecoveredMetadata> RunAsync(CancellationToken cancellationToken)
     {
         using var disks = new RecoveryDisks(Kept, warn);
@@ -77,7 +77,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
 
             if (disks.Snapshots.Count == 0)
             {
-                throw new StartException(
+                throw new CommandException(
                     ExitCodes.StoreUnavailable,
                     $"The disks hold no {(Kept is null ? "" : "such ")}metadata snapshot. Check that all disks are mounted and listed in "
                     + "storage.disks or the arguments, including those added with 'bleepstore disk add'. Otherwise, restore a backup.");
@@ -93,12 +93,12 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
                 }
             }
 
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.DamageFound, "None of the metadata snapshots could be restored. Attach any missing disks and try again, or restore a backup.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or RootKeyException)
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"Failed to restore the metadata. {e.Message}", e);
+            throw new CommandException(ExitCodes.StoreUnavailable, $"Failed to restore the metadata. {e.Message}", e);
         }
     }
 
@@ -117,7 +117,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
     {
         if (HasMetadata(options.Metadata))
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable,
                 $"Metadata already exists at {_database}. "
                 + "If it is corrupt or outdated, stop the server and move the database and its -wal file to another directory. Then run this command again.");
@@ -128,7 +128,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
     {
         if (!info.Files.ContainsKey(Path.GetFileName(RestoredFile)))
         {
-            throw new StartException(ExitCodes.Usage, $"The snapshot {directory} is from another metadata engine. Use the same metadata.engine as the server.");
+            throw new CommandException(ExitCodes.Usage, $"The snapshot {directory} is from another metadata engine. Use the same metadata.engine as the server.");
         }
 
         DeleteWorkspace(options.Metadata);
@@ -144,7 +144,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
 
             if (result.Doubts.Count > 0 && !IsForced)
             {
-                throw new StartException(
+                throw new CommandException(
                     ExitCodes.DamageFound,
                     string.Create(CultureInfo.InvariantCulture, $"The metadata can be restored only as of {result.Time.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC. ")
                     + $"{string.Join(' ', result.Doubts)} Attach any missing disks and try again, or pass --force to accept the loss. Nothing was changed.");
@@ -199,7 +199,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
             }
             else if (!IsSameKey(target, Path.Join(_workspace, name)))
             {
-                throw new StartException(
+                throw new CommandException(
                     ExitCodes.StoreUnavailable, $"{target} is not the root key of the snapshot. Move the file away, and run this command again.");
             }
         }

@@ -26,7 +26,7 @@ internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage st
     /// <param name="environment">Provides cloud credentials.</param>
     /// <param name="storeId">The ID of the backed-up store.</param>
     /// <param name="highestBoot">The highest known boot number of the backed-up store.</param>
-    /// <exception cref="StartException">The target is not empty or not writable.</exception>
+    /// <exception cref="CommandException">The target is not empty or not writable.</exception>
     public static async Task<RestoreTarget> OpenAsync(
         BleepStoreOptions options, HostEnvironmentValues environment, string storeId, uint highestBoot, CancellationToken cancellationToken)
     {
@@ -34,7 +34,7 @@ internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage st
         if (options.Cluster is { } cluster
             && Array.Exists([cluster.ReplicaDirectory, Path.Join(cluster.Directory, "etcd"), MemberFile.PathOf(cluster)], Path.Exists))
         {
-            throw new StartException(
+            throw new CommandException(
                 ExitCodes.StoreUnavailable, $"A cluster node already exists at {cluster.Directory}. Restore to an empty location, or move that directory.");
         }
 
@@ -49,7 +49,7 @@ internal abstract class RestoreTarget(IMetadataStore metadata, IObjectStorage st
         catch (Exception e) when (e is MetadataUnavailableException or MetadataFormatException or InvalidDataException or IOException
             or UnauthorizedAccessException or PoolChangeException)
         {
-            throw new StartException(ExitCodes.StoreUnavailable, $"Cannot open the restore target. {e.Message}", e);
+            throw new CommandException(ExitCodes.StoreUnavailable, $"Cannot open the restore target. {e.Message}", e);
         }
     }
 

@@ -56,7 +56,7 @@ internal static class RestoreTiers
                     ? null
                     : occupied;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or StartException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or CommandException)
         {
             return $"It is unavailable. {e.Message}";
         }

@@ -63,7 +63,7 @@ public sealed class SharedStoreCredentialTests : IDisposable
         await using var one = await StartAsync("one");
         await new SharedKeyGuard(one.Services.GetRequiredService<IMetadataStore>(), TimeProvider.System).AcquireAsync(RootKey.Generate(), Token);
 
-        (await Should.ThrowAsync<StartException>(() => StartAsync("one"))).Message.ShouldContain("is rotating the root key");
+        (await Should.ThrowAsync<CommandException>(() => StartAsync("one"))).Message.ShouldContain("is rotating the root key");
     }
 
     [Fact]

@@ -43,7 +43,7 @@ public sealed class MetadataRestoreTests
 
         Directory.Delete(store.Data, recursive: true);
         store.Unmount(holders[0]);
-        (await Should.ThrowAsync<StartException>(store.StartAsync)).Message.ShouldContain("bleepstore disk restore-metadata");
+        (await Should.ThrowAsync<CommandException>(store.StartAsync)).Message.ShouldContain("bleepstore disk restore-metadata");
         (await store.RunAsync(ExitCodes.Success, "disk", "restore-metadata")).ShouldContain("Every acknowledged change");
 
         // A second missing disk could hold the only copies of later records.
@@ -315,7 +315,7 @@ public sealed class MetadataRestoreTests
             UseDisks([]);
             (await store.RunAsync(ExitCodes.Success, ["restore", backup, .. arguments])).ShouldContain(message);
             UseDisks(store.Disks);
-            (await Should.ThrowAsync<StartException>(store.StartAsync)).Message.ShouldContain("do not hold the objects of this metadata");
+            (await Should.ThrowAsync<CommandException>(store.StartAsync)).Message.ShouldContain("do not hold the objects of this metadata");
         }
 
         // The restore itself saved the metadata on the new disks.
@@ -347,6 +347,6 @@ public sealed class MetadataRestoreTests
         Directory.Delete(Path.Join(store.Data, "objects"), recursive: true);
         Directory.Move(Path.Join(original, "objects"), Path.Join(store.Data, "objects"));
 
-        (await Should.ThrowAsync<StartException>(store.StartAsync)).Message.ShouldContain("does not hold the objects of this metadata");
+        (await Should.ThrowAsync<CommandException>(store.StartAsync)).Message.ShouldContain("does not hold the objects of this metadata");
     }
 }

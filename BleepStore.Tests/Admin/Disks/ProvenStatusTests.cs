@@ -145,7 +145,7 @@ public sealed class ProvenStatusTests
         await store.PutAsync("lost", 300_000);
         await store.StopAsync(isClean: true);
         Array.ForEach(store.Disks, store.Unmount);
-        (await Should.ThrowAsync<StartException>(store.StartAsync)).Message.ShouldContain("storage claim --offline --force");
+        (await Should.ThrowAsync<CommandException>(store.StartAsync)).Message.ShouldContain("storage claim --offline --force");
 
         await store.RunAsync(ExitCodes.Success, "storage", "claim", "--offline", "--force");
         await store.StartAsync();

@@ -101,7 +101,7 @@ public sealed class PlantedFileTests : IDisposable
 
             return true;
         }
-        catch (Exception e) when (e is StartException or IOException or InvalidDataException or MetadataUnavailableException)
+        catch (Exception e) when (e is CommandException or IOException or InvalidDataException or MetadataUnavailableException)
         {
             e.Message.ShouldNotContain(Precious);
             return false;

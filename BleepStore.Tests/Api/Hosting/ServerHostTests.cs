@@ -29,7 +29,7 @@ public sealed class ServerHostTests
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
         var port = ((IPEndPoint)taken.LocalEndpoint).Port.ToString(CultureInfo.InvariantCulture);
-        var refusal = await Should.ThrowAsync<StartException>(
+        var refusal = await Should.ThrowAsync<CommandException>(
             () => TestServer.StartAsync(options => options.Set(key, port).Set(hostKey, "127.0.0.1")));
         refusal.ExitCode.ShouldBe(ExitCodes.AddressUnavailable);
         refusal.Message.ShouldBe($"{key} = {port}: 127.0.0.1:{port} is already in use; set {key} to another value.");
@@ -38,7 +38,7 @@ public sealed class ServerHostTests
     [Fact]
     public async Task A_nonlocal_address_fails_startup()
     {
-        var refusal = await Should.ThrowAsync<StartException>(
+        var refusal = await Should.ThrowAsync<CommandException>(
             () => TestServer.StartAsync(options => options.Set("server.host", "192.0.2.1").Set("auth.secret_key", "something-else")));
         refusal.ExitCode.ShouldBe(ExitCodes.AddressUnavailable);
         refusal.Message.ShouldContain("is not a local address");
@@ -220,7 +220,7 @@ public sealed class ServerHostTests
     [Fact]
     public void An_unwritable_ready_file_causes_a_one_line_error()
     {
-        var refusal = Should.Throw<StartException>(() => ReadyFile.Write("/nowhere/ready.json", new Uri("http://127.0.0.1:1"), admin: null));
+        var refusal = Should.Throw<CommandException>(() => ReadyFile.Write("/nowhere/ready.json", new Uri("http://127.0.0.1:1"), admin: null));
         refusal.ExitCode.ShouldBe(ExitCodes.Usage);
         refusal.Message.ShouldStartWith("--ready-file = /nowhere/ready.json: cannot be written");
     }

@@ -87,5 +87,5 @@ public sealed class StartupRetryTests
         }
     }
 
-    private static Task<int> FailAsync(Exception cause) => Task.FromException<int>(new StartException(ExitCodes.StoreUnavailable, cause.Message, cause));
+    private static Task<int> FailAsync(Exception cause) => Task.FromException<int>(new CommandException(ExitCodes.StoreUnavailable, cause.Message, cause));
 }

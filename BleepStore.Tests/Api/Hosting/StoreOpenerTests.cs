@@ -38,7 +38,7 @@ public sealed class StoreOpenerTests : IDisposable
     public async Task A_second_server_on_the_same_data_reports_the_lock_holder()
     {
         await using var first = await StartAsync();
-        var refusal = await Should.ThrowAsync<StartException>(() => StartAsync());
+        var refusal = await Should.ThrowAsync<CommandException>(() => StartAsync());
         refusal.ExitCode.ShouldBe(ExitCodes.StoreUnavailable);
         refusal.Message.ShouldContain(Environment.ProcessId.ToString(System.Globalization.CultureInfo.InvariantCulture));
     }
@@ -51,7 +51,7 @@ public sealed class StoreOpenerTests : IDisposable
         }
 
         var identity = await File.ReadAllTextAsync(Path.Combine(_directory, "objects", "store.json"), Token);
-        var refusal = await Should.ThrowAsync<StartException>(
+        var refusal = await Should.ThrowAsync<CommandException>(
             () => StartAsync(options => options.Set("metadata.sqlite.path", Path.Combine(_directory, "other", "metadata.db"))));
         refusal.ExitCode.ShouldBe(ExitCodes.StoreUnavailable);
         refusal.Message.ShouldContain("belongs to store");
@@ -66,7 +66,7 @@ public sealed class StoreOpenerTests : IDisposable
         }
 
         File.Delete(Path.Combine(_directory, "root.key"));
-        var refusal = await Should.ThrowAsync<StartException>(() => StartAsync());
+        var refusal = await Should.ThrowAsync<CommandException>(() => StartAsync());
         refusal.ExitCode.ShouldBe(ExitCodes.StoreUnavailable);
         refusal.Message.ShouldContain("root.key");
         File.Exists(Path.Combine(_directory, "root.key")).ShouldBeFalse();
@@ -82,7 +82,7 @@ public sealed class StoreOpenerTests : IDisposable
         var wrong = new string('a', 64);
         foreach (var accessKey in new[] { "bleepstore", "another-root" })
         {
-            var refusal = await Should.ThrowAsync<StartException>(() => StartAsync(options =>
+            var refusal = await Should.ThrowAsync<CommandException>(() => StartAsync(options =>
             {
                 options.Set("auth.access_key", accessKey);
                 options.Variables["BLEEPSTORE_ROOT_KEY"] = wrong;
@@ -103,7 +103,7 @@ public sealed class StoreOpenerTests : IDisposable
             await first.Client.PutObjectAsync(new() { BucketName = "bucket", Key = "a", ContentBody = new string('c', 5000) }, Token);
         }
 
-        var refusal = await Should.ThrowAsync<StartException>(() => StartAsync(options => options.Set("storage.backend", "memory")));
+        var refusal = await Should.ThrowAsync<CommandException>(() => StartAsync(options => options.Set("storage.backend", "memory")));
         refusal.Message.ShouldContain("storage.backend is memory");
     }
 

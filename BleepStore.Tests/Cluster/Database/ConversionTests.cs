@@ -62,7 +62,7 @@ public sealed class ConversionTests
         (await node.RunSuccessfullyAsync("cluster", "conversion", "undo")).ShouldNotContain("Also run");
         await TestTimeout.UntilAsync(() => node.Server.Own.Stopping.IsCancellationRequested);
         (await node.RunAsync("cluster", "conversion", "confirm")).ExitCode.ShouldBe(ExitCodes.Failure);
-        (await Should.ThrowAsync<StartException>(node.StartAsync)).Message.ShouldContain("was undone");
+        (await Should.ThrowAsync<CommandException>(node.StartAsync)).Message.ShouldContain("was undone");
         File.Exists(FileOf(node, "needs-claim")).ShouldBeFalse();
 
         node.Settings["metadata.engine"] = "etcd";
@@ -118,7 +118,7 @@ public sealed class ConversionTests
         // With the old owner file too, this is a node that went on with Raft while a copy of its store was converted.
         var databaseOwner = await File.ReadAllTextAsync(owner, Token);
         await File.WriteAllTextAsync(owner, raftOwner, Token);
-        (await Should.ThrowAsync<StartException>(node.StartAsync)).Message.ShouldContain("confirmed without this node");
+        (await Should.ThrowAsync<CommandException>(node.StartAsync)).Message.ShouldContain("confirmed without this node");
         File.Exists(FileOf(node, "conversion")).ShouldBeFalse();
         await File.WriteAllTextAsync(owner, databaseOwner, Token);
         await node.StartAsync();
@@ -141,7 +141,7 @@ public sealed class ConversionTests
         var stranger = other.Nodes[0];
         stranger.Settings["metadata.postgres.schema"] = node.Settings["metadata.postgres.schema"];
         stranger.Settings["cluster.secret"] = "another-secret-of-at-least-32-characters";
-        (await Should.ThrowAsync<StartException>(stranger.StartAsync)).Message.ShouldContain("cluster.secret is not the secret");
+        (await Should.ThrowAsync<CommandException>(stranger.StartAsync)).Message.ShouldContain("cluster.secret is not the secret");
         File.Exists(FileOf(stranger, "conversion")).ShouldBeFalse();
     }
 
@@ -165,7 +165,7 @@ public sealed class ConversionTests
         // The copy is worthless once a node may have served from Raft again.
         await last.StopAsync();
         await last.RunSuccessfullyAsync("cluster", "conversion", "undo", "--force");
-        (await Should.ThrowAsync<StartException>(last.StartAsync)).Message.ShouldContain("may be outdated");
+        (await Should.ThrowAsync<CommandException>(last.StartAsync)).Message.ShouldContain("may be outdated");
         (await last.RunAsync("cluster", "conversion", "confirm", "--force")).Output.ShouldContain("This node is not being converted");
 
         // A node that rejoins with empty directories has no fence, but an undo must release it too.
@@ -189,7 +189,7 @@ public sealed class ConversionTests
         var settings = other.Nodes[0].Settings;
         DatabaseCluster.UseDatabase(node, settings["metadata.postgres.connection_string"], settings["metadata.postgres.schema"]);
 
-        (await Should.ThrowAsync<StartException>(node.StartAsync)).Message.ShouldContain("already holds other metadata");
+        (await Should.ThrowAsync<CommandException>(node.StartAsync)).Message.ShouldContain("already holds other metadata");
         node.Settings["metadata.engine"] = "etcd";
         await node.StartAsync();
         await node.PutAsync("key", [1]);
@@ -204,7 +204,7 @@ public sealed class ConversionTests
     private static async Task ShouldNotStartWithRaftAsync(TestDeployment node, string message)
     {
         node.Settings["metadata.engine"] = "etcd";
-        (await Should.ThrowAsync<StartException>(node.StartAsync)).Message.ShouldContain(message);
+        (await Should.ThrowAsync<CommandException>(node.StartAsync)).Message.ShouldContain(message);
         node.Settings["metadata.engine"] = "postgres";
     }
 

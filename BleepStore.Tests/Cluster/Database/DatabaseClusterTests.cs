@@ -40,7 +40,7 @@ public sealed class DatabaseClusterTests
         await added.StartAsync();
         await first.RunSuccessfullyAsync("cluster", "remove", "n1");
         (await cluster.WaitForExitAsync(leaving)).ShouldContain("was removed from the cluster");
-        (await Should.ThrowAsync<StartException>(leaving.StartAsync)).Message.ShouldContain("was removed from the cluster");
+        (await Should.ThrowAsync<CommandException>(leaving.StartAsync)).Message.ShouldContain("was removed from the cluster");
 
         await failed.StopAsync();
         (await first.RunAsync("cluster", "status", "--check")).Output.ShouldContain("Node n2 is unreachable");

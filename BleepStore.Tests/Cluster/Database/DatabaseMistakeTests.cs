@@ -192,7 +192,7 @@ public sealed class DatabaseMistakeTests
 
     private static async Task ShouldFailAsync(TestDeployment node, string reason, int exitCode = ExitCodes.StoreUnavailable)
     {
-        var error = await Should.ThrowAsync<StartException>(node.StartAsync);
+        var error = await Should.ThrowAsync<CommandException>(node.StartAsync);
         error.Message.ShouldContain(reason);
         error.ExitCode.ShouldBe(exitCode);
     }

@@ -121,7 +121,7 @@ public sealed class RestoredDatabaseTests
 
     private static async Task ShouldFailAsync(TestDeployment node, string reason)
     {
-        var error = await Should.ThrowAsync<StartException>(node.StartAsync);
+        var error = await Should.ThrowAsync<CommandException>(node.StartAsync);
         error.Message.ShouldContain(reason);
         error.ExitCode.ShouldBe(ExitCodes.StoreUnavailable);
     }

@@ -158,7 +158,7 @@ public sealed class OperatorMistakeTests : IAsyncLifetime
         await StoreOneObjectAsync();
         Directory.Move(_store.Objects, PathOf("disk"));
         Directory.CreateDirectory(_store.Objects);
-        (await Should.ThrowAsync<StartException>(_store.StartAsync)).ExitCode.ShouldBe(ExitCodes.StoreUnavailable);
+        (await Should.ThrowAsync<CommandException>(_store.StartAsync)).ExitCode.ShouldBe(ExitCodes.StoreUnavailable);
         (await _store.RunAsync("fsck", "--repair")).Output.ShouldContain("mounted");
         (await _store.RunAsync("storage", "claim", "--offline")).ExitCode.ShouldBe(ExitCodes.StoreUnavailable);
         Directory.GetFileSystemEntries(_store.Objects).ShouldBeEmpty();
@@ -201,7 +201,7 @@ public sealed class OperatorMistakeTests : IAsyncLifetime
         await _store.UseProviderAsync(provider);
         await StoreOneObjectAsync();
         _store.Settings["storage.aws.prefix"] = "typo/";
-        (await Should.ThrowAsync<StartException>(_store.StartAsync)).Message.ShouldContain("store.json");
+        (await Should.ThrowAsync<CommandException>(_store.StartAsync)).Message.ShouldContain("store.json");
     }
 
     [Fact]

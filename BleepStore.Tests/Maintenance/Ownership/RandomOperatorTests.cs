@@ -103,7 +103,7 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : IAsyncLifeti
         await _store.StopAsync();
         Directory.Move(_store.Objects, disk);
         Directory.CreateDirectory(_store.Objects);
-        await Should.ThrowAsync<StartException>(_store.StartAsync);
+        await Should.ThrowAsync<CommandException>(_store.StartAsync);
         Directory.Delete(_store.Objects);
         Directory.Move(disk, _store.Objects);
     }

@@ -34,7 +34,7 @@ public sealed class KeyServiceRunbookTests
         await vault.UnsealAsync();
         await store.RunSuccessfullyAsync(restore);
         await vault.SealAsync();
-        StartupRetry.IsTransient(await Should.ThrowAsync<StartException>(store.StartAsync)).ShouldBeTrue();
+        StartupRetry.IsTransient(await Should.ThrowAsync<CommandException>(store.StartAsync)).ShouldBeTrue();
         await vault.UnsealAsync();
 
         // The token is rejected.
@@ -78,7 +78,7 @@ public sealed class KeyServiceRunbookTests
 
     private static async Task ShouldNotStartAsync(TestDeployment store, string reason)
     {
-        var error = await Should.ThrowAsync<StartException>(store.StartAsync);
+        var error = await Should.ThrowAsync<CommandException>(store.StartAsync);
         error.Message.ShouldContain(reason);
         (error.ExitCode, StartupRetry.IsTransient(error)).ShouldBe((ExitCodes.StoreUnavailable, false));
     }

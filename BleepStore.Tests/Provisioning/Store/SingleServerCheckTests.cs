@@ -36,7 +36,7 @@ public sealed class SingleServerCheckTests : IAsyncDisposable
         await _metadata.ExecuteAsync(new ReportServer { Time = time.GetUtcNow(), Server = Elsewhere with { Boot = boot, Beat = 2 } }, Token);
         time.Advance(TimeSpan.FromSeconds(1));
 
-        var message = (await Should.ThrowAsync<StartException>(check)).Message;
+        var message = (await Should.ThrowAsync<CommandException>(check)).Message;
         message.ShouldContain("another-host");
         message.ShouldContain("storage.backend");
     }
@@ -68,7 +68,7 @@ public sealed class SingleServerCheckTests : IAsyncDisposable
         var boots = (First: await RegisterAsync(Elsewhere), Second: await RegisterAsync(Elsewhere));
 
         await first.RequireFirstAsync(boots.First, Token);
-        await Should.ThrowAsync<StartException>(() => second.RequireFirstAsync(boots.Second, Token));
+        await Should.ThrowAsync<CommandException>(() => second.RequireFirstAsync(boots.Second, Token));
 
         var (_, servers) = await _metadata.ListServersAsync(Token);
         servers.ShouldHaveSingleItem().Boot.ShouldBe(boots.First);

@@ -99,7 +99,7 @@ public sealed class PoolServerTests : IDisposable
             single.Services.GetService<PoolObjectStorage>().ShouldBeNull();
         }
 
-        (await Should.ThrowAsync<StartException>(() => StartAsync("1 2"))).Message.ShouldContain(_directory.Join("data", "objects"));
+        (await Should.ThrowAsync<CommandException>(() => StartAsync("1 2"))).Message.ShouldContain(_directory.Join("data", "objects"));
         Directory.Exists(_directory.Join("1")).ShouldBeFalse();
 
         await using (var grown = await StartAsync("data/objects 1 2"))
@@ -118,7 +118,7 @@ public sealed class PoolServerTests : IDisposable
         }
 
         File.Delete(_directory.Join("data", "disks.json"));
-        (await Should.ThrowAsync<StartException>(() => StartAsync(""))).Message.ShouldContain("several disks");
+        (await Should.ThrowAsync<CommandException>(() => StartAsync(""))).Message.ShouldContain("several disks");
         Directory.Exists(_directory.Join("data", "objects")).ShouldBeFalse();
     }
 
@@ -230,7 +230,7 @@ public sealed class PoolServerTests : IDisposable
     [InlineData("1 2 3")]
     public async Task A_code_that_needs_more_disks_is_rejected_before_any_is_created(string disks)
     {
-        (await Should.ThrowAsync<StartException>(() => StartAsync(disks, options => options.Set("storage.code", "4+2")))).Message.ShouldContain("needs 6 disks");
+        (await Should.ThrowAsync<CommandException>(() => StartAsync(disks, options => options.Set("storage.code", "4+2")))).Message.ShouldContain("needs 6 disks");
 
         Directory.GetFiles(_directory.Path, "disk*.json", SearchOption.AllDirectories).ShouldBeEmpty();
     }

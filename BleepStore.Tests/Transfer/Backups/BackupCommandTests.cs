@@ -155,7 +155,7 @@ public sealed class BackupCommandTests : IDisposable
         await _bed.RestoreAsync();
         // Simulate a kill before the last step.
         File.Move(_bed.Restored.Database, _bed.Restored.Database + LocalRestoreTarget.UnfinishedSuffix);
-        (await Should.ThrowAsync<StartException>(() => _bed.Restored.StartAsync())).Message.ShouldContain("Run 'bleepstore restore'");
+        (await Should.ThrowAsync<CommandException>(() => _bed.Restored.StartAsync())).Message.ShouldContain("Run 'bleepstore restore'");
         await _bed.RestoreAsync();
     }
 
@@ -195,7 +195,7 @@ public sealed class BackupCommandTests : IDisposable
             await metadata.ExecuteAsync(new StartBoot { Time = DateTimeOffset.UnixEpoch, Node = uint.MaxValue, RootHighestBoot = 0 }, Token);
         }
 
-        (await Should.ThrowAsync<StartException>(StartAsync)).Message.ShouldContain("is incomplete");
+        (await Should.ThrowAsync<CommandException>(StartAsync)).Message.ShouldContain("is incomplete");
         (exitCode, errors) = await RunAsync("restore");
         exitCode.ShouldBe(ExitCodes.StoreUnavailable);
         errors.ShouldContain("interrupted restore");

@@ -168,7 +168,7 @@ public sealed class BucketImportTests(ImportFixture fixture) : IClassFixture<Imp
         await fixture.Source.CreateClient("guest", "guest-secret").PutBucketAsync("guests", Token);
         using var handler = new SocketsHttpHandler();
         using var endpoint = Connect(fixture.Source, "guest", "guest-secret", handler);
-        var bucket = new TargetBucket(endpoint, new ImportRetries(TimeProvider.System), "guests");
+        var bucket = new TargetBucket(endpoint, new RemoteRetries(TimeProvider.System), "guests");
 
         (await Should.ThrowAsync<S3CallException>(async () => await bucket.ListAsync("", 1, Token).AnyAsync(Token))).Code.ShouldBe("AccessDenied");
     }

@@ -166,7 +166,7 @@ public sealed class ImportedStateTests(TestServerFixture fixture) : IClassFixtur
         var version = new ObjectRecord { Key = "foreign", VersionId = ForeignId, ETag = "7b-opaque", Size = 1, LastModified = time, Order = time.UtcTicks, Acl = ImportedAcl.Private };
         version = version with { ImportMark = ImportMark.ForSource("elsewhere", _bucket).WithContent(version).WithAttributes(version, "").ToString() };
         using var content = new ByteArrayContent([1]);
-        await new TargetBucket(endpoint, new ImportRetries(TimeProvider.System), _bucket).SendAsync(ImportProtocol.Add, new VersionRequest(version), content, Token);
+        await new TargetBucket(endpoint, new RemoteRetries(TimeProvider.System), _bucket).SendAsync(ImportProtocol.Add, new VersionRequest(version), content, Token);
         await ImportFixture.PutAsync(Origin.Client, _bucket, "hidden", new string('x', 20_000));
         await Origin.Client.DeleteObjectAsync(_bucket, "hidden", Token);
     }

@@ -78,7 +78,7 @@ public abstract class MigrationTest : IDisposable
     }
 
     protected async Task TargetShouldNotStartAsync(string reason)
-        => (await Should.ThrowAsync<StartException>(() => Target.ServeAsync(_ => Task.CompletedTask))).Message.ShouldContain(reason);
+        => (await Should.ThrowAsync<CommandException>(() => Target.ServeAsync(_ => Task.CompletedTask))).Message.ShouldContain(reason);
 
     /// <summary>Returns a store's entries without the values that depend on the database or its root key.</summary>
     private protected async Task<string[]> DescribeAsync(MigrationStore store)

@@ -78,7 +78,7 @@ internal sealed class Delivery
         HttpRequestException { InnerException: { } cause } => new DeliveryResult(DeliveryOutcome.Outage, $"The request failed: {cause.Message}"),
         HttpRequestException or IOException or OperationCanceledException or TimeoutException or XmlException or JsonException or FormatException
             or MetadataUnavailableException or MetadataBusyException or MetadataFullException or StorageUnavailableException or StorageFullException
-            => new DeliveryResult(DeliveryOutcome.Outage, ImportRetries.Describe(e)),
+            => new DeliveryResult(DeliveryOutcome.Outage, RemoteRetries.Describe(e)),
         _ => null,
     };
 

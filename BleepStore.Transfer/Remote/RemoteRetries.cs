@@ -7,8 +7,8 @@ using BleepStore.Storage.CloudCredentials;
 
 namespace BleepStore.Transfer.Remote;
 
-/// <summary>Retries the steps of an import after throttling, server errors, timeouts and broken connections.</summary>
-internal sealed class ImportRetries(TimeProvider time)
+/// <summary>Retries requests to another S3 server after throttling, server errors, timeouts and broken connections.</summary>
+internal sealed class RemoteRetries(TimeProvider time)
 {
     private const int MaxAttempts = 6;
     private const int MaxThrottledAttempts = 12;
@@ -22,7 +22,7 @@ internal sealed class ImportRetries(TimeProvider time)
     private int _exhausted;
 
     /// <summary>
-    /// Returns true if an exception means that a request failed or returned invalid data. Returns false for a bug or a canceled import.
+    /// Returns true if an exception means that a request failed or returned invalid data. Returns false for a bug or a cancellation.
     /// </summary>
     public static bool IsFailure(Exception e, CancellationToken cancellationToken)
         => !cancellationToken.IsCancellationRequested

@@ -10,7 +10,7 @@ using BleepStore.S3.Rules.Policies.Minio;
 namespace BleepStore.Minio.Import;
 
 /// <summary>Plans the import of an archive's policies, groups and users into one account.</summary>
-internal sealed class IdentityPlanner(IdentityEditor identities, MinioKeys keys, IamArchive archive, string account, IamImportPlan plan)
+internal sealed class IdentityImportPlanner(IdentityEditor identities, MinioKeys keys, IamArchive archive, string account, IamImportPlan plan)
 {
     private const string DenyAll = """{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"*","Resource":"*"}]}""";
     private const int MaxRenamedPrefix = 100;

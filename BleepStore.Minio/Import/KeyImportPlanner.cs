@@ -13,7 +13,7 @@ namespace BleepStore.Minio.Import;
 /// <param name="rootUser">
 /// The name of the MinIO server's root user. That user's service accounts become access keys of the target account's root user.
 /// </param>
-internal sealed class KeyPlanner(IMetadataStore metadata, MinioKeys keys, IamArchive archive, string account, string? rootUser, IamImportPlan plan)
+internal sealed class KeyImportPlanner(IMetadataStore metadata, MinioKeys keys, IamArchive archive, string account, string? rootUser, IamImportPlan plan)
 {
     private static readonly string[] OidcClaims = ["iss", "roleArn"];
 
@@ -96,7 +96,7 @@ internal sealed class KeyPlanner(IMetadataStore metadata, MinioKeys keys, IamArc
     private CredentialRecord ToRecord(string accessKey, IamArchive.ServiceAccount service, string? user)
     {
         var policy = MinioKeys.ToPolicyText(service.SessionPolicy) is { } text
-            ? IdentityPlanner.Translate(text, $"key {accessKey}", plan, MinioPolicyLimits.AccessKey)
+            ? IdentityImportPlanner.Translate(text, $"key {accessKey}", plan, MinioPolicyLimits.AccessKey)
             : null;
         return keys.NewRecord(account, user, accessKey, service.SecretKey!) with
         {

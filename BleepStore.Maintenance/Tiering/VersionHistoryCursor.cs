@@ -6,7 +6,7 @@ using BleepStore.S3.Rules.Expiration;
 namespace BleepStore.Maintenance.Tiering;
 
 /// <summary>Reads the versions under a prefix, a page at a time, each with its place in the history of its key. Omits delete markers.</summary>
-internal sealed class VersionCursor(IMetadataStore metadata, long bucketId, string prefix)
+internal sealed class VersionHistoryCursor(IMetadataStore metadata, long bucketId, string prefix)
 {
     private const int PageRows = 250;
 
