@@ -101,7 +101,11 @@ internal static class BackupCommand
         BackupArguments arguments, bool mayRepair, TextWriter output, TextWriter errors, CancellationToken cancellationToken)
     {
         using var signals = new StopSignals(cancellationToken);
-        await (mayRepair ? RequireOwnerAsync(arguments, store: null, signals.Stop) : Task.CompletedTask);
+        if (mayRepair)
+        {
+            await RequireOwnerAsync(arguments, store: null, signals.Stop);
+        }
+
         await using var target = BackupTargets.Open(arguments.Target, arguments.Access);
         var repository = new BackupRepository(target);
         if ((await repository.ListSnapshotsAsync(signals.Stop)).IsEmpty)

@@ -107,7 +107,10 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
             ? null
             : await TryOpenStorageAsync(options, export.StoreId, emptyMetadata, environment, cancellationToken);
         await using var tiers = new InspectedTiers();
-        await (storage is null ? Task.CompletedTask : tiers.OpenAsync(options, export.StoreId!, environment, Warn, cancellationToken));
+        if (storage is not null)
+        {
+            await tiers.OpenAsync(options, export.StoreId!, environment, Warn, cancellationToken);
+        }
 
         var ownKey = await FindRootKeyAsync(options, metadata, export, workspace, cancellationToken);
         var rootKey = ownKey ?? export.RootKey;

@@ -106,8 +106,16 @@ internal sealed class RaftCoordinator : ICoordinator
                 await ClusterRecovery.DiscardEtcdAsync(settings, StartEtcd, OpenOwnRows, time, cancellationToken);
             }
 
-            await (!isConverting && MustFindCluster(settings) ? detector.WaitForFormerClusterAsync(cancellationToken) : Task.CompletedTask);
-            await (isConverting ? Task.CompletedTask : new PeerSearch(settings, certificates, detector, time, logger).RunAsync(cancellationToken));
+            if (!isConverting && MustFindCluster(settings))
+            {
+                await detector.WaitForFormerClusterAsync(cancellationToken);
+            }
+
+            if (!isConverting)
+            {
+                await new PeerSearch(settings, certificates, detector, time, logger).RunAsync(cancellationToken);
+            }
+
             var members = new EtcdMembership([settings.Self, .. PeerRegistry.GetPeers(settings)], certificates, detector.OwnGeneration.GetClusterId)
             {
                 Self = settings.Self,

@@ -150,8 +150,15 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
             try
             {
                 problems.AddRange((await disks.RefreshAsync(testsWrites: true, cancellationToken)).Select(path => $"{path} does not respond."));
-                await (problems.Count == 0 ? recheck(pool.Inventory) : Task.CompletedTask);
-                await (problems.Count == 0 && snapshots is not null ? snapshots.CatchUpAsync(cancellationToken) : Task.CompletedTask);
+                if (problems.Count == 0)
+                {
+                    await recheck(pool.Inventory);
+                }
+
+                if (problems.Count == 0 && snapshots is not null)
+                {
+                    await snapshots.CatchUpAsync(cancellationToken);
+                }
             }
             catch (IOException e)
             {

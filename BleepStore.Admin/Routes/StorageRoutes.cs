@@ -114,7 +114,11 @@ internal sealed class StorageRoutes(
                 yield break;
             }
 
-            await (delete && orphans.Count > 0 && tier is not null ? tier.VerifyOwnershipAsync(cancellationToken) : ValueTask.CompletedTask);
+            if (delete && orphans.Count > 0 && tier is not null)
+            {
+                await tier.VerifyOwnershipAsync(cancellationToken);
+            }
+
             foreach (var (blob, writer) in orphans)
             {
                 if (delete)

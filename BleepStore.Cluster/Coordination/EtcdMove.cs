@@ -36,7 +36,11 @@ internal sealed class EtcdMove(ClusterSettings settings, EtcdMembership own, Tim
 
         try
         {
-            await (listed.Peer.EtcdPeer == settings.Self.EtcdPeer ? Task.CompletedTask : MoveAsync(listed, members, cancellationToken));
+            if (listed.Peer.EtcdPeer != settings.Self.EtcdPeer)
+            {
+                await MoveAsync(listed, members, cancellationToken);
+            }
+
             _confirmed++;
         }
         catch (IOException e)
@@ -70,6 +74,9 @@ internal sealed class EtcdMove(ClusterSettings settings, EtcdMembership own, Tim
         MembershipLog.Moved(logger, self.Id, listed.Peer.Addr, self.Addr);
 
         // This is right for a swap. Otherwise, the holder corrects its address when it starts.
-        await (holder is { Peer.Id.Length: > 0 } ? own.MoveAsync(holder, listed.Peer, cancellationToken) : Task.CompletedTask);
+        if (holder is { Peer.Id.Length: > 0 })
+        {
+            await own.MoveAsync(holder, listed.Peer, cancellationToken);
+        }
     }
 }

@@ -205,7 +205,10 @@ internal sealed class ClusterDisks(
             // If a poll is already running, PollAsync only waits for it, and that poll may have begun before the peer was ready. Poll again
             // if the peer is still offline.
             await known.PollAsync();
-            await (known.IsOnline ? Task.CompletedTask : known.PollAsync());
+            if (!known.IsOnline)
+            {
+                await known.PollAsync();
+            }
         }
     }
 

@@ -44,7 +44,11 @@ internal sealed class MemberChanges(ClusterPeer self, ICoordinator coordinator, 
         var hasFailed = await HasFailedAsync(leaving.Peer, cancellationToken);
         if (!isForced)
         {
-            await (hasFailed ? Task.CompletedTask : RequireOtherDisksAsync(leaving.Peer.Id, cancellationToken));
+            if (!hasFailed)
+            {
+                await RequireOtherDisksAsync(leaving.Peer.Id, cancellationToken);
+            }
+
             ImmutableArray<string> incomplete = pool is not null && !hasFailed && !await pool.TryDrainAsync(leaving.Peer.Id, cancellationToken)
                 ? [.. members.Where(member => member != leaving).Select(member => member.Peer.Id.Length == 0 ? member.Peer.Addr : member.Peer.Id)]
                 : [];
@@ -57,12 +61,19 @@ internal sealed class MemberChanges(ClusterPeer self, ICoordinator coordinator, 
 
         await ChangeAsync(async () =>
         {
-            await (hasFailed && !isForced ? pool!.Vacancies.RequireDispensableAsync(leaving.Peer.Id, cancellationToken) : ValueTask.CompletedTask);
+            if (hasFailed && !isForced)
+            {
+                await pool!.Vacancies.RequireDispensableAsync(leaving.Peer.Id, cancellationToken);
+            }
+
             await coordinator.RemoveAsync(leaving, cancellationToken);
         });
         try
         {
-            await (hasFailed ? pool!.Supervisor.OnRemovedAsync(leaving.Peer.Id, cancellationToken) : ValueTask.CompletedTask);
+            if (hasFailed)
+            {
+                await pool!.Supervisor.OnRemovedAsync(leaving.Peer.Id, cancellationToken);
+            }
         }
         catch (IOException)
         {
@@ -82,11 +93,19 @@ internal sealed class MemberChanges(ClusterPeer self, ICoordinator coordinator, 
         {
             if (!hasFailed)
             {
-                await (isForced ? Task.CompletedTask : RequireOtherDisksAsync(leaving.Id, cancellationToken));
+                if (!isForced)
+                {
+                    await RequireOtherDisksAsync(leaving.Id, cancellationToken);
+                }
+
                 return pool is null ? null : await pool.Admin.StartNodeDrainAsync(leaving.Id, new(IsDryRun: true, isForced), cancellationToken);
             }
 
-            await (isForced ? ValueTask.CompletedTask : pool!.Vacancies.RequireDispensableAsync(leaving.Id, cancellationToken));
+            if (!isForced)
+            {
+                await pool!.Vacancies.RequireDispensableAsync(leaving.Id, cancellationToken);
+            }
+
             return await pool!.Vacancies.PlanAsync(leaving.Id, isReplaced, cancellationToken);
         }
         catch (PoolChangeException e)

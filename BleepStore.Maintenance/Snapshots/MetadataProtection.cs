@@ -178,7 +178,11 @@ internal sealed class MetadataProtection : IMetadataHistory, IChangeGate, IAsync
     public async Task<SavedSnapshot> TakeSnapshotAsync(string rootKeyId, CancellationToken cancellationToken)
     {
         var (log, layout, disks) = (_log, FindLayout(), Disks);
-        await (log is null ? Task.CompletedTask : RequireSpaceAsync(layout, disks, cancellationToken));
+        if (log is not null)
+        {
+            await RequireSpaceAsync(layout, disks, cancellationToken);
+        }
+
         var cut = log is null ? null : await Task.Run(log.Cut, cancellationToken);
         ImmutableArray<DiskId> drained = [.. layout.Map.Disks.Where(entry => entry.State == DiskState.Drained).Select(entry => entry.Id)];
         KnownDisk[] known =

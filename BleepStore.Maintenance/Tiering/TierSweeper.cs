@@ -75,7 +75,11 @@ internal sealed class TierSweeper(
         var (deleted, withOrphans) = (0, new HashSet<uint>());
         await foreach (var orphans in ScanAsync(tier, IsDue, cancellationToken))
         {
-            await (orphans.Count > 0 ? tier.VerifyOwnershipAsync(cancellationToken) : ValueTask.CompletedTask);
+            if (orphans.Count > 0)
+            {
+                await tier.VerifyOwnershipAsync(cancellationToken);
+            }
+
             foreach (var (blob, writer) in orphans)
             {
                 if (writer is not null && IsExpired(writer, now) && await TryDeleteAsync(tier, blob, cancellationToken))

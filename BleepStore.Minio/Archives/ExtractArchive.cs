@@ -105,7 +105,10 @@ internal sealed class ExtractArchive(
                 {
                     var records = await AuthorizeAsync(request, verified, cancellationToken);
                     isAccepted = true;
-                    await (isDryRun ? Task.CompletedTask : StoreAsync(verified, records, cancellationToken));
+                    if (!isDryRun)
+                    {
+                        await StoreAsync(verified, records, cancellationToken);
+                    }
                 }
             }
             catch (S3Exception e)

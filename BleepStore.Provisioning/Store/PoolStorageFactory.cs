@@ -103,7 +103,11 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
         }
 
         var disks = await LocalDiskSet.OpenAsync(request.Environment.ConfigureDisks(settings), cancellationToken);
-        await (request.AcceptsEmptyStorage && map is not null ? AdoptAsync(disks, map, request, cancellationToken) : Task.CompletedTask);
+        if (request.AcceptsEmptyStorage && map is not null)
+        {
+            await AdoptAsync(disks, map, request, cancellationToken);
+        }
+
         return new PoolStorageFactory(disks, settings.StoreId, request);
     }
 

@@ -86,7 +86,11 @@ internal sealed partial class StoreStartup
             pairing.Protection?.RequireLog();
 
             // A new token would make the Raft metadata outdated, and it is still needed for an undo.
-            await (store.Conversion is null ? RenewOwnershipAsync(store, cancellationToken) : Task.CompletedTask);
+            if (store.Conversion is null)
+            {
+                await RenewOwnershipAsync(store, cancellationToken);
+            }
+
             await CheckTiersAsync(store.Tiers, cancellationToken);
             return store with { IgnoresPublicAclsByDefault = await PublicAclDefault.IsIgnoreAsync(metadata, options, cancellationToken) };
         }
@@ -158,7 +162,10 @@ internal sealed partial class StoreStartup
         }
 
         // The inspection reserves space for the log.
-        await (store.Protection is { Log: not null } logged ? logged.InspectAsync(cancellationToken) : Task.CompletedTask);
+        if (store.Protection is { Log: not null } logged)
+        {
+            await logged.InspectAsync(cancellationToken);
+        }
     }
 
     [LoggerMessage(6002, LogLevel.Information, "Replayed a commit from the metadata log that the last shutdown had interrupted")]
@@ -257,7 +264,11 @@ internal sealed partial class StoreStartup
             CreateSnapshotLogger = () => PoolLoggers.CreateLogger<MetadataSnapshots>(),
         };
         _storageFactory = await pairing.OpenAsync(DiskAccess.Serve, cancellationToken);
-        await (_cluster?.Raft is null ? Task.CompletedTask : DatabaseConversion.RequireRaftDisksAsync(_storageFactory, cancellationToken));
+        if (_cluster?.Raft is not null)
+        {
+            await DatabaseConversion.RequireRaftDisksAsync(_storageFactory, cancellationToken);
+        }
+
         return (pairing, _storageFactory);
     }
 
@@ -267,7 +278,11 @@ internal sealed partial class StoreStartup
         await ownership.InitializeAsync(isNewStorage: storage.StoreId is null, cancellationToken);
 
         // An undo needs the owner file as the Raft cluster left it.
-        await (_unconfirmed is null ? ApplyClaimRequestAsync(_cluster, ownership, cancellationToken) : Task.CompletedTask);
+        if (_unconfirmed is null)
+        {
+            await ApplyClaimRequestAsync(_cluster, ownership, cancellationToken);
+        }
+
         return ownership;
     }
 
@@ -352,7 +367,10 @@ internal sealed partial class StoreStartup
 
         try
         {
-            await (service is null ? Task.CompletedTask : keys.LoadNextRootAsync(store.RootKey, service, store.Metadata.StoreId, cancellationToken));
+            if (service is not null)
+            {
+                await keys.LoadNextRootAsync(store.RootKey, service, store.Metadata.StoreId, cancellationToken);
+            }
         }
         catch (KeyServiceException)
         {

@@ -73,7 +73,11 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard) :
     /// <exception cref="StorageUnavailableException">Nothing may be deleted.</exception>
     public async ValueTask VerifyOwnershipAsync(CancellationToken cancellationToken)
     {
-        await (IsOwned || ReferenceEquals(_verdict, Unchecked) ? CheckAsync(cancellationToken) : Task.CompletedTask);
+        if (IsOwned || ReferenceEquals(_verdict, Unchecked))
+        {
+            await CheckAsync(cancellationToken);
+        }
+
         _ = RequireChangeable(IsOwned);
     }
 
@@ -222,7 +226,11 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard) :
     // Reads go to the provider even during a known outage, so that they succeed as soon as it ends.
     private async ValueTask<IObjectStorage> ConnectAsync(CancellationToken cancellationToken)
     {
-        await (guard.Storage is null ? CheckAsync(cancellationToken) : Task.CompletedTask);
+        if (guard.Storage is null)
+        {
+            await CheckAsync(cancellationToken);
+        }
+
         return guard.Storage ?? throw Unavailable();
     }
 

@@ -181,7 +181,11 @@ public sealed class IdleCostTests : IAsyncDisposable
             store, pool, StorageOwnership.Untracked(store), DeletionSettings.Default, readers, NoCrashPoints.Instance, _time, NullLogger<GarbageCollector>.Instance, pool);
         return async second =>
         {
-            await (second % 3 == 0 ? heartbeat.SendHeartbeatAsync(Token) : Task.CompletedTask);
+            if (second % 3 == 0)
+            {
+                await heartbeat.SendHeartbeatAsync(Token);
+            }
+
             await worker.RunOnceAsync(Token);
             await pool.Inventory.RecordGenerationsAsync(Token);
             _ = heartbeat.IsLeader && await collector.CollectBatchAsync(heartbeat, Token);

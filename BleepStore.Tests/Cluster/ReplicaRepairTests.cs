@@ -129,7 +129,10 @@ public sealed class ReplicaRepairTests : IAsyncDisposable
         // The later blob is not in the sample.
         await _nodes.StopAsync(2);
         File.Delete(_nodes.FileOf(2, later));
-        await (isRolledBack ? File.WriteAllTextAsync(path, snapshot, Token) : Task.CompletedTask);
+        if (isRolledBack)
+        {
+            await File.WriteAllTextAsync(path, snapshot, Token);
+        }
 
         // The evidence outlasts a start that ends before the check.
         await (await _nodes.StartAsync(2)).Local.ProbeAsync();

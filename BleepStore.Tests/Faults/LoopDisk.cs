@@ -73,7 +73,11 @@ internal sealed class LoopDisk : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await (_isFrozen ? ThawAsync() : Task.CompletedTask);
+        if (_isFrozen)
+        {
+            await ThawAsync();
+        }
+
         if (_device is not null)
         {
             // The directory has at most two mounts. A command that has nothing to undo fails harmlessly.

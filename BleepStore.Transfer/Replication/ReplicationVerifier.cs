@@ -64,7 +64,10 @@ internal sealed class ReplicationVerifier(
             while (!comparing.IsCompleted)
             {
                 await ((Task)comparing).WaitAsync(ProgressInterval, time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                await (comparing.IsCompleted ? ValueTask.CompletedTask : report(run.Totals));
+                if (!comparing.IsCompleted)
+                {
+                    await report(run.Totals);
+                }
             }
 
             var result = await comparing;

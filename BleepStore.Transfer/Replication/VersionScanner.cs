@@ -84,7 +84,11 @@ internal sealed class VersionScanner(ReplicationContext context, string bucket, 
 
             if (!page.IsTruncated)
             {
-                await (scan.IsBackfill ? ReplayDeletionsAsync(cancellationToken) : Task.CompletedTask);
+                if (scan.IsBackfill)
+                {
+                    await ReplayDeletionsAsync(cancellationToken);
+                }
+
                 return await SaveAsync(scan, next: null, cancellationToken);
             }
 

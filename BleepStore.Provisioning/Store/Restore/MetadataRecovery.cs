@@ -128,7 +128,8 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
     {
         if (!info.Files.ContainsKey(Path.GetFileName(RestoredFile)))
         {
-            throw new CommandException(ExitCodes.Usage, $"The snapshot {directory} is from another metadata engine. Use the same metadata.engine as the server.");
+            throw new CommandException(
+                ExitCodes.Usage, $"The snapshot {directory} is from another metadata engine. Use the same metadata.engine as the server.");
         }
 
         DeleteWorkspace(options.Metadata);

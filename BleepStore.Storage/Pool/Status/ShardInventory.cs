@@ -251,7 +251,10 @@ internal sealed partial class ShardInventory(PoolObjectStorage pool)
         {
             _compared[disk.Id] = (generations[disk.Id], shards.Fingerprint, _context.Time.GetTimestamp());
             _unrecorded[disk.Id] = comparison.CountUnrecorded(disk.Id);
-            await (IsCountOutdated(disk, shards.Count) ? PublishCountAsync(disk.Id, shards.Count, cancellationToken) : Task.CompletedTask);
+            if (IsCountOutdated(disk, shards.Count))
+            {
+                await PublishCountAsync(disk.Id, shards.Count, cancellationToken);
+            }
         }
     }
 

@@ -267,7 +267,11 @@ public sealed class MetadataRestoreTests
         await store.StartAsync();
         await store.PauseSnapshotsAsync();
         await store.PutAsync("newer", 100);
-        await (hasLog == "true" ? Task.CompletedTask : store.Snapshots.UpdateAsync(Token));
+        if (hasLog != "true")
+        {
+            await store.Snapshots.UpdateAsync(Token);
+        }
+
         Directory.Move(store.Data, store.Data + "-away");
         Directory.Move(outdated, store.Data);
 

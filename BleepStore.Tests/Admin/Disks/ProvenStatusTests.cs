@@ -33,7 +33,11 @@ public sealed class ProvenStatusTests
 
         await store.PutAsync("packed", 20_000);
         await store.PutAsync("large", 300_000);
-        await (isRunning ? Task.CompletedTask : store.StopAsync(isClean: false));
+        if (!isRunning)
+        {
+            await store.StopAsync(isClean: false);
+        }
+
         if (loss == "rolled back")
         {
             Directory.Move(disk, disk + "-newer");
@@ -44,7 +48,11 @@ public sealed class ProvenStatusTests
             Array.ForEach(ShardFilesOf(disk), loss == "truncated" ? Truncate : file => Directory.Delete(Path.GetDirectoryName(file)!, recursive: true));
         }
 
-        await (isRunning ? Task.CompletedTask : store.StartAsync());
+        if (!isRunning)
+        {
+            await store.StartAsync();
+        }
+
         var reporter = store.Server.Services.GetRequiredService<DiskReporter>();
         await TestTimeout.UntilAsync(async () => await reporter.VerifyAsync(Token) is { Repair.IsCounting: false, Redundancy.Survives.Disks: 1 });
 

@@ -22,7 +22,11 @@ public sealed class RestoredDatabaseTests
         var (node, dump) = (cluster.Nodes[0], NewSchema());
         node.Settings["cluster.enabled"] = isCluster ? "true" : "false";
         node.Variables["BLEEPSTORE_ROOT_KEY"] = new string('a', 64);
-        await (provider is null ? Task.CompletedTask : node.UseProviderAsync(provider));
+        if (provider is not null)
+        {
+            await node.UseProviderAsync(provider);
+        }
+
         await node.StartAsync();
         await node.PutAsync("key", Body);
         await node.StopAsync();

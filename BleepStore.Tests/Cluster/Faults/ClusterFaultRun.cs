@@ -160,13 +160,21 @@ internal sealed class ClusterFaultRun(int seed, TimeSpan length, TimeSpan pause,
             await requests;
             await crowd.EndAsync();
             await WaitUntilHealthyAsync(network, clients);
-            await (drained is null ? Task.CompletedTask : _pool.WaitUntilDrainedAsync(drained));
+            if (drained is not null)
+            {
+                await _pool.WaitUntilDrainedAsync(drained);
+            }
+
             if (_isUpgraded && await audit.FindContradictionAsync(() => WaitUntilHealthyAsync(network, clients), drained) is { } untrue)
             {
                 return untrue;
             }
 
-            await (drained is null ? Task.CompletedTask : _pool.ActivateAsync(drained));
+            if (drained is not null)
+            {
+                await _pool.ActivateAsync(drained);
+            }
+
             await crowd.VerifyAsync(CancellationToken.None);
             if (registers.FindContradiction() is { } contradiction)
             {

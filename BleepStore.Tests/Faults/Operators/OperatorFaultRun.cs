@@ -46,7 +46,11 @@ internal static class OperatorFaultRun
                 await load.WaitForChangesAsync(10);
 
                 // A healthy status makes the strongest claim. Otherwise, the copy is taken while shards are still moving.
-                await ((random.Next(3) > 0 || steps < MinSteps) && !actions.NeedsOperator ? actions.WaitUntilHealthyAsync() : Task.CompletedTask);
+                if ((random.Next(3) > 0 || steps < MinSteps) && !actions.NeedsOperator)
+                {
+                    await actions.WaitUntilHealthyAsync();
+                }
+
                 await load.StopAsync();
                 var lost = await check.RunAsync();
                 (destroyed, restores) = (destroyed + lost.Length, restores + lost.Count(drive => drive == DriveBay.Metadata));

@@ -54,7 +54,11 @@ internal sealed class PromiseRun(PromiseSource source, PromiseDestination destin
             _times.Add(TimeProvider.System.GetUtcNow());
             var isPaused = _random.Next(2) == 0;
             _trace.Add(isPaused ? "-- paused round" : "-- round");
-            await (isPaused ? Site.RunAsync(0, "pause") : Task.CompletedTask);
+            if (isPaused)
+            {
+                await Site.RunAsync(0, "pause");
+            }
+
             Func<string, Task>[] steps = [.. _random.GetItems(common, 4), deck[round % deck.Length], deck[_random.Next(deck.Length)]];
             _random.Shuffle(steps);
             var busy = _random.GetItems(Keys, 2);
@@ -64,7 +68,10 @@ internal sealed class PromiseRun(PromiseSource source, PromiseDestination destin
                 await ObserveAsync();
             }
 
-            await (isPaused ? Site.RunAsync(0, "resume") : Task.CompletedTask);
+            if (isPaused)
+            {
+                await Site.RunAsync(0, "resume");
+            }
         }
 
         await CheckRepairAsync();
@@ -193,7 +200,12 @@ internal sealed class PromiseRun(PromiseSource source, PromiseDestination destin
         => [.. (await source.Own.ListVersionsAsync(key, 1000, Token)).Where(row => WebUtility.HtmlDecode(row.Key) == key).Select(row => row.Id)];
 
     private async Task RemoveNewestAsync(string key)
-        => await (await ListIdsAsync(key) is [var id, ..] ? SendAsync("remove", "DELETE", key, "?versionId=" + id) : Task.CompletedTask);
+    {
+        if (await ListIdsAsync(key) is [var id, ..])
+        {
+            await SendAsync("remove", "DELETE", key, "?versionId=" + id);
+        }
+    }
 
     private async Task RemoveSomeAsync(string key)
     {
@@ -245,7 +257,11 @@ internal sealed class PromiseRun(PromiseSource source, PromiseDestination destin
     private async Task ImportAsync(string key)
     {
         (await source.Legacy.PutAsync(PathOf(key), Encoding.UTF8.GetBytes($"{key} imported {++_writes}"), Token)).Expect(HttpStatusCode.OK);
-        await (_random.Next(2) == 0 ? PutAsync(key) : Task.CompletedTask);
+        if (_random.Next(2) == 0)
+        {
+            await PutAsync(key);
+        }
+
         _trace.Add($"import {key}: " + await source.RunAsync("import", "s3://legacy", "--to", Bucket, "--endpoint-url", source.Legacy.Endpoint.ToString()));
         AllowOldVersions();
     }
@@ -284,7 +300,10 @@ internal sealed class PromiseRun(PromiseSource source, PromiseDestination destin
         }
 
         await StoreRulesAsync();
-        await (_random.Next(2) == 0 ? BackfillAsync(key) : Task.CompletedTask);
+        if (_random.Next(2) == 0)
+        {
+            await BackfillAsync(key);
+        }
     }
 
     private Task<string> BackfillAsync(string key)

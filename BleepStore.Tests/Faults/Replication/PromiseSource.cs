@@ -69,7 +69,11 @@ internal sealed class PromiseSource : IAsyncDisposable
         }
 
         await SetVersioningAsync(source.Legacy, "Enabled");
-        await (destination.IsVersioned ? SetVersioningAsync(source.Copy, "Enabled") : Task.CompletedTask);
+        if (destination.IsVersioned)
+        {
+            await SetVersioningAsync(source.Copy, "Enabled");
+        }
+
         var target = new RemoteTarget("peer", destination.Endpoint.ToString(), destination.AccessKey, [server.AccessKey])
         {
             Region = RemoteTarget.DefaultRegion,

@@ -73,10 +73,17 @@ public sealed class TierOwnershipTests : IAsyncLifetime
         await PutTieredAsync(_store, "kept");
         await PutTieredAsync(_store, "deleted");
         await _store.PutAsync("local", Body);
-        await (restarts ? _store.StopAsync() : Task.CompletedTask);
+        if (restarts)
+        {
+            await _store.StopAsync();
+        }
+
         Directory.Move(Cold, Cold + ".away");
         Directory.CreateDirectory(Cold);
-        await (restarts ? _store.StartAsync() : Task.CompletedTask);
+        if (restarts)
+        {
+            await _store.StartAsync();
+        }
 
         await ShouldBeUnavailableAsync(_store, "kept");
         await _store.DeleteAsync("deleted");

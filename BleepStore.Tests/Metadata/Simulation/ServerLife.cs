@@ -49,7 +49,10 @@ internal sealed class ServerLife(SimulationRun run, SimulatedProcess process, Ou
         while (IsRunning)
         {
             await process.Clock.SleepAsync(_dice.UpTo(maxInterval));
-            await (IsRunning ? action() : Task.CompletedTask);
+            if (IsRunning)
+            {
+                await action();
+            }
         }
     }
 
@@ -63,7 +66,10 @@ internal sealed class ServerLife(SimulationRun run, SimulatedProcess process, Ou
         }
 
         // An evicted server rejects commands without any virtual time passing.
-        await (process.IsEvicted ? process.Clock.SleepAsync(_scenario.Duration / 50) : Task.CompletedTask);
+        if (process.IsEvicted)
+        {
+            await process.Clock.SleepAsync(_scenario.Duration / 50);
+        }
     }
 
     private Task AdvanceWatermarkAsync() => SimulationRun.IgnoreFailureAsync(async () => await process.Lanes.AdvanceAsync(target: null, CancellationToken.None));

@@ -106,14 +106,25 @@ public sealed class ServiceRotationTests : IDisposable
     {
         await using var vault = await VaultServer.StartAsync("main");
         await using var cluster = new InProcessCluster(count: 3);
-        await (isConverted ? cluster.StartAsync() : Task.CompletedTask);
+        if (isConverted)
+        {
+            await cluster.StartAsync();
+        }
+
         foreach (var node in cluster.Nodes)
         {
             vault.Configure(node.Settings, VaultServer.Root, "main");
-            await (isConverted ? node.StartAsync() : Task.CompletedTask);
+            if (isConverted)
+            {
+                await node.StartAsync();
+            }
         }
 
-        await (isConverted ? Task.CompletedTask : cluster.StartAsync());
+        if (!isConverted)
+        {
+            await cluster.StartAsync();
+        }
+
         await cluster.Nodes[0].RunSuccessfullyAsync("cluster", "status", "--wait");
         (await cluster.Nodes[0].RunSuccessfullyAsync("key", "protect")).ShouldContain(isConverted ? "cluster.secret" : "No plaintext copy");
         await RunUnderLoadAsync(cluster.Nodes, "key", "rotate", "--store-key");

@@ -56,7 +56,10 @@ internal sealed class MutantRun(byte[] server, IReadOnlyList<string> testClasses
             foreach (var parameter in type.GetConstructors().Single().GetParameters())
             {
                 fixtures.Add(parameter.ParameterType == typeof(ITestOutputHelper) ? new Silence() : Activator.CreateInstance(parameter.ParameterType)!);
-                await (fixtures[^1] is IAsyncLifetime lifetime ? lifetime.InitializeAsync() : ValueTask.CompletedTask);
+                if (fixtures[^1] is IAsyncLifetime lifetime)
+                {
+                    await lifetime.InitializeAsync();
+                }
             }
 
             foreach (var test in (await FindCasesAsync(type)).Where(test => isWanted(test.Name)))

@@ -81,7 +81,11 @@ public sealed class MovedShardGraceTests : PoolTest
         // The releaser has read the first release of the shard when it checks the ownership.
         var releaser = new ShardReleaser(Pool.Context, Pool.Damage, async _ =>
         {
-            await ((await PlacementAsync("k")).Slots.Any(slot => slot.Disk == Disks[0].Id) ? MoveAsync(Disks[0], Disks[3]) : Task.CompletedTask);
+            if ((await PlacementAsync("k")).Slots.Any(slot => slot.Disk == Disks[0].Id))
+            {
+                await MoveAsync(Disks[0], Disks[3]);
+            }
+
             return true;
         });
         await releaser.RunPassAsync(Cancellation);

@@ -89,7 +89,11 @@ internal sealed class ObservedCatalog(IPoolCatalog inner) : IPoolCatalog
         var wanted = ids.ToList();
         Interlocked.Add(ref _rowsRead, wanted.Count);
         var blobs = await inner.FindBlobsAsync(wanted, cancellationToken);
-        await (wanted.Count > 0 && Interlocked.Exchange(ref _afterLookup, null) is { } action ? action() : Task.CompletedTask);
+        if (wanted.Count > 0 && Interlocked.Exchange(ref _afterLookup, null) is { } action)
+        {
+            await action();
+        }
+
         return blobs;
     }
 
@@ -105,7 +109,11 @@ internal sealed class ObservedCatalog(IPoolCatalog inner) : IPoolCatalog
 
     public async ValueTask<ImmutableArray<StoredBlob>> ListRepairsAsync(BlobId? after, int limit, CancellationToken cancellationToken)
     {
-        await (after is not null && BeforeSecondRepairPage is { } wait ? wait() : Task.CompletedTask);
+        if (after is not null && BeforeSecondRepairPage is { } wait)
+        {
+            await wait();
+        }
+
         var page = await inner.ListRepairsAsync(after, limit, cancellationToken);
         Interlocked.Add(ref _rowsRead, page.Length);
         return page;

@@ -49,7 +49,11 @@ public sealed class PoolStatusTests : PoolTest
             var searching = search(Cancellation);
             await TestTimeout.UntilAsync(() => Disks[0].Hung == 1);
             Clock.Advance(2 * Pool.Inventory.WaitLimit);
-            await (isAbandoned ? searching : Task.CompletedTask);
+            if (isAbandoned)
+            {
+                await searching;
+            }
+
             Disks[0].Resume();
             await searching;
         }

@@ -44,7 +44,10 @@ public sealed class MovedBlobTests : BackupTest
         await PutAsync("a");
         await PutAsync("b");
         await ReplaceBlobAsync("b", from: "a");
-        await (losesFirst ? LoseBlobAsync("a") : Task.CompletedTask);
+        if (losesFirst)
+        {
+            await LoseBlobAsync("a");
+        }
 
         (await BackUpAsync(findings: losesFirst ? 1 : 0)).GetTotals().Blobs.ShouldBe(1);
 

@@ -56,7 +56,10 @@ internal sealed class PlainS3Upload(
         {
             var (started, note) = await ReduceAsync(headers, all => client.StartUploadAsync(_key, all, delivery));
             upload = new OpenUpload(client.Address, job.Source.BucketId, _key, job.Version.Order, digest, started.Id, time.GetUtcNow(), note);
-            await (isResumable ? open.AddAsync(upload, delivery.Token) : Task.CompletedTask);
+            if (isResumable)
+            {
+                await open.AddAsync(upload, delivery.Token);
+            }
         }
 
         RemoteHeaders response;
@@ -84,7 +87,11 @@ internal sealed class PlainS3Upload(
             throw;
         }
 
-        await (isResumable ? open.RemoveAsync(upload, delivery.Token) : Task.CompletedTask);
+        if (isResumable)
+        {
+            await open.RemoveAsync(upload, delivery.Token);
+        }
+
         return (response, upload.Note);
     }
 

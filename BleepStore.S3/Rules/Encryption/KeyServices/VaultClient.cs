@@ -39,7 +39,11 @@ internal sealed class VaultClient(Uri address, VaultLogin login, string? vaultNa
 
         if (response.Status != HttpStatusCode.Forbidden)
         {
-            await (login.Mount is null ? RenewAsync(token, cancellationToken) : Task.CompletedTask);
+            if (login.Mount is null)
+            {
+                await RenewAsync(token, cancellationToken);
+            }
+
             return response;
         }
 

@@ -246,7 +246,11 @@ internal sealed class SimulatedClient(ClusterSimulation run, SimulatedNode node)
 
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
         {
-            await (_rest.Length == 1 ? stall() : Task.CompletedTask);
+            if (_rest.Length == 1)
+            {
+                await stall();
+            }
+
             var count = Math.Min(buffer.Length, _rest.Length > 1 ? _rest.Length - 1 : _rest.Length);
             _rest[..count].CopyTo(buffer);
             _rest = _rest[count..];

@@ -248,7 +248,7 @@ public sealed class PackFaultTests
         var gate = new TaskCompletionSource();
         var address = store.Address();
         var slow = store.Storage.WriteAsync(
-            address, new TestSource(100_000) { BeforeRead = async (at, _) => await (at > 0 ? gate.Task : Task.CompletedTask) }, 100_000, Token);
+            address, new TestSource(100_000) { BeforeRead = (at, _) => at > 0 ? new ValueTask(gate.Task) : default }, 100_000, Token);
 
         var beside = await store.WriteAsync(100_000);
         gate.SetResult();
