@@ -4,7 +4,7 @@ using BleepStore.Tests.Support.Processes;
 namespace BleepStore.Tests.Cluster.Faults;
 
 /// <summary>
-/// Runs <see cref="ClusterFaultRun"/> for a short while. A long run has its own command: <c>unshare … BleepStore.Tests cluster-faults SEED SECONDS</c>, see CONTRIBUTING.md.
+/// Runs <see cref="ClusterFaultRun"/> for a short while. docs/internals/fault-runs.md has the command for a run of any length.
 /// </summary>
 public sealed class ClusterFaultTests(ITestOutputHelper output)
 {

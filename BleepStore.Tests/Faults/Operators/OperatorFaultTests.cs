@@ -3,7 +3,7 @@ using BleepStore.Tests.Support.Processes;
 
 namespace BleepStore.Tests.Faults.Operators;
 
-/// <summary>Runs <see cref="OperatorFaultRun"/> for a short time. CONTRIBUTING.md has the command for a run of any length.</summary>
+/// <summary>Runs <see cref="OperatorFaultRun"/> for a short time. docs/internals/fault-runs.md has the command for a run of any length.</summary>
 public sealed class OperatorFaultTests(ITestOutputHelper output)
 {
     // The first steps of this seed drain a disk, replace a disk and lose power.
