@@ -7,7 +7,7 @@ internal static partial class UnknownVariables
 {
     private const string Prefix = "BLEEPSTORE_";
 
-    // Variables that are not configuration keys, including the test and benchmark variables in CONTRIBUTING.md.
+    // Variables that are not configuration keys, including the test and benchmark variables in CONTRIBUTING.md and docs/internals.
     private static readonly string[] Known =
     [
         EncryptionOptions.RootKeyVariable, DataDirectory.CheckoutVariable, "BLEEPSTORE_LONG", "BLEEPSTORE_OTHER_RELEASE", "BLEEPSTORE_KILLS",

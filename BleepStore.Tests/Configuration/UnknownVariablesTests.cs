@@ -35,7 +35,8 @@ public sealed class UnknownVariablesTests
     [Fact]
     public void The_variables_in_the_contributor_guide_are_known()
     {
-        var guide = File.ReadAllText(RepositoryFiles.Absolute("CONTRIBUTING.md"));
+        var pages = RepositoryFiles.Find(".md", "docs/internals").Append(RepositoryFiles.Absolute("CONTRIBUTING.md"));
+        var guide = string.Concat(pages.Select(File.ReadAllText));
         var names = Regex.Matches(guide, "BLEEPSTORE_[A-Z]+(_[A-Z]+)*", RegexOptions.ExplicitCapture, TimeSpan.FromSeconds(10)).Select(match => match.Value).Distinct().ToArray();
         names.Length.ShouldBeGreaterThan(5);
         Warnings([.. names.Select(name => (name, "1"))]).ShouldBeEmpty();
