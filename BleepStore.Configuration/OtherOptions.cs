@@ -113,6 +113,12 @@ internal static class BackupSection
 /// <summary>The <c>observability</c> section.</summary>
 internal sealed record ObservabilityOptions
 {
+    /// <summary>
+    /// The highest allowed value of <c>observability.usage_series</c>. A metric keeps the series of both the current and the previous
+    /// scrape, so this value must be less than half of <c>MetricFamily.MaxSeries</c>.
+    /// </summary>
+    public const int MaxUsageSeries = 900;
+
     /// <summary>When false, metrics are not collected and <c>/metrics</c> returns 404.</summary>
     public required bool Metrics { get; init; }
 
@@ -138,7 +144,7 @@ internal sealed record ObservabilityOptions
 
         // Usage metrics reveal the names of buckets and accounts, so a public endpoint omits them by default.
         var series = settings.Read(
-            "observability.usage_series", options.MetricsPublic ? 0 : 200, SettingTypes.Number(0, Observability.Metrics.UsageGauges.MaxLimit));
+            "observability.usage_series", options.MetricsPublic ? 0 : 200, SettingTypes.Number(0, MaxUsageSeries));
         return options with { UsageSeries = series };
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.Transfer.Replication;
@@ -68,7 +69,7 @@ internal sealed partial class ReplicationGauges
         }
 
         // If there are too many destinations, keep those that are furthest behind.
-        return [.. statuses.OrderBy(status => status.RecoveryPoint).Take(UsageGauges.MaxLimit)];
+        return [.. statuses.OrderBy(status => status.RecoveryPoint).Take(ObservabilityOptions.MaxUsageSeries)];
     }
 
     private async Task<List<DestinationStatus>> ReadAsync(string name, CancellationToken cancellationToken)

@@ -9,12 +9,6 @@ namespace BleepStore.Admin.Observability.Metrics;
 /// <summary>Publishes the usage of buckets and accounts, and the quotas of buckets.</summary>
 internal sealed partial class UsageGauges
 {
-    /// <summary>
-    /// The highest allowed value of <c>observability.usage_series</c>. A metric keeps the series of both the current and the previous
-    /// scrape, so this value must be less than half of <see cref="MetricFamily.MaxSeries"/>.
-    /// </summary>
-    public const int MaxLimit = 900;
-
     private static readonly TimeSpan CountingTime = TimeSpan.FromSeconds(1);
 
     private readonly IMetadataStore _metadata;

@@ -3,6 +3,7 @@ using System.Diagnostics.Metrics;
 using System.Text;
 using System.Text.RegularExpressions;
 using BleepStore.Admin.Observability.Metrics;
+using BleepStore.Configuration;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Memory;
 using BleepStore.S3.Content.Reading;
@@ -154,10 +155,10 @@ public sealed class MetricsTests : IDisposable
         var first = 0;
         _instruments.Meter.CreateObservableGauge(
             "bleepstore_test",
-            () => Enumerable.Range(first, UsageGauges.MaxLimit).Select(number => new Measurement<long>(1, new KeyValuePair<string, object?>("bucket", $"b{number}"))));
-        for (; first < 2 * MetricFamily.MaxSeries; first += UsageGauges.MaxLimit)
+            () => Enumerable.Range(first, ObservabilityOptions.MaxUsageSeries).Select(number => new Measurement<long>(1, new KeyValuePair<string, object?>("bucket", $"b{number}"))));
+        for (; first < 2 * MetricFamily.MaxSeries; first += ObservabilityOptions.MaxUsageSeries)
         {
-            Lines().Count(line => line.StartsWith("bleepstore_test{bucket=", StringComparison.Ordinal)).ShouldBe(UsageGauges.MaxLimit);
+            Lines().Count(line => line.StartsWith("bleepstore_test{bucket=", StringComparison.Ordinal)).ShouldBe(ObservabilityOptions.MaxUsageSeries);
         }
     }
 
