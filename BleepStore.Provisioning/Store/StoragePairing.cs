@@ -142,10 +142,25 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
         return new StorageOwnership(metadata, metadata.IsDurable ? storageFactory.OwnerFile : null, settings, environment.Time) { History = Protection };
     }
 
-    private Task RequireSameStoreAsync(StorageFactory storage, bool mustExist, CancellationToken cancellationToken)
-        => storage.StoreId is not { } present ? (mustExist ? throw EmptyStorage() : Task.CompletedTask)
-            : metadata.IsDurable && present != metadata.StoreId ? throw new ForeignStoreException(storage.Name, present, metadata.StoreId)
-            : HalfRestoredDatabase.RejectAsync(metadata, options.Metadata.Location, static () => Task.FromResult(true), cancellationToken);
+    private async Task RequireSameStoreAsync(StorageFactory storage, bool mustExist, CancellationToken cancellationToken)
+    {
+        if (storage.StoreId is not { } present)
+        {
+            if (mustExist)
+            {
+                throw EmptyStorage();
+            }
+
+            return;
+        }
+
+        if (metadata.IsDurable && present != metadata.StoreId)
+        {
+            throw new ForeignStoreException(storage.Name, present, metadata.StoreId);
+        }
+
+        await HalfRestoredDatabase.RejectAsync(metadata, options.Metadata.Location, static () => Task.FromResult(true), cancellationToken);
+    }
 
     private void RequireTiers(IEnumerable<string> used)
     {

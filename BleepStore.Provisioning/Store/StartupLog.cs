@@ -1,0 +1,46 @@
+using BleepStore.Configuration;
+using BleepStore.Provisioning.Startup;
+
+namespace BleepStore.Provisioning.Store;
+
+/// <summary>The log messages of <see cref="StoreStartup"/>, which runs before the server's loggers exist.</summary>
+internal sealed partial class StartupLog(BleepStoreOptions options, HostEnvironmentValues environment)
+{
+    public void ReportProgress(string message) => Report(LogLevel.Information, message);
+
+    public void Report(LogLevel level, string message)
+    {
+        using var loggers = environment.CreateLoggers(options);
+        var logger = loggers.CreateLogger(typeof(StoreOpener));
+        LogMigration(logger, level, message);
+    }
+
+    public void ReportLowCapacity(string warning)
+    {
+        using var loggers = environment.CreateLoggers(options);
+        var logger = loggers.CreateLogger(typeof(StoreOpener));
+        LogLowCapacity(logger, warning);
+    }
+
+    public void ReportRootChange()
+    {
+        using var loggers = environment.CreateLoggers(options);
+        var logger = loggers.CreateLogger<AuthSettingsValidator>();
+        LogRootChange(logger);
+    }
+
+    [LoggerMessage(6002, LogLevel.Information, "Replayed a commit from the metadata log that the last shutdown had interrupted")]
+    public static partial void LogReplayed(ILogger logger);
+
+    [LoggerMessage(6003, LogLevel.Warning, "Failed to replay an unacknowledged commit from the metadata log; continuing without it: {Reason}")]
+    public static partial void LogNotReplayed(ILogger logger, string reason);
+
+    [LoggerMessage(EventId = 4880, Message = "{Reason}")]
+    private static partial void LogMigration(ILogger logger, LogLevel level, string reason);
+
+    [LoggerMessage(6450, LogLevel.Warning, "{Warning}")]
+    private static partial void LogLowCapacity(ILogger logger, string warning);
+
+    [LoggerMessage(6452, LogLevel.Warning, "auth.access_key or auth.secret_key differs from the stored root credentials, and replaces them on all servers")]
+    private static partial void LogRootChange(ILogger logger);
+}
