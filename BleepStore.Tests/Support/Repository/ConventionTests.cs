@@ -12,9 +12,13 @@ public sealed class ConventionTests
 {
     private const int MaxLines = 400;
     private const int MaxColumns = 160;
+    private const int MaxHostLines = 4500;
 
     private static readonly string[] ServerLibraries =
-        ["BleepStore.S3", "BleepStore.Maintenance", "BleepStore.Transfer", "BleepStore.Minio", "BleepStore.WebConsole", "BleepStore.Configuration", "BleepStore.Provisioning", "BleepStore.Admin", "BleepStore.Cli"];
+    [
+        "BleepStore.S3", "BleepStore.Maintenance", "BleepStore.Transfer", "BleepStore.Minio", "BleepStore.WebConsole",
+        "BleepStore.Configuration", "BleepStore.Provisioning", "BleepStore.Admin", "BleepStore.Cli",
+    ];
 
     [Theory]
     [InlineData("BleepStore.Common")]
@@ -64,6 +68,11 @@ public sealed class ConventionTests
             .Select(path => (Path: RepositoryFiles.Relative(path), Lines: File.ReadLines(path).Count()))
             .Where(file => file.Lines > MaxLines)
             .ShouldBeEmpty();
+
+    [Fact]
+    public void The_host_stays_thin()
+        => RepositoryFiles.Find(".cs", "BleepStore.Api").Sum(path => File.ReadLines(path).Count())
+            .ShouldBeLessThanOrEqualTo(MaxHostLines, "Api only hosts the libraries. Put the code in the library of its concern.");
 
     [Fact]
     public void No_file_contains_an_unfinished_work_marker()
