@@ -3,6 +3,7 @@ using BleepStore.Tests.Cluster.Faults;
 using BleepStore.Tests.Faults.Operators;
 using BleepStore.Tests.Metadata.Simulation.Clusters;
 using BleepStore.Tests.S3.Mutation;
+using BleepStore.Tests.Support.Processes;
 using Xunit.MicrosoftTestingPlatform;
 using Xunit.Runner.InProc.SystemConsole;
 
@@ -22,6 +23,9 @@ internal static class Program
         // On macOS, the temporary directory is behind a symbolic link, and tests compare its paths with those that the server resolves.
         if (OperatingSystem.IsMacOS())
             Environment.SetEnvironmentVariable("TMPDIR", BleepStore.Storage.FileSystem.CanonicalPath.Of(Path.GetTempPath()));
+
+        if (args.Contains(TestSelection.Smoke))
+            ServerUsage.Shared.Budget = ServerUsage.DefaultRunBudget;
         return RunAsync(args);
     }
 
@@ -33,7 +37,7 @@ internal static class Program
         [OperatorFaultRun.Word, var seed, var seconds] => OperatorFaultRun.RunAsync(
             int.Parse(seed, CultureInfo.InvariantCulture), TimeSpan.FromSeconds(int.Parse(seconds, CultureInfo.InvariantCulture)), Console.Out, Console.Error),
         _ when args.Any(arg => arg is "--server" or "--internal-msbuild-node") => TestPlatformTestFramework.RunAsync(args, SelfRegisteredExtensions.AddSelfRegisteredExtensions),
-        _ when args.Any(QuickSuite.IsOption) => ConsoleRunner.Run(QuickSuite.Apply(args)),
+        _ when args.Any(TestSelection.IsOption) => ConsoleRunner.Run(TestSelection.Apply(args)),
         _ => ConsoleRunner.Run(ReleaseAttribute.Apply(args)),
     };
 }

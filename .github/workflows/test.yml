@@ -47,7 +47,7 @@ jobs:
         with:
           init-shell: none
       - if: ${{ !inputs.release }}
-        run: ./test.sh
+        run: ./test.sh --full
       - if: inputs.release
         uses: actions/download-artifact@v8
         with:

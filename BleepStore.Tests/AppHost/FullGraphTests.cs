@@ -60,7 +60,7 @@ public sealed class FullGraphTests
         if (!NodeEmulator.IsInstalled || !Directory.Exists("/usr/lib/postgresql")
             || Array.Exists(["etcd", "redis-server", "rabbitmq-server"], program => InstalledPrograms.Find(program, "/usr/lib/rabbitmq/bin") is null))
         {
-            TestRequirement.Missing("The full profile requires etcd, Redis, RabbitMQ, PostgreSQL and the emulators' npm packages. Run ./test.sh to install them.");
+            TestRequirement.Missing("The full profile requires etcd, Redis, RabbitMQ, PostgreSQL and the emulators' npm packages. Run ./test.sh --full to install them.");
         }
     }
 

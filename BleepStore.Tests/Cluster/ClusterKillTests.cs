@@ -26,6 +26,7 @@ public sealed class ClusterKillTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Smoke]
     public async Task Killed_and_wiped_nodes_lose_no_acknowledged_writes()
     {
         await using var cluster = await ThreeNodeCluster.StartAsync(Token);

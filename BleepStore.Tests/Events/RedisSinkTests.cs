@@ -40,6 +40,7 @@ public sealed class RedisSinkTests(SharedBrokers brokers) : EventSinkContract(br
     public void An_invalid_address_is_rejected_before_connecting(string text) => RedisAddress.IsValid(text).ShouldBeFalse();
 
     [Fact]
+    [Smoke]
     public async Task A_stream_can_be_trimmed_to_a_maximum_length()
     {
         var broker = await GetBrokerAsync();

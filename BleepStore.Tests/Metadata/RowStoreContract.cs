@@ -216,6 +216,7 @@ public abstract class RowStoreContract<TEngine> : IAsyncLifetime
 }
 
 /// <summary>The row store contract on PostgreSQL.</summary>
+[Smoke]
 public sealed class PostgresRowStoreTests : RowStoreContract<PostgresEngine>;
 
 /// <summary>The row store contract on DynamoDB.</summary>

@@ -28,7 +28,7 @@ internal sealed class McProgram : IDisposable
             mc.Dispose();
         }
 
-        TestRequirement.Missing("MinIO's mc was not found on PATH. Run ./test.sh to install it.");
+        TestRequirement.Missing("MinIO's mc was not found on PATH. Run ./test.sh --full to install it.");
         throw new InvalidOperationException("The test was not skipped.");
     }
 

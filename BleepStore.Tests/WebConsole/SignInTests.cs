@@ -38,6 +38,7 @@ public sealed class SignInTests(ConsoleFixture bed) : ConsoleTest(bed)
     }
 
     [Fact]
+    [Smoke]
     public async Task A_bucket_is_created_and_opened()
     {
         await SignInAsync();

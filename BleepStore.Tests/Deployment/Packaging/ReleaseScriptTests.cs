@@ -22,7 +22,7 @@ public sealed class ReleaseScriptTests : IDisposable
         workflows.ShouldNotBeEmpty();
 
         await ToolProcess.RunSuccessfullyAsync(Command("actionlint", workflows), Token);
-        await ToolProcess.RunSuccessfullyAsync(Command("shellcheck", ["release.sh", "docs/measure.sh", "deploy/fetch-etcd.sh", ".github/push-images.sh"]), Token);
+        await ToolProcess.RunSuccessfullyAsync(Command("shellcheck", ["-x", "test.sh", "release.sh", "docs/measure.sh", "deploy/fetch-etcd.sh", ".github/push-images.sh"]), Token);
     }
 
     [Fact]

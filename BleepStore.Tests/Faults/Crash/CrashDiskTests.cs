@@ -85,6 +85,7 @@ public sealed class CrashDiskTests(CrashDiskTests.FirstRecording first, ITestOut
     public void The_recorder_misses_no_change() => first.Bench.CheckEnd();
 
     [Fact]
+    [Smoke]
     public async Task After_a_power_loss_all_acknowledged_data_is_intact_and_nothing_leaks()
     {
         var disks = RunLength.Of(usual: 100, release: 300, "BLEEPSTORE_CRASH_DISKS");

@@ -24,6 +24,7 @@ public sealed class KillTests(ITestOutputHelper output)
     ];
 
     [Fact]
+    [Smoke]
     public async Task A_killed_server_keeps_every_acknowledged_object_intact_and_leaks_no_blob()
     {
         var token = TestContext.Current.CancellationToken;

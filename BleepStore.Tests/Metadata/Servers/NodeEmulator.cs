@@ -35,7 +35,7 @@ internal sealed class NodeEmulator : IAsyncDisposable
     private static async Task<NodeEmulator> StartAsync(string script, Func<string, string[]> getArguments)
     {
         if (!IsInstalled)
-            TestRequirement.Missing($"The npm packages in {Folder} are missing. Run ./test.sh to install them.");
+            TestRequirement.Missing($"The npm packages in {Folder} are missing. Run ./test.sh --full to install them.");
         var port = TestPorts.Allocate();
         var server = new NodeEmulator(port, new DaemonProcess(new ToolCommand("node", [Path.Combine(Folder, script), .. getArguments(port.ToString(CultureInfo.InvariantCulture))])));
         await server._process.WaitForPortAsync(port, CancellationToken.None);

@@ -26,6 +26,7 @@ public sealed class KeyProtectTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Smoke]
     public async Task A_converted_pool_and_its_new_backups_contain_no_plaintext_key()
     {
         await using var vault = await VaultServer.StartAsync("main", "imported", "generated");

@@ -36,7 +36,7 @@ public sealed class Azurite : IAsyncLifetime
     {
         if (Port == 0)
         {
-            TestRequirement.Missing("Azurite is not installed. Run ./test.sh to install it.");
+            TestRequirement.Missing("Azurite is not installed. Run ./test.sh --full to install it.");
         }
     }
 }

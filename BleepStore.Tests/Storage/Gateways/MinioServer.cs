@@ -45,7 +45,7 @@ internal sealed class MinioServer : IAsyncDisposable
     public static async Task<MinioServer> StartAsync(IReadOnlyDictionary<string, string> variables)
     {
         if (!(Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator).Any(folder => File.Exists(Path.Join(folder, "minio"))))
-            TestRequirement.Missing("minio was not found on PATH. Run ./test.sh to install it.");
+            TestRequirement.Missing("minio was not found on PATH. Run ./test.sh --full to install it.");
         var server = new MinioServer(variables);
         using var client = server.Connect();
         await server._process.WaitUntilAsync(() => IsReadyAsync(client), CancellationToken.None);

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
@@ -19,6 +20,7 @@ internal sealed class ServerProcess : IAsyncDisposable
     private static readonly string[] ForeignVariables =
         ["BLEEPSTORE_", "ASPNETCORE_", "DOTNET_ENVIRONMENT", "HTTP_PORTS", "HTTPS_PORTS", "OTEL_", "AWS_", "AZURE_", "IDENTITY_", "MSI_", "GOOGLE_", "ConnectionStrings__"];
 
+    private readonly string _testClass = TestContext.Current.TestClass?.TestClassSimpleName ?? "fixtures";
     private readonly bool _ownsDataDirectory;
     private ServerProcessOptions _options;
     private Process _process;
@@ -110,6 +112,7 @@ internal sealed class ServerProcess : IAsyncDisposable
     /// <summary>Sends SIGTERM, waits for a graceful shutdown and returns the exit code.</summary>
     public async Task<int> StopAsync(CancellationToken cancellationToken)
     {
+        RecordCpuTime();
         ProcessSignal.Send(_process.Id, ProcessSignal.Terminate);
         return await WaitForExitAsync(_options.StopTimeout, cancellationToken);
     }
@@ -117,6 +120,7 @@ internal sealed class ServerProcess : IAsyncDisposable
     /// <summary>SIGKILL, and waits until the kernel has ended the process and closed its sockets and locks.</summary>
     public async Task KillAsync(CancellationToken cancellationToken)
     {
+        RecordCpuTime();
         ProcessSignal.Send(_process.Id, ProcessSignal.Kill);
         await WaitForExitAsync(TestTimeout.Limit, cancellationToken);
     }
@@ -173,6 +177,7 @@ internal sealed class ServerProcess : IAsyncDisposable
     {
         if (!File.Exists(_options.Executable))
             throw new FileNotFoundException($"No server at {_options.Executable}: build BleepStore.Api in the same configuration.");
+        ServerUsage.Shared.AddStart(_testClass);
         var readyFile = Path.Combine(DataDirectory, string.Create(CultureInfo.InvariantCulture, $"ready-{++_starts}.json"));
         File.Delete(readyFile);
         string[] command = [.. _options.Launcher, _options.Executable];
@@ -198,6 +203,18 @@ internal sealed class ServerProcess : IAsyncDisposable
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
         return (process, readyFile);
+    }
+
+    private void RecordCpuTime()
+    {
+        try
+        {
+            ServerUsage.Shared.AddCpuTime(_testClass, _process.TotalProcessorTime);
+        }
+        catch (Exception exception) when (exception is InvalidOperationException or Win32Exception)
+        {
+            // The process has already exited, and its CPU time is no longer available.
+        }
     }
 
     private void SetEnvironment(IDictionary<string, string?> environment)

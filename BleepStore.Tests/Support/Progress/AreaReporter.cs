@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Reflection;
+using BleepStore.Tests.Support.Processes;
 using BleepStore.Tests.Support.Progress;
 using Xunit.Runner.Common;
 using Xunit.Sdk;
@@ -83,11 +84,14 @@ public sealed class AreaReporter : IRunnerReporter
             _timer.Dispose();
             base.HandleTestAssemblyFinished(args);
 
-            Logger.LogRaw("Slowest classes:");
+            Logger.LogRaw("Slowest classes, with their server starts and those servers' CPU time:");
             foreach (var (name, seconds) in _durations.OrderByDescending(duration => duration.Seconds).Take(MaxListedClasses))
             {
-                Logger.LogRaw(string.Create(CultureInfo.InvariantCulture, $"{seconds,6:F0} s  {name}"));
+                var servers = ServerUsage.Shared.Of(name);
+                Logger.LogRaw(string.Create(CultureInfo.InvariantCulture, $"{seconds,6:F0} s {servers.Starts,4} {servers.CpuTime.TotalSeconds,4:F0} s  {name}"));
             }
+
+            Logger.LogRaw($"Started {ServerUsage.Shared.Starts} servers{(ServerUsage.Shared.Budget is { } budget ? $" of the {budget} allowed" : "")}.");
 
             // The output of a failed test can be thousands of lines long, and CI logs keep only the end.
             foreach (var failure in _failures.Take(MaxListedFailures))

@@ -11,12 +11,14 @@ namespace BleepStore.Tests.EndToEnd.Clients.Cli;
 /// </summary>
 public sealed class CliStoryTests(CliServer fixture) : IClassFixture<CliServer>
 {
+    private const string SmokeArea = "objects";
+
     // The CLI cannot send a browser form, and it predates annotations.
     private static readonly string[] NotSent = ["PostObject", "ListObjectAnnotations"];
 
     private static readonly Lazy<IReadOnlyList<CliStory>> s_stories = new(CliStoryFile.ReadAll);
 
-    public static TheoryData<string> Areas => [.. s_stories.Value.Select(story => story.Area)];
+    public static TheoryData<string> Areas => [.. s_stories.Value.Select(story => story.Area).Where(area => area != SmokeArea)];
 
     private static IEnumerable<CliCommand> Commands => s_stories.Value.SelectMany(story => story.Steps).OfType<CliCommand>();
 
@@ -36,6 +38,10 @@ public sealed class CliStoryTests(CliServer fixture) : IClassFixture<CliServer>
             Directory.Delete(directory, recursive: true);
         }
     }
+
+    [Fact]
+    [Smoke]
+    public Task The_AWS_CLI_sees_what_AWS_documents_for_objects() => The_AWS_CLI_sees_what_AWS_documents(SmokeArea);
 
     [Fact]
     public void Every_operation_of_S3_is_called_and_succeeds()

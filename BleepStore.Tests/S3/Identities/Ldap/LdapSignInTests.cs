@@ -13,6 +13,7 @@ namespace BleepStore.Tests.S3.Identities.Ldap;
 public sealed class LdapSignInTests
 {
     [Fact]
+    [Smoke]
     public async Task A_user_gets_the_policies_of_its_groups_under_the_name_that_the_directory_has()
     {
         await using var ldap = await OpenLdapServer.StartAsync();
