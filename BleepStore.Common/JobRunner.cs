@@ -45,13 +45,38 @@ internal sealed class JobRunner(TimeProvider time)
         }
     }
 
+    /// <summary>Returns true if a job of this name is running, and is not a loop with its own control flow.</summary>
+    public bool CanRunPass(string name) => ListRequests(name).Length > 0;
+
+    /// <summary>
+    /// For tests: makes every job of this name run a complete pass that starts after this call, and waits for it. The pass skips the
+    /// interval, the retry delay and the pauses between steps, but waits for the job's hold and leadership. Throws what a step throws.
+    /// </summary>
+    public async Task RunPassAsync(string name)
+    {
+        var passes = Array.ConvertAll(ListRequests(name), requests => requests.RunAsync());
+        if (passes.Length == 0)
+        {
+            throw new InvalidOperationException($"The job {name} is not running, or has its own control flow.");
+        }
+
+        // Task.WhenAll would complete on the thread pool, outside a simulation.
+        foreach (var pass in passes)
+        {
+            await pass;
+        }
+    }
+
     /// <summary>Runs a job until the token is canceled. Never throws, and runs no step before it returns.</summary>
     public async Task RunAsync(Job job, CancellationToken cancellationToken)
     {
+        using var requests = new PassRequests(cancellationToken);
         using var state = Track(job.Name, job.StallLimit, job.LogFailure);
-        (JobState.Current, state.Job) = (state, job);
+        JobState.Current = state;
+        state.Job = job;
+        state.Requests = requests;
         var (signal, delay, lastIdleStep) = (job.Signal ?? new WorkSignal(), job.InitialDelay, TimeSpan.Zero);
-        for (var pause = TimeSpan.Zero; await WaitAsync(signal, delay, pause, cancellationToken); pause = job.StepPause)
+        for (var pause = TimeSpan.Zero; await WaitAsync(signal, delay, pause, requests, cancellationToken); pause = job.StepPause)
         {
             try
             {
@@ -61,6 +86,7 @@ internal sealed class JobRunner(TimeProvider time)
                 }
 
                 var started = time.GetTimestamp();
+                requests.BeginStep();
                 state.Begin();
                 var hasMore = await job.Step(cancellationToken);
                 state.End(hasMore);
@@ -69,6 +95,7 @@ internal sealed class JobRunner(TimeProvider time)
                 var elapsed = hasMore ? TimeSpan.Zero : time.GetElapsedTime(started);
                 delay = hasMore ? job.StepPause : (job.GetInterval?.Invoke() ?? job.Interval) + (job.IdleFactor * Min(elapsed, lastIdleStep));
                 lastIdleStep = elapsed;
+                requests.EndStep(hasMore);
             }
             catch (Exception) when (cancellationToken.IsCancellationRequested)
             {
@@ -78,6 +105,7 @@ internal sealed class JobRunner(TimeProvider time)
             {
                 state.Fail(e);
                 delay = job.WasExpensive?.Invoke() == true ? job.Interval : job.Retry.DelayAfter(state.Failures);
+                requests.FailStep(e);
             }
         }
     }
@@ -97,14 +125,34 @@ internal sealed class JobRunner(TimeProvider time)
         return !cancellationToken.IsCancellationRequested;
     }
 
+    private PassRequests[] ListRequests(string name)
+    {
+        JobHistory? history;
+        lock (_lock)
+        {
+            history = _jobs.GetValueOrDefault(name);
+        }
+
+        if (history is null)
+        {
+            return [];
+        }
+
+        lock (history.Lock)
+        {
+            return [.. history.Running.Select(state => state.Requests).OfType<PassRequests>()];
+        }
+    }
+
     /// <summary>Waits for <paramref name="delay"/>, which a signal shortens to <paramref name="pause"/>. Returns false after cancellation.</summary>
-    private async ValueTask<bool> WaitAsync(WorkSignal signal, TimeSpan delay, TimeSpan pause, CancellationToken cancellationToken)
+    private async ValueTask<bool> WaitAsync(WorkSignal signal, TimeSpan delay, TimeSpan pause, PassRequests requests, CancellationToken cancellationToken)
     {
         var (started, end) = (time.GetTimestamp(), delay == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : delay);
+        var interruption = requests.Interruption;
         var hasWaited = false;
-        for (var left = end; left > TimeSpan.Zero && !cancellationToken.IsCancellationRequested; left = end - time.GetElapsedTime(started))
+        for (var left = end; left > TimeSpan.Zero && !interruption.IsCancellationRequested; left = end - time.GetElapsedTime(started))
         {
-            var waiting = signal.WaitAsync(end == TimeSpan.MaxValue ? Timeout.InfiniteTimeSpan : Min(left, MaxWait), time, cancellationToken);
+            var waiting = signal.WaitAsync(end == TimeSpan.MaxValue ? Timeout.InfiniteTimeSpan : Min(left, MaxWait), time, interruption);
             hasWaited |= !waiting.IsCompleted;
             if (await waiting)
             {

@@ -47,6 +47,9 @@ internal sealed class JobState : IDisposable
     /// <summary>Null for a loop with its own control flow.</summary>
     public Job? Job { get; set; }
 
+    /// <summary>Null for a loop with its own control flow.</summary>
+    public PassRequests? Requests { get; set; }
+
     /// <summary>The number of consecutive failures.</summary>
     public int Failures { get; private set; }
 

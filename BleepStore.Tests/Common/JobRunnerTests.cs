@@ -162,6 +162,66 @@ public sealed class JobRunnerTests
         (Status.Health, Status.Failures).ShouldBe((JobHealth.Ok, 2));
     });
 
+    [Fact]
+    public void A_requested_pass_skips_every_wait_and_the_schedule_resumes_after_it()
+        => Run(Create(100, () => _steps.Count % 3 != 0) with { InitialDelay = Seconds(50), StepPause = Seconds(1) }, async () =>
+        {
+            await SleepAsync(5);
+            await _runner.RunPassAsync("work");
+            _steps.ShouldBe([5, 5, 5]);
+            await SleepAsync(150);
+            _steps.ShouldBe([5, 5, 5, 105, 106, 107]);
+        });
+
+    [Fact]
+    public void A_pass_that_began_before_the_request_does_not_count()
+        => Run(Create(100, () => _steps.Count % 3 != 0) with { StepPause = Seconds(10) }, async () =>
+        {
+            await SleepAsync(5);
+            await _runner.RunPassAsync("work");
+            _steps.ShouldBe([0, 5, 5, 5, 5, 5]);
+        });
+
+    [Fact]
+    public void A_request_during_a_step_waits_for_the_next_pass()
+    {
+        var passes = 0;
+        var job = Job.Every("work", Seconds(100), async _ =>
+        {
+            await SleepAsync(10);
+            passes++;
+        });
+        Run(job, async () =>
+        {
+            await SleepAsync(5);
+            await _runner.RunPassAsync("work");
+            (passes, _scheduler.Now).ShouldBe((2, Seconds(20)));
+        });
+    }
+
+    [Fact]
+    public void A_requested_pass_throws_what_its_step_throws() => Run(Create(100, () => throw new IOException("broken")), async () =>
+    {
+        await SleepAsync(1);
+        var pass = _runner.RunPassAsync("work");
+        await SleepAsync(1);
+        pass.Exception.ShouldNotBeNull().InnerException.ShouldBeOfType<IOException>();
+        _steps.ShouldBe([0, 1]);
+        _runner.RunPassAsync("other").Exception.ShouldNotBeNull().InnerException.ShouldBeOfType<InvalidOperationException>();
+    });
+
+    [Fact]
+    public async Task A_requested_pass_is_canceled_when_the_job_stops()
+    {
+        using var stop = new CancellationTokenSource();
+        var runner = new JobRunner(new FakeTimeProvider());
+        var running = runner.RunAsync(Create(1, () => false) with { Hold = new TaskCompletionSource().Task }, stop.Token);
+        var pass = runner.RunPassAsync("work");
+        await stop.CancelAsync();
+        await running;
+        await Should.ThrowAsync<OperationCanceledException>(pass);
+    }
+
     private static TimeSpan Seconds(double seconds) => TimeSpan.FromSeconds(seconds);
 
     private Task SleepAsync(double seconds) => _scheduler.SleepAsync(Seconds(seconds));
