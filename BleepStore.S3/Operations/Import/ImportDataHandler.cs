@@ -96,22 +96,7 @@ internal sealed class ImportDataHandler(
             throw ImportProtocol.Invalid("The clocks of the import command and the server differ by more than a day.");
         }
 
-        var headers = version.Headers;
-        string?[] texts =
-        [
-            headers.ContentType, headers.ContentEncoding, headers.ContentLanguage, headers.ContentDisposition, headers.CacheControl, headers.Expires,
-            version.WebsiteRedirect, version.ETag, version.StorageClass, version.Encryption?.KeyId, version.Encryption?.Context,
-        ];
-        foreach (var text in texts)
-        {
-            HeaderText.Check("header", text ?? "");
-        }
-
-        foreach (var (name, value) in version.UserMetadata)
-        {
-            HeaderText.CheckName(name, value);
-        }
-
+        HeaderText.CheckVersion(version);
         var prepared = version with
         {
             IsNull = version.VersionId == ObjectRecord.NullVersion,

@@ -1,4 +1,5 @@
 using System.Buffers;
+using BleepStore.Metadata.Records;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Wire.Protocol;
 
@@ -22,6 +23,27 @@ internal static class HeaderText
     /// <exception cref="S3Exception">InvalidArgument: the value contains control characters.</exception>
     public static string? ReadQuery(S3Request request, string name)
         => request.Query[name] is { Length: > 0 } value ? Check(name, value) : null;
+
+    /// <summary>Validates the fields of a version from another server that become response headers.</summary>
+    /// <exception cref="S3Exception">InvalidArgument.</exception>
+    public static void CheckVersion(ObjectRecord version)
+    {
+        var headers = version.Headers;
+        string?[] texts =
+        [
+            headers.ContentType, headers.ContentEncoding, headers.ContentLanguage, headers.ContentDisposition, headers.CacheControl, headers.Expires,
+            version.WebsiteRedirect, version.ETag, version.StorageClass, version.Encryption?.KeyId, version.Encryption?.Context,
+        ];
+        foreach (var text in texts)
+        {
+            Check("header", text ?? "");
+        }
+
+        foreach (var (name, value) in version.UserMetadata)
+        {
+            CheckName(name, value);
+        }
+    }
 
     /// <summary>Validates a header name and value, and returns the value.</summary>
     /// <exception cref="S3Exception">InvalidArgument.</exception>

@@ -236,21 +236,7 @@ internal sealed class ReplicaRules(
             throw ImportProtocol.Invalid("The version's time is before 1970 or after 2199.");
         }
 
-        var headers = version.Headers;
-        string?[] texts =
-        [
-            headers.ContentType, headers.ContentEncoding, headers.ContentLanguage, headers.ContentDisposition, headers.CacheControl, headers.Expires,
-            version.WebsiteRedirect, version.ETag, version.StorageClass, version.Encryption?.KeyId, version.Encryption?.Context,
-        ];
-        foreach (var text in texts)
-        {
-            HeaderText.Check("header", text ?? "");
-        }
-
-        foreach (var (name, value) in version.UserMetadata)
-        {
-            HeaderText.CheckName(name, value);
-        }
+        HeaderText.CheckVersion(version);
     }
 
     private async ValueTask RequireUndeniedAsync(S3Request request, string action, string key, CancellationToken cancellationToken)
