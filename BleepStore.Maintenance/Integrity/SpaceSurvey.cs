@@ -78,36 +78,25 @@ internal sealed class SpaceSurvey(IMetadataStore metadata, long bucketId, string
 
     private async IAsyncEnumerable<(string Key, SpaceUsed Size)> ListVersionsAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        VersionPage? page = null;
-        do
+        await foreach (var page in metadata.EnumerateVersionPagesAsync(bucketId, prefix, PageRows, cancellationToken))
         {
             await AccessGuard.CheckAsync(cancellationToken);
-            page = await metadata.ListVersionsAsync(
-                bucketId, new VersionListQuery(prefix, Delimiter: "", page?.NextKeyMarker, page?.NextVersionIdMarker, PageRows), cancellationToken);
             foreach (var (version, isLatest) in page.Versions.Where(row => !row.Version.IsDeleteMarker))
             {
                 yield return (version.Key, isLatest ? new SpaceUsed(version.Size, 0, 0) : new SpaceUsed(0, version.Size, 0));
             }
         }
-        while (page.IsTruncated);
     }
 
     private async IAsyncEnumerable<(string Key, SpaceUsed Size)> ListUploadsAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        UploadPage? page = null;
-        do
+        await foreach (var upload in metadata.EnumerateUploadsAsync(bucketId, prefix, PageRows, cancellationToken))
         {
-            page = await metadata.ListUploadsAsync(
-                bucketId, new UploadListQuery(prefix, Delimiter: "", page?.NextKeyMarker, page?.NextUploadIdMarker, PageRows), cancellationToken);
-            foreach (var upload in page.Uploads)
+            for (var after = 0; await metadata.ListPartsAsync(upload.UploadId, after, PageRows, cancellationToken) is [.., var last] parts;)
             {
-                for (var after = 0; await metadata.ListPartsAsync(upload.UploadId, after, PageRows, cancellationToken) is [.., var last] parts;)
-                {
-                    after = last.PartNumber;
-                    yield return (upload.Key, new SpaceUsed(0, 0, parts.Sum(part => part.Size)));
-                }
+                after = last.PartNumber;
+                yield return (upload.Key, new SpaceUsed(0, 0, parts.Sum(part => part.Size)));
             }
         }
-        while (page.IsTruncated);
     }
 }

@@ -15,41 +15,43 @@ internal sealed class StoreScanner(IMetadataStore metadata, ReaderRegistry reade
 {
     public const int RecordsPerPage = 200;
 
-
     public IAsyncEnumerable<BucketRecord> BucketsAsync(CancellationToken cancellationToken) => metadata.EnumerateBucketsAsync(cancellationToken);
 
     /// <summary>All versions of a bucket's objects, and its delete markers.</summary>
     public async IAsyncEnumerable<ImmutableArray<ListedVersion>> VersionsAsync(long bucketId, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var (key, version) = ((string?)null, (string?)null);
-        do
+        var query = new VersionListQuery(Prefix: "", Delimiter: "", KeyMarker: null, VersionIdMarker: null, RecordsPerPage);
+        while (query is not null)
         {
+            // The reader must be registered before the page is read, and until the caller has finished with it.
             using var reader = readers.Enter(metadata.PublishedSequence);
-            var page = await metadata.ListVersionsAsync(bucketId, new VersionListQuery("", "", key, version, RecordsPerPage), cancellationToken);
+            var page = await metadata.ListVersionsAsync(bucketId, query, cancellationToken);
             reader.KeepOnly(HeldContent.Of([.. page.Versions.Select(row => row.Version)]));
-            await (readAhead?.LoadAsync(bucketId, page.Versions, cancellationToken) ?? Task.CompletedTask);
+            if (readAhead is not null)
+            {
+                await readAhead.LoadAsync(bucketId, page.Versions, cancellationToken);
+            }
+
             yield return page.Versions;
-            (key, version) = (page.NextKeyMarker, page.NextVersionIdMarker);
+            query = query.After(page);
         }
-        while (key is not null);
     }
 
     /// <summary>The open uploads of a bucket.</summary>
     public async IAsyncEnumerable<UploadRecord> UploadsAsync(long bucketId, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var (key, upload) = ((string?)null, (string?)null);
-        do
+        await foreach (var page in metadata.EnumerateUploadPagesAsync(bucketId, prefix: "", RecordsPerPage, cancellationToken))
         {
-            var page = await metadata.ListUploadsAsync(bucketId, new UploadListQuery("", "", key, upload, RecordsPerPage), cancellationToken);
-            await (readAhead?.LoadAsync(page.Uploads, cancellationToken) ?? Task.CompletedTask);
+            if (readAhead is not null)
+            {
+                await readAhead.LoadAsync(page.Uploads, cancellationToken);
+            }
+
             foreach (var record in page.Uploads)
             {
                 yield return record;
             }
-
-            (key, upload) = page.IsTruncated ? (page.NextKeyMarker, page.NextUploadIdMarker) : (null, null);
         }
-        while (key is not null);
     }
 
     /// <summary>The parts of an open or completed upload.</summary>

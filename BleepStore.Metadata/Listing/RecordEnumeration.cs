@@ -4,13 +4,14 @@ using BleepStore.Metadata.Records;
 namespace BleepStore.Metadata.Listing;
 
 /// <summary>
-/// Enumerates buckets, credentials and identities in a few megabytes of memory. One of these records can be larger than a megabyte, so a page with
-/// a fixed number of them may not fit in memory. Callers must not collect the records with their documents.
+/// Enumerates records in a few megabytes of memory. A bucket, credential or identity can be larger than a megabyte, so a page with a fixed number
+/// of them may not fit in memory. Callers must not collect those records with their documents.
 /// </summary>
 internal static class RecordEnumeration
 {
     private const int PageSize = 1000;
     private const int PropertyPageSize = 500;
+    private const int MinLaterPageSize = 100;
 
     /// <summary>Returns the store's batch reader. A store without one keeps its records in memory, so its pages need no size limit.</summary>
     public static IBatchReader Batches(this IMetadataStore store) => store as IBatchReader ?? new PageReader(store);
@@ -58,6 +59,47 @@ internal static class RecordEnumeration
             after = page[^1].Key;
         }
     }
+
+    /// <summary>Enumerates versions and delete markers by key, and newest first within a key. It does not protect their data from deletion.</summary>
+    /// <param name="pageSize">The size of the first page. If that is small and does not suffice, later pages are larger.</param>
+    public static async IAsyncEnumerable<VersionPage> EnumerateVersionPagesAsync(
+        this IMetadataStore store, long bucketId, string prefix, int pageSize, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var query = new VersionListQuery(prefix, Delimiter: "", KeyMarker: null, VersionIdMarker: null, pageSize);
+        while (query is not null)
+        {
+            var page = await store.ListVersionsAsync(bucketId, query, cancellationToken);
+            yield return page;
+            query = (query with { Limit = Math.Max(pageSize, MinLaterPageSize) }).After(page);
+        }
+    }
+
+    /// <inheritdoc cref="EnumerateVersionPagesAsync"/>
+    public static IAsyncEnumerable<ObjectRecord> EnumerateVersionsAsync(
+        this IMetadataStore store, long bucketId, string prefix, int pageSize, CancellationToken cancellationToken)
+        => store.EnumerateVersionPagesAsync(bucketId, prefix, pageSize, cancellationToken).SelectMany(page => page.Versions.Select(row => row.Version));
+
+    /// <summary>Enumerates open uploads by key, and by upload ID within a key.</summary>
+    public static async IAsyncEnumerable<UploadPage> EnumerateUploadPagesAsync(
+        this IMetadataStore store, long bucketId, string prefix, int pageSize, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var query = new UploadListQuery(prefix, Delimiter: "", KeyMarker: null, UploadIdMarker: null, pageSize);
+        while (query is not null)
+        {
+            var page = await store.ListUploadsAsync(bucketId, query, cancellationToken);
+            yield return page;
+            query = page.IsTruncated ? query with { KeyMarker = page.NextKeyMarker, UploadIdMarker = page.NextUploadIdMarker } : null;
+        }
+    }
+
+    /// <inheritdoc cref="EnumerateUploadPagesAsync"/>
+    public static IAsyncEnumerable<UploadRecord> EnumerateUploadsAsync(
+        this IMetadataStore store, long bucketId, string prefix, int pageSize, CancellationToken cancellationToken)
+        => store.EnumerateUploadPagesAsync(bucketId, prefix, pageSize, cancellationToken).SelectMany(page => page.Uploads.AsEnumerable());
+
+    /// <summary>Returns the query for the next page, or null after the last page.</summary>
+    public static VersionListQuery? After(this VersionListQuery query, VersionPage page)
+        => page.IsTruncated ? query with { KeyMarker = page.NextKeyMarker, VersionIdMarker = page.NextVersionIdMarker } : null;
 
     /// <summary>Returns a copy for display in a listing, without the policy documents. Never store the copy or authorize with it.</summary>
     public static IdentityRecord WithoutDocuments(this IdentityRecord identity) => identity with

@@ -64,26 +64,14 @@ internal sealed class KmsKeyProof(IMetadataStore metadata, EncryptionSettings se
     private async IAsyncEnumerable<(string Key, EncryptionRecord? Record)> ListAsync(
         long bucketId, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        for (var query = new UploadListQuery("", "", KeyMarker: null, UploadIdMarker: null, PageSize); query is not null;)
+        await foreach (var upload in metadata.EnumerateUploadsAsync(bucketId, prefix: "", PageSize, cancellationToken))
         {
-            var page = await metadata.ListUploadsAsync(bucketId, query, cancellationToken);
-            foreach (var upload in page.Uploads)
-            {
-                yield return (upload.Key, upload.Encryption);
-            }
-
-            query = page.IsTruncated ? query with { KeyMarker = page.NextKeyMarker, UploadIdMarker = page.NextUploadIdMarker } : null;
+            yield return (upload.Key, upload.Encryption);
         }
 
-        for (var query = new VersionListQuery("", "", KeyMarker: null, VersionIdMarker: null, PageSize); query is not null;)
+        await foreach (var version in metadata.EnumerateVersionsAsync(bucketId, prefix: "", PageSize, cancellationToken))
         {
-            var page = await metadata.ListVersionsAsync(bucketId, query, cancellationToken);
-            foreach (var (version, _) in page.Versions)
-            {
-                yield return (version.Key, version.Encryption);
-            }
-
-            query = page.IsTruncated ? query with { KeyMarker = page.NextKeyMarker, VersionIdMarker = page.NextVersionIdMarker } : null;
+            yield return (version.Key, version.Encryption);
         }
     }
 }

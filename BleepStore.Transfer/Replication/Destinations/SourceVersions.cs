@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
@@ -84,24 +83,8 @@ internal sealed class SourceVersions(
         => metadata.FindVersionAsync(bucket.BucketId, key, versionId, cancellationToken);
 
     /// <summary>Lists versions by key, and newest first within a key.</summary>
-    public async IAsyncEnumerable<ObjectRecord> ListAsync(
-        BucketRecord bucket, string prefix, int pageSize, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        for (var query = new VersionListQuery(prefix, Delimiter: "", KeyMarker: null, VersionIdMarker: null, pageSize); ;)
-        {
-            var page = await metadata.ListVersionsAsync(bucket.BucketId, query, cancellationToken);
-            foreach (var row in page.Versions)
-            {
-                yield return row.Version;
-                query = query with { KeyMarker = row.Version.Key, VersionIdMarker = row.Version.VersionId, Limit = Math.Max(pageSize, 100) };
-            }
-
-            if (!page.IsTruncated)
-            {
-                yield break;
-            }
-        }
-    }
+    public IAsyncEnumerable<ObjectRecord> ListAsync(BucketRecord bucket, string prefix, int pageSize, CancellationToken cancellationToken)
+        => metadata.EnumerateVersionsAsync(bucket.BucketId, prefix, pageSize, cancellationToken);
 
     /// <summary>Lists the versions of one key, newest first.</summary>
     public IAsyncEnumerable<ObjectRecord> ListKeyAsync(BucketRecord bucket, string key, CancellationToken cancellationToken)
