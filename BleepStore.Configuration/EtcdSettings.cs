@@ -35,19 +35,11 @@ internal static class EtcdSettings
     private static SslClientAuthenticationOptions Load(SettingReader settings, string section, TlsFiles files)
     {
         var options = new SslClientAuthenticationOptions();
-        TryLoad(settings, section + ".ca_file", files.Authority, path =>
-        {
-            options.CertificateChainPolicy = new X509ChainPolicy
-            {
-                TrustMode = X509ChainTrustMode.CustomRootTrust,
-                RevocationMode = X509RevocationMode.NoCheck,
-            };
-            options.CertificateChainPolicy.CustomTrustStore.ImportFromPemFile(path);
-            if (options.CertificateChainPolicy.CustomTrustStore.Count == 0)
-            {
-                throw new CryptographicException("No certificate was found.");
-            }
-        });
+        TryLoad(
+            settings,
+            section + ".ca_file",
+            files.Authority,
+            path => options.CertificateChainPolicy = new X509ChainPolicy().TrustOnly(CustomTrust.ReadFile(path)));
         TryLoad(
             settings,
             section + ".cert_file",

@@ -55,7 +55,7 @@ internal sealed class SinkTls(SinkSettings settings)
 
 #pragma warning disable CA2000 // The context keeps the certificate.
         return SslStreamCertificateContext.Create(
-            TlsIdentity.From(X509Certificate2.CreateFromPemFile(CertificateFile, KeyFile)), Load(CertificateFile), offline: true);
+            TlsIdentity.From(X509Certificate2.CreateFromPemFile(CertificateFile, KeyFile)), CustomTrust.ReadFile(CertificateFile), offline: true);
 #pragma warning restore CA2000
     }
 
@@ -98,17 +98,9 @@ internal sealed class SinkTls(SinkSettings settings)
             return null;
         }
 
-        var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-        policy.CustomTrustStore.AddRange(Load(CaFile));
+        var policy = new X509ChainPolicy().TrustOnly(CustomTrust.ReadFile(CaFile));
         policy.ApplicationPolicy.Add(new Oid(ServerAuthenticationOid));
         return policy;
-    }
-
-    private static X509Certificate2Collection Load(string path)
-    {
-        var certificates = new X509Certificate2Collection();
-        certificates.ImportFromPemFile(path);
-        return certificates.Count > 0 ? certificates : throw new CryptographicException("No certificate was found.");
     }
 
     private static SinkSettingError? TryLoad(string setting, string expected, Func<object?> load)

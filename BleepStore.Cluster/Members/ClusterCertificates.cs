@@ -118,13 +118,7 @@ public sealed class ClusterCertificates : IDisposable
     /// Returns a policy that trusts only the cluster CA. Every handshake must use it, even though <see cref="IsMember"/> decides: with the
     /// default policy, OpenSSL first sorts all of the system's CAs into a new store.
     /// </summary>
-    internal X509ChainPolicy CreateChainPolicy()
-    {
-        var policy = OfflineChainPolicy.Create();
-        policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-        policy.CustomTrustStore.Add(_authority);
-        return policy;
-    }
+    internal X509ChainPolicy CreateChainPolicy() => OfflineChainPolicy.Create().TrustOnly([_authority]);
 
     // The scalar must be less than the order of the P-256 curve. That is guaranteed unless its first 32 bits are all ones.
     private static byte[] DeriveScalar(string secret)

@@ -2,7 +2,6 @@ using System.Formats.Asn1;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using BleepStore.Common;
 
@@ -114,8 +113,7 @@ internal sealed class LdapConnection(Uri server, LdapSettings settings) : IAsync
         var policy = OfflineChainPolicy.Create();
         if (settings.CaCertificates is { } authorities)
         {
-            policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-            policy.CustomTrustStore.AddRange(authorities);
+            policy.TrustOnly(authorities);
         }
 
         var problems = SslPolicyErrors.None;

@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using Amazon.Runtime;
+using BleepStore.Common;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Operations.Replicas;
 using BleepStore.Transfer.Remote;
@@ -39,9 +40,7 @@ internal sealed class RemoteServer : IDisposable
         };
         if (target.CaCertificate is not null)
         {
-            var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-            policy.CustomTrustStore.AddRange(target.ReadCaCertificates());
-            _handler.SslOptions.CertificateChainPolicy = policy;
+            _handler.SslOptions.CertificateChainPolicy = new X509ChainPolicy().TrustOnly(target.ReadCaCertificates());
         }
 
         var url = new Uri(target.Url);

@@ -147,9 +147,7 @@ internal sealed class VaultClient(Uri address, VaultLogin login, string? vaultNa
 
         try
         {
-            policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-            policy.CustomTrustStore.ImportFromPemFile(caFile);
-            return policy.CustomTrustStore.Count > 0 ? policy : throw new CryptographicException("It contains no PEM certificate.");
+            return policy.TrustOnly(CustomTrust.ReadFile(caFile));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {
