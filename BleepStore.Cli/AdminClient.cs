@@ -38,7 +38,7 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
     public async Task<string> SendAsync(string method, string pathAndQuery, string? body, CancellationToken cancellationToken)
     {
         using var response = await OpenAsync(method, pathAndQuery, body, cancellationToken);
-        return await response.Content.ReadAsStringAsync(cancellationToken);
+        return await ReadBodyAsync(response, cancellationToken);
     }
 
     /// <summary>Requests every page of a list, and returns JSON in the form of one page that holds all items.</summary>
@@ -96,7 +96,7 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
         try
         {
             using var response = await RequestAsync(HttpMethods.Get, "/admin/storage", body: null, cancellationToken);
-            DataDirectoryCheck.Compare(options, _server, await response.Content.ReadAsStringAsync(cancellationToken));
+            DataDirectoryCheck.Compare(options, _server, await ReadBodyAsync(response, cancellationToken));
             _isDataChecked = true;
         }
         catch (CommandException)
@@ -109,6 +109,18 @@ internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMe
     {
         _http?.Dispose();
         _handler.Dispose();
+    }
+
+    private async Task<string> ReadBodyAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await response.Content.ReadAsStringAsync(cancellationToken);
+        }
+        catch (HttpRequestException e)
+        {
+            throw new CommandException(ExitCodes.Failure, $"The response from {_server} is incomplete. {StreamedResult.ConnectionClosed}", e);
+        }
     }
 
     private async Task<HttpResponseMessage> OpenAsync(string method, string pathAndQuery, string? body, CancellationToken cancellationToken)

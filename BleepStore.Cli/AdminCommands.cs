@@ -148,10 +148,17 @@ internal sealed class AdminCommands(CommandBuilder cli)
 
     private async Task<int> TailAsync(AdminClient client, CancellationToken cancellationToken)
     {
-        await foreach (var line in client.ReadLinesAsync("/admin/events/stream", cancellationToken))
+        try
         {
-            await cli.Output.WriteLineAsync(line);
-            await cli.Output.FlushAsync(cancellationToken);
+            await foreach (var line in client.ReadLinesAsync("/admin/events/stream", cancellationToken))
+            {
+                await cli.Output.WriteLineAsync(line);
+                await cli.Output.FlushAsync(cancellationToken);
+            }
+        }
+        catch (IOException e)
+        {
+            throw new CommandException(ExitCodes.Failure, $"The event stream was interrupted: {e.Message}", e);
         }
 
         return ExitCodes.Success;

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using BleepStore.Admin.Routes;
 using BleepStore.Configuration;
 
@@ -38,11 +37,6 @@ internal sealed class BucketSpaceCommand(CommandBuilder cli)
         client.DisableTimeout();
         var json = await client.SendAsync(
             HttpMethods.Get, $"/admin/buckets/{Uri.EscapeDataString(bucket)}/space?prefix={Uri.EscapeDataString(prefix)}{limit}", null, cancellationToken);
-        return await cli.PrintAsync(parsed.GetValue(_json) ? json : Format(JsonSerializer.Deserialize(json, SpaceClientJson.Default.SpaceView)!));
+        return await cli.PrintAsync(parsed.GetValue(_json) ? json : Format(JsonSerializer.Deserialize(json, ClientJson.Default.SpaceView)!));
     }
 }
-
-/// <summary>Reads the response of the space route. It ignores unknown fields, which a newer server may send.</summary>
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, GenerationMode = JsonSourceGenerationMode.Metadata)]
-[JsonSerializable(typeof(BucketSpaceRoutes.SpaceView))]
-internal sealed partial class SpaceClientJson : JsonSerializerContext;

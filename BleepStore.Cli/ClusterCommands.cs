@@ -210,7 +210,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
             {
                 await cli.PrintAsync(planned);
             }
-            else if (JsonSerializer.Deserialize(planned, DiskClientJson.Default.PlanResponse)!.Plan is { } plan)
+            else if (JsonSerializer.Deserialize(planned, ClientJson.Default.PlanResponse)!.Plan is { } plan)
             {
                 await _plan.PrintAsync(plan, isDryRun ? cli.Output : cli.Errors);
             }
@@ -234,7 +234,7 @@ internal sealed class ClusterCommands(CommandBuilder cli)
             }
 
             var disks = JsonSerializer.Deserialize(
-                await client.SendAsync("GET", DiskRoutes.ListPath, body: null, cancellationToken), DiskClientJson.Default.DisksView)!;
+                await client.SendAsync("GET", DiskRoutes.ListPath, body: null, cancellationToken), ClientJson.Default.DisksView)!;
             var atAddress = disks.Repair?.Unreadable.Blobs > 0 ? (await ListMembersAsync(client, cancellationToken)).Find(node => node.Addr == name) : null;
             stall.ThrowIfLasting(StalledRepair.FindInDrain(disks, disk => disk.Node == (atAddress?.Id ?? name)));
             string[] lines =

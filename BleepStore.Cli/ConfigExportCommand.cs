@@ -69,29 +69,26 @@ internal sealed class ConfigExportCommand(CommandBuilder cli)
         }
     }
 
-    private static async Task<List<string>> ReadAsync(AdminClient client, bool includesSecrets, CancellationToken cancellationToken)
+    private static async Task<List<JsonObject>> ReadAsync(AdminClient client, bool includesSecrets, CancellationToken cancellationToken)
     {
-        try
-        {
-            client.DisableTimeout();
-            return await client.ReadLinesAsync(DeclarationRoutes.ExportPath, cancellationToken, includesSecrets ? HttpMethods.Post : HttpMethods.Get)
-                .ToListAsync(cancellationToken);
-        }
-        catch (IOException e)
-        {
-            throw new CommandException(ExitCodes.Failure, $"The export was interrupted: {e.Message}", e);
-        }
+        client.DisableTimeout();
+        var lines = client.ReadLinesAsync(DeclarationRoutes.ExportPath, cancellationToken, includesSecrets ? HttpMethods.Post : HttpMethods.Get);
+        return await StreamedResult.ReadAsync(lines, ClientJson.Default.JsonObject, item => item.ContainsKey(DeclarationExport.End), Unfinished)
+            .Select(result => result.Line).ToListAsync(cancellationToken);
+
+        static CommandException Unfinished(Exception? cause) => cause is IOException
+            ? new(ExitCodes.Failure, $"The export was interrupted: {cause.Message}", cause)
+            : new(ExitCodes.Failure, "The server ended the export early. See its log.", cause);
     }
 
     private async Task<int> RunAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
         var (directory, writesSecrets) = (parsed.GetValue(_directory)!, parsed.GetValue(_writesSecrets));
         var (root, secrets, files) = (new JsonObject(), new Dictionary<string, string>(), new HashSet<string>(StringComparer.OrdinalIgnoreCase));
-        var (messages, isComplete, hasOmitted) = (new List<string>(), false, false);
-        foreach (var line in await ReadAsync(client, writesSecrets, cancellationToken))
+        var messages = new List<string>();
+        var hasOmitted = false;
+        foreach (var item in await ReadAsync(client, writesSecrets, cancellationToken))
         {
-            var item = JsonNode.Parse(line)!.AsObject();
-            isComplete = item.ContainsKey(DeclarationExport.End);
             hasOmitted |= item.ContainsKey(DeclarationExport.Omitted);
             if ((string?)(item[DeclarationExport.Omitted] ?? item[DeclarationExport.Note]) is { } message)
             {
@@ -108,11 +105,6 @@ internal sealed class ConfigExportCommand(CommandBuilder cli)
                     _ = (string?)item[DeclarationExport.Secret] is { } secret && secrets.TryAdd(path, secret);
                 }
             }
-        }
-
-        if (!isComplete)
-        {
-            throw new CommandException(ExitCodes.Failure, "The server ended the export early. See its log.");
         }
 
         if (writesSecrets)

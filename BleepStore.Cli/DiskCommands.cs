@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Net;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using BleepStore.Admin.Disks;
 using BleepStore.Admin.Routes;
 using BleepStore.Configuration;
@@ -69,7 +68,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
     private static async Task<(DisksView View, string Json)> QueryAsync(AdminClient client, string query, CancellationToken cancellationToken)
     {
         var response = await client.SendAsync("GET", DiskRoutes.ListPath + query, body: null, cancellationToken);
-        return (JsonSerializer.Deserialize(response, DiskClientJson.Default.DisksView)!, response);
+        return (JsonSerializer.Deserialize(response, ClientJson.Default.DisksView)!, response);
     }
 
     private static async Task<DiskView> SendAsync(AdminClient client, string path, string body, CancellationToken cancellationToken)
@@ -77,7 +76,7 @@ internal sealed class DiskCommands(CommandBuilder cli)
         // The response can take a long time. To plan the change, the server reads the metadata of every object.
         client.DisableTimeout();
         return JsonSerializer.Deserialize(
-            await client.SendAsync("POST", DiskRoutes.ListPath + path, body, cancellationToken), DiskClientJson.Default.DiskView)!;
+            await client.SendAsync("POST", DiskRoutes.ListPath + path, body, cancellationToken), ClientJson.Default.DiskView)!;
     }
 
     private async Task<int> ListAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
@@ -242,9 +241,3 @@ internal sealed class DiskCommands(CommandBuilder cli)
         }
     }
 }
-
-/// <summary>Reads the responses of <c>/admin/disks</c>. It ignores unknown fields, which a newer server may send.</summary>
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
-[JsonSerializable(typeof(DisksView))]
-[JsonSerializable(typeof(PlanResponse))]
-internal sealed partial class DiskClientJson : JsonSerializerContext;

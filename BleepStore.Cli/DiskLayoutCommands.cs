@@ -25,7 +25,7 @@ internal sealed class DiskLayoutCommands(CommandBuilder cli, Option<bool> json)
         client.DisableTimeout();
         var response = await client.SendAsync(
             "POST", $"{DiskRoutes.ListPath}/code", JsonSerializer.Serialize(request, AdminJson.Default.CodeRequest), cancellationToken);
-        var plan = JsonSerializer.Deserialize(response, DiskClientJson.Default.PlanResponse)!.Plan!;
+        var plan = JsonSerializer.Deserialize(response, ClientJson.Default.PlanResponse)!.Plan!;
         await _plan.PrintAsync(plan, parsed.GetValue(json) ? TextWriter.Null : cli.Output);
         return await cli.PrintAsync(
             parsed.GetValue(json) ? response
@@ -43,7 +43,7 @@ internal sealed class DiskLayoutCommands(CommandBuilder cli, Option<bool> json)
             _ => ("GET", ""),
         };
         var response = await client.SendAsync(method, $"{DiskRoutes.ListPath}/rebalancing{action}", body: null, cancellationToken);
-        var status = JsonSerializer.Deserialize(response, DiskClientJson.Default.RebalanceStatus)!;
+        var status = JsonSerializer.Deserialize(response, ClientJson.Default.RebalanceStatus)!;
         return await cli.PrintAsync(parsed.GetValue(json) ? response : DiskTable.Escape($"Rebalancing: {DiskTable.Describe(status)}"));
     }
 }

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using BleepStore.Admin.Disks;
 using BleepStore.Configuration;
 using BleepStore.Metadata.Records;
@@ -149,7 +148,7 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
     private static string? FindDisabled(View view)
         => view.Destinations.GroupBy(status => status.Bucket, StringComparer.Ordinal).FirstOrDefault(bucket => bucket.All(status => status.IsDisabled))?.Key;
 
-    private static View Parse(string json) => JsonSerializer.Deserialize(json, ReplicationClientJson.Default.ReplicationView)!;
+    private static View Parse(string json) => JsonSerializer.Deserialize(json, ClientJson.Default.ReplicationView)!;
 
     private static string Format(View view)
     {
@@ -191,8 +190,3 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
 
     private static string Escape(string? text) => LogText.EscapeControls(text ?? "");
 }
-
-/// <summary>Reads the replication status, ignoring fields that a newer server adds.</summary>
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
-[JsonSerializable(typeof(View))]
-internal sealed partial class ReplicationClientJson : JsonSerializerContext;

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using BleepStore.Admin.Routes;
 using BleepStore.Provisioning.Startup;
 using BleepStore.S3.Wire.Protocol;
@@ -31,6 +30,11 @@ internal sealed class ReplicationVerifyCommands(CommandBuilder cli)
         _ => $"{line.Type}: {LogText.Escape(line.Key)} (version {LogText.Escape(line.VersionId)}): {line.Detail}{(line.Queued > 0 ? " Queued." : "")}",
     };
 
+    private static bool IsEnd(VerifyLine line) => line.Type == ReplicationVerifyRoutes.End;
+
+    private static CommandException Unfinished(Exception? cause)
+        => new(ExitCodes.Failure, "The server ended the comparison early. See its log, and run the command again.", cause);
+
     private Command Create(string name, string method, string description)
         => cli.CreateAdmin(name, description, [_bucket, _destination, _readData, _replicas, _json], async (parsed, client, token) =>
         {
@@ -40,18 +44,16 @@ internal sealed class ReplicationVerifyCommands(CommandBuilder cli)
                 + (parsed.GetValue(_destination) is { } arn ? $"&destination={Uri.EscapeDataString(arn)}" : "");
             var isClean = true;
             client.DisableTimeout();
-            await foreach (var text in client.ReadLinesAsync($"/admin/buckets/{Uri.EscapeDataString(path[0])}/replication/{name}?{query}", token, method))
+            var lines = client.ReadLinesAsync($"/admin/buckets/{Uri.EscapeDataString(path[0])}/replication/{name}?{query}", token, method);
+            await foreach (var (text, line) in StreamedResult.ReadAsync(lines, VerifyJson.Default.VerifyLine, IsEnd, Unfinished))
             {
-                var line = JsonSerializer.Deserialize(text, VerifyJson.Default.VerifyLine)!;
-                if (line.Type == ReplicationVerifyRoutes.End)
+                if (!IsEnd(line))
                 {
-                    return isClean ? ExitCodes.Success : ExitCodes.Failure;
+                    isClean &= line.Type != VerifyLine.Summary || (line.Error is null && line.Differences == line.Queued);
+                    await (line.Type == VerifyLine.Progress ? cli.Errors : cli.Output).WriteLineAsync(parsed.GetValue(_json) ? text : Format(line));
                 }
-
-                isClean &= line.Type != VerifyLine.Summary || (line.Error is null && line.Differences == line.Queued);
-                await (line.Type == VerifyLine.Progress ? cli.Errors : cli.Output).WriteLineAsync(parsed.GetValue(_json) ? text : Format(line));
             }
 
-            throw new CommandException(ExitCodes.Failure, "The server ended the comparison early. See its log, and run the command again.");
+            return isClean ? ExitCodes.Success : ExitCodes.Failure;
         });
 }

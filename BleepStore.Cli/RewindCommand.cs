@@ -54,6 +54,20 @@ internal sealed class RewindCommand(CommandBuilder cli)
             + (change.VersionId is null ? "" : $" (version {change.VersionId}, {ByteSizes.Describe(change.Size ?? 0)})")
             + (change.Reason is null ? "" : $": {(change.Action == RewindChange.Skip ? "" : "uncertain, because ")}{LogText.EscapeControls(change.Reason)}");
 
+    private static bool IsRelative(RewindRequest request) => PastedTime.Parse(request.To)!.At is null;
+
+    private static string DescribeResume(RewindRequest request, RewindStart? start)
+    {
+        if (request.DryRun)
+        {
+            return "";
+        }
+
+        var to = start is not null && IsRelative(request) ? $" with --to {start.To}" : "";
+        var keep = start is not null && request.KeepAfter is null ? $" To skip keys that clients have written since, add --keep-after {start.StartedAt}." : "";
+        return $" To resume, run the same command again{to}.{keep}";
+    }
+
     private async Task<int> RunAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
         var location = parsed.GetRequiredValue(_location);
@@ -72,37 +86,36 @@ internal sealed class RewindCommand(CommandBuilder cli)
         var keys = $"the {(request.OnlyDeleted ? "deleted " : "")}keys in {request.Bucket}";
         var subject = LogText.EscapeControls(
             !string.IsNullOrEmpty(request.Prefix) ? $"{keys} that start with '{request.Prefix}'" : request.OnlyDeleted ? keys : $"bucket {request.Bucket}");
-        var isRelative = PastedTime.Parse(request.To)!.At is null;
+        var isRelative = IsRelative(request);
         if (!request.DryRun && !parsed.GetValue(_yes) && !await cli.ConfirmAsync($"Rewind {subject} to {request.To} {(isRelative ? "ago" : "(UTC)")}?"))
         {
             throw new CommandException(ExitCodes.Failure, "Nothing was changed.");
         }
 
+        return await RewindAsync(client, request, subject, parsed.GetValue(_json), cancellationToken);
+    }
+
+    private async Task<int> RewindAsync(AdminClient client, RewindRequest request, string subject, bool isJson, CancellationToken cancellationToken)
+    {
         using var signals = new StopSignals(cancellationToken);
-        var (isJson, body) = (parsed.GetValue(_json), JsonSerializer.Serialize(request, AdminJson.Default.RewindRequest));
-        var (start, problem) = ((RewindStart?)null, "The server closed the connection. It may have stopped, or the credential may have been revoked.");
-        try
+        var body = JsonSerializer.Serialize(request, AdminJson.Default.RewindRequest);
+        var lines = client.ReadLinesAsync(RewindRoutes.Path, signals.Stop, HttpMethods.Post, body);
+        RewindStart? start = null;
+        var problem = StreamedResult.ConnectionClosed;
+        var isComplete = false;
+        await foreach (var (text, line) in StreamedResult.ReadAsync(lines, RewindJson.Default.RewindLine, line => line.Summary is not null, Unfinished))
         {
-            await foreach (var text in client.ReadLinesAsync(RewindRoutes.Path, signals.Stop, HttpMethods.Post, body))
-            {
-                var line = JsonSerializer.Deserialize(text, RewindJson.Default.RewindLine)!;
-                (start, problem) = (line.Start ?? start, line.Error ?? problem);
-                await (isJson ? cli.Output.WriteLineAsync(text) : PrintAsync(line, subject, request));
-                if (line.Summary is { } summary)
-                {
-                    return summary.Complete ? ExitCodes.Success : ExitCodes.Failure;
-                }
-            }
-        }
-        catch (Exception e) when (e is IOException or OperationCanceledException or JsonException)
-        {
-            problem = signals.Stop.IsCancellationRequested ? "It was interrupted." : problem;
+            start = line.Start ?? start;
+            problem = line.Error ?? problem;
+            isComplete = line.Summary is { Complete: true };
+            await (isJson ? cli.Output.WriteLineAsync(text) : PrintAsync(line, subject, request));
         }
 
-        var resume = request.DryRun ? "" : $" To resume, run the same command again{(isRelative && start is not null ? $" with --to {start.To}" : "")}."
-            + (start is null || request.KeepAfter is not null ? "" : $" To skip keys that clients have written since, add --keep-after {start.StartedAt}.");
-        throw new CommandException(
-            signals.Stop.IsCancellationRequested ? ExitCodes.Interrupted : ExitCodes.Failure, $"The rewind did not finish. {problem}{resume}");
+        return isComplete ? ExitCodes.Success : ExitCodes.Failure;
+
+        CommandException Unfinished(Exception? cause) => signals.Stop.IsCancellationRequested
+            ? new(ExitCodes.Interrupted, $"The rewind did not finish. It was interrupted.{DescribeResume(request, start)}", cause)
+            : new(ExitCodes.Failure, $"The rewind did not finish. {problem}{DescribeResume(request, start)}", cause);
     }
 
     /// <summary>Returns an absolute time in UTC. A relative time stays relative, because only the server's clock matches the versions' times.</summary>

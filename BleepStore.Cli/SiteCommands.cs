@@ -16,6 +16,8 @@ namespace BleepStore.Cli;
 /// <summary><c>site compare</c>: lists what replication does not copy and two sites disagree on. It exits 0 only if it read both completely.</summary>
 internal sealed class SiteCommands(CommandBuilder cli)
 {
+    private const string WrongServer = "Check that it is the admin port of BleepStore 0.3.0 or later.";
+
     private readonly Argument<string> _remoteUrl = new("ADMIN_URL") { Description = "Admin API URL of the other site" };
     private readonly Option<string?> _accessKey = Text("--remote-access-key", "KEY", "Root access key of the other site (default: this site's)");
     private readonly Option<string?> _secretFile = Text("--remote-secret-file", "FILE", "File that holds its secret key (default: this site's)");
@@ -44,33 +46,37 @@ internal sealed class SiteCommands(CommandBuilder cli)
         AdminClient client, string salt, string advice, CancellationToken cancellationToken)
     {
         var items = new Dictionary<(string Kind, string Name), SiteItem>();
-        var problem = "The response ended early. See that server's log.";
         try
         {
-            await foreach (var line in client.ReadLinesAsync($"{SiteRoutes.Path}?salt={salt}", cancellationToken))
+            var lines = client.ReadLinesAsync($"{SiteRoutes.Path}?salt={salt}", cancellationToken);
+            await foreach (var (_, item) in StreamedResult.ReadAsync(lines, SiteJson.Default.SiteItem, item => item.Kind == SiteItem.End, Unfinished))
             {
-                var item = JsonSerializer.Deserialize(line, SiteJson.Default.SiteItem) is { Kind: not null, Name: not null, Fields: not null } valid
-                    ? valid
-                    : throw new JsonException();
-                if (item.Kind == SiteItem.End)
+                if (item is not { Kind: not null, Name: not null, Fields: not null })
                 {
-                    return items;
+                    throw new CommandException(ExitCodes.Failure, WrongServer);
                 }
 
-                items[(item.Kind, item.Name)] = item;
+                if (item.Kind != SiteItem.End)
+                {
+                    items[(item.Kind, item.Name)] = item;
+                }
             }
+
+            return items;
         }
-        catch (Exception e) when (e is CommandException or IOException or JsonException)
+        catch (CommandException e)
         {
-            problem = (e, (e.InnerException as HttpRequestException)?.StatusCode) switch
+            var problem = (e.InnerException as HttpRequestException)?.StatusCode switch
             {
-                (JsonException, _) or (_, HttpStatusCode.NotFound) => "Check that it is the admin port of BleepStore 0.3.0 or later.",
-                (_, HttpStatusCode.Forbidden) when advice.Length > 0 && e.Message.Contains(AdminPipeline.DeniedMessage, StringComparison.Ordinal) => advice,
+                HttpStatusCode.NotFound => WrongServer,
+                HttpStatusCode.Forbidden when advice.Length > 0 && e.Message.Contains(AdminPipeline.DeniedMessage, StringComparison.Ordinal) => advice,
                 _ => e.Message,
             };
+            throw new CommandException(ExitCodes.Failure, $"Failed to read the settings of {client.Server}, so nothing was compared. {problem}");
         }
 
-        throw new CommandException(ExitCodes.Failure, $"Failed to read the settings of {client.Server}, so nothing was compared. {problem}");
+        static CommandException Unfinished(Exception? cause)
+            => new(ExitCodes.Failure, cause is JsonException ? WrongServer : "The response ended early. See that server's log.", cause);
     }
 
     private static IEnumerable<(bool IsNote, string Text)> Compare(SiteItem? here, SiteItem? there)
@@ -167,17 +173,13 @@ internal sealed class SiteCommands(CommandBuilder cli)
 
     private X509ChainPolicy Trust(string pem)
     {
-        var policy = OfflineChainPolicy.Create();
-        policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
         try
         {
-            policy.CustomTrustStore.ImportFromPem(pem);
+            return OfflineChainPolicy.Create().TrustOnly(CustomTrust.Parse(pem));
         }
         catch (CryptographicException)
         {
-            // Reported below.
+            throw new ConfigurationException($"{_caFile.Name}: must hold PEM certificates.");
         }
-
-        return policy.CustomTrustStore.Count > 0 ? policy : throw new ConfigurationException($"{_caFile.Name}: must hold PEM certificates.");
     }
 }

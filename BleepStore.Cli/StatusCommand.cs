@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Net;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using BleepStore.Admin.Routes;
 using BleepStore.Provisioning.Startup;
 
@@ -25,7 +24,7 @@ internal sealed class StatusCommand(CommandBuilder cli)
         try
         {
             var json = await client.SendAsync("GET", OverviewRoutes.Path + "?verify=true", body: null, limit.Token);
-            return JsonSerializer.Deserialize(json, StatusClientJson.Default.OverviewView) is { Health: not null } view ? (view, json) : throw NoStatus(client);
+            return JsonSerializer.Deserialize(json, ClientJson.Default.OverviewView) is { Health: not null } view ? (view, json) : throw NoStatus(client);
         }
         catch (Exception e) when (e is JsonException or CommandException { InnerException: HttpRequestException { StatusCode: HttpStatusCode.NotFound } })
         {
@@ -60,8 +59,3 @@ internal sealed class StatusCommand(CommandBuilder cli)
         return view.Health == OverviewView.Healthy ? ExitCodes.Success : ExitCodes.Failure;
     }
 }
-
-/// <summary>Reads the response of <c>/admin/overview</c>. It ignores unknown fields, which a newer server may send.</summary>
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, GenerationMode = JsonSourceGenerationMode.Metadata)]
-[JsonSerializable(typeof(OverviewView))]
-internal sealed partial class StatusClientJson : JsonSerializerContext;

@@ -94,21 +94,18 @@ internal sealed class StorageCommands(CommandBuilder cli)
 
     private async Task<int> PrintOrphansAsync(AdminClient client, string method, string query, CancellationToken cancellationToken)
     {
-        const string Interrupted = "The orphan scan was interrupted. Check the server log and run the command again.";
-        var isComplete = false;
-        try
+        var lines = client.ReadLinesAsync("/admin/orphans" + query, cancellationToken, method);
+        await foreach (var (text, _) in StreamedResult.ReadAsync(lines, ClientJson.Default.OrphanLine, line => line.Type == "summary", Unfinished))
         {
-            await foreach (var line in client.ReadLinesAsync("/admin/orphans" + query, cancellationToken, method))
-            {
-                await cli.Output.WriteLineAsync(line);
-                isComplete = line.StartsWith("""{"type":"summary",""", StringComparison.Ordinal);
-            }
-        }
-        catch (IOException e)
-        {
-            throw new CommandException(ExitCodes.Failure, Interrupted, e);
+            await cli.Output.WriteLineAsync(text);
         }
 
-        return isComplete ? ExitCodes.Success : throw new CommandException(ExitCodes.Failure, Interrupted);
+        return ExitCodes.Success;
+
+        static CommandException Unfinished(Exception? cause)
+            => new(ExitCodes.Failure, "The orphan scan was interrupted. Check the server log and run the command again.", cause);
     }
+
+    /// <summary>The part of an orphan listing's line that identifies the summary.</summary>
+    internal sealed record OrphanLine(string? Type);
 }

@@ -103,39 +103,31 @@ internal sealed class TierCommands(CommandBuilder cli)
     {
         var request = ReadRequest(parsed);
         using var signals = new StopSignals(cancellationToken);
-        var (body, shown) = (JsonSerializer.Serialize(request, AdminJson.Default.RecallRequest), "");
-        try
+        var body = JsonSerializer.Serialize(request, AdminJson.Default.RecallRequest);
+        var lines = client.ReadLinesAsync(TierRecallRoutes.Path, signals.Stop, HttpMethods.Post, body);
+        var shown = "";
+        var isComplete = false;
+        await foreach (var (text, line) in StreamedResult.ReadAsync(lines, RecallJson.Default.RecallLine, line => line.Summary is not null, Unfinished))
         {
-            await foreach (var text in client.ReadLinesAsync(TierRecallRoutes.Path, signals.Stop, HttpMethods.Post, body))
+            isComplete = line.Summary is { Complete: true };
+            if (parsed.GetValue(_json))
             {
-                var line = JsonSerializer.Deserialize(text, RecallJson.Default.RecallLine)!;
-                if (parsed.GetValue(_json))
-                {
-                    await cli.Output.WriteLineAsync(text);
-                }
-                else if (line.Summary is not null)
-                {
-                    await cli.Output.WriteLineAsync(Describe(line.Summary, request));
-                }
-                else if (line.Progress is not null && Describe(line.Progress) is var progress && progress != shown)
-                {
-                    await cli.Errors.WriteLineAsync(shown = progress);
-                }
-
-                if (line.Summary is { } summary)
-                {
-                    return summary.Complete ? ExitCodes.Success : ExitCodes.Failure;
-                }
+                await cli.Output.WriteLineAsync(text);
+            }
+            else if (line.Summary is not null)
+            {
+                await cli.Output.WriteLineAsync(Describe(line.Summary, request));
+            }
+            else if (line.Progress is not null && Describe(line.Progress) is var progress && progress != shown)
+            {
+                await cli.Errors.WriteLineAsync(shown = progress);
             }
         }
-        catch (Exception e) when (e is IOException or OperationCanceledException or JsonException)
-        {
-            // The summary is missing, which is reported below.
-        }
 
-        var (exitCode, cause) = signals.Stop.IsCancellationRequested
-            ? (ExitCodes.Interrupted, "It was interrupted.")
-            : (ExitCodes.Failure, "The server closed the connection. It may have stopped, or the credential may have been revoked.");
-        throw new CommandException(exitCode, $"The recall did not finish. {cause} To continue, run the same command again.");
+        return isComplete ? ExitCodes.Success : ExitCodes.Failure;
+
+        CommandException Unfinished(Exception? cause) => signals.Stop.IsCancellationRequested
+            ? new(ExitCodes.Interrupted, "The recall did not finish. It was interrupted. To continue, run the same command again.", cause)
+            : new(ExitCodes.Failure, $"The recall did not finish. {StreamedResult.ConnectionClosed} To continue, run the same command again.", cause);
     }
 }

@@ -105,5 +105,5 @@ internal sealed class RebuildRun(ScaleServer server, long sizeBytes, TextWriter 
     public void Dispose() => _admin.Dispose();
 
     private async Task<DisksView> ReadAsync(CancellationToken cancellationToken)
-        => JsonSerializer.Deserialize(await _admin.GetStringAsync(DisksUrl, cancellationToken), DiskClientJson.Default.DisksView)!;
+        => JsonSerializer.Deserialize(await _admin.GetStringAsync(DisksUrl, cancellationToken), ClientJson.Default.DisksView)!;
 }

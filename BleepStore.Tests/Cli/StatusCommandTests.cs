@@ -60,7 +60,7 @@ public sealed class StatusCommandTests
         var view = JsonNode.Parse(await RunAsync(1, server.AdminEndpoint!, "--json"))!;
         view["problems"]!.AsArray().Count.ShouldBe(21);
         view["problems"] = new JsonArray(view["problems"]!.AsArray().Single(problem => ((string)problem!).Contains("broken", StringComparison.Ordinal))!.DeepClone());
-        StatusScreen.Format(System.Text.Json.JsonSerializer.Deserialize(view, StatusClientJson.Default.OverviewView)!, server.AdminEndpoint!)
+        StatusScreen.Format(System.Text.Json.JsonSerializer.Deserialize(view, ClientJson.Default.OverviewView)!, server.AdminEndpoint!)
             .ShouldMatch(@"Problems .*a\\u001B\[2K.+Health");
     }
 

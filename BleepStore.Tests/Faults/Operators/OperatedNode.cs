@@ -92,7 +92,7 @@ internal sealed class OperatedNode(DriveBay bay, string directory) : IAsyncDispo
 
     public async Task<DisksView> ReadStatusAsync()
         => JsonSerializer.Deserialize(
-            await _admin.GetStringAsync(new Uri(Server.AdminUrl!, "/admin/disks"), CancellationToken.None), DiskClientJson.Default.DisksView)!;
+            await _admin.GetStringAsync(new Uri(Server.AdminUrl!, "/admin/disks"), CancellationToken.None), ClientJson.Default.DisksView)!;
 
     /// <summary>Polls the status until it satisfies a condition.</summary>
     public async Task<DisksView> WaitForStatusAsync(string description, Func<DisksView, bool> condition)
