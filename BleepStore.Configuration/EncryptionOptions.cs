@@ -32,6 +32,9 @@ internal sealed record EncryptionOptions
     /// <inheritdoc cref="EncryptionSettings.RootKeyService"/>
     public required KeyProtector? RootKeyService { get; init; }
 
+    /// <summary>The Vault credentials of all keys.</summary>
+    public required VaultLogins Vaults { get; init; }
+
     /// <inheritdoc cref="EncryptionSettings.MaxOutage"/>
     public required TimeSpan MaxOutage { get; init; }
 
@@ -46,6 +49,7 @@ internal sealed record EncryptionOptions
                 "encryption.default", DefaultEncryption.None, SettingTypes.OneOf(("none", DefaultEncryption.None), ("sse-s3", DefaultEncryption.SseS3))),
             AllowCustomerKeysOverHttp = settings.Read("encryption.allow_customer_keys_over_http", false, SettingTypes.Flag),
             KmsKeys = [.. settings.Entries("encryption.kms.keys").Select(entry => ReadKey(settings, services, auth, entry)).OfType<KmsKey>()],
+            Vaults = services.Vaults,
             MaxOutage = settings.Read("encryption.kms.max_outage", EncryptionSettings.Default.MaxOutage, SettingTypes.Duration),
         };
         if (options.MaxOutage < TimeSpan.FromMinutes(1))
@@ -64,6 +68,7 @@ internal sealed record EncryptionOptions
     public EncryptionSettings ToSettings() => new(new KmsKeyRing(KmsKeys), Default == DefaultEncryption.SseS3, AllowCustomerKeysOverHttp)
     {
         RootKeyService = RootKeyService,
+        Vaults = Vaults,
         MaxOutage = MaxOutage,
     };
 

@@ -16,8 +16,12 @@ internal sealed class KeyServiceReader(SettingReader settings, IReadOnlyDictiona
     private static readonly SettingType<string> VaultPath = SettingTypes.TextWhere(
         text => text.Trim('/').Split('/').All(IsVaultName), "a path of letters, digits, '-', '_', '.' and '/'");
 
-    // Later sections that have no address share this connection and its token.
-    private (VaultClient Client, string Mount)? _firstVault;
+    // A section without an address inherits from the first one of its kind, so that each "previous" section keeps naming the old Vault.
+    private Engine? _firstCurrent;
+    private Engine? _firstPrevious;
+
+    /// <summary>The Vault credentials of the sections that have been read.</summary>
+    public VaultLogins Vaults { get; } = new(TimeProvider.System);
 
     /// <summary>Returns whether a section names a key service, even an invalid one.</summary>
     public bool IsSet(string section) => settings.IsSection(section + ".vault") || settings.IsSection(section + ".aws_kms");
@@ -25,7 +29,8 @@ internal sealed class KeyServiceReader(SettingReader settings, IReadOnlyDictiona
     /// <summary>Returns null if the section names no service, or if an error was recorded.</summary>
     public KeyProtector? Read(string section)
     {
-        var (service, previous) = (ReadService(section), ReadService(section + ".previous"));
+        var service = ReadService(section, isPrevious: false);
+        var previous = ReadService(section + ".previous", isPrevious: true);
         if (previous is not null && !IsSet(section))
         {
             settings.Reject(section + ".previous", $"requires {section}.vault or {section}.aws_kms.");
@@ -41,9 +46,9 @@ internal sealed class KeyServiceReader(SettingReader settings, IReadOnlyDictiona
     private static bool IsVaultName(string text)
         => text.Trim('.').Length > 0 && text.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.');
 
-    private IKeyService? ReadService(string section)
+    private IKeyService? ReadService(string section, bool isPrevious)
     {
-        var vault = settings.IsSection(section + ".vault") ? ReadVault(section + ".vault") : null;
+        var vault = settings.IsSection(section + ".vault") ? ReadVault(section + ".vault", isPrevious) : null;
         var aws = settings.IsSection(section + ".aws_kms") ? ReadAws(section + ".aws_kms") : null;
         if (vault is not null && aws is not null)
         {
@@ -53,18 +58,28 @@ internal sealed class KeyServiceReader(SettingReader settings, IReadOnlyDictiona
         return (IKeyService?)vault ?? aws;
     }
 
-    private VaultTransit? ReadVault(string section)
+    private VaultTransit? ReadVault(string section, bool isPrevious)
     {
         var key = Require(section + ".key", VaultName);
-        var isShared = _firstVault is not null && settings.OptionsOf(section).All(option => option[(section.Length + 1)..] is "key" or "mount");
-        var client = isShared ? _firstVault!.Value.Client : ReadConnection(section);
-        var mount = settings.Read(section + ".mount", isShared ? _firstVault!.Value.Mount : "transit", VaultPath).Trim('/');
+        var options = settings.OptionsOf(section).Select(option => option[(section.Length + 1)..]).ToList();
+        var model = isPrevious ? _firstPrevious ?? _firstCurrent : _firstCurrent ?? _firstPrevious;
+        var inherited = options.TrueForAll(option => option is "key" or "mount") ? model : null;
+        var client = inherited?.Client ?? ReadConnection(section);
+        var mount = settings.Read(section + ".mount", inherited?.Mount ?? "transit", VaultPath).Trim('/');
         if (client is null || key is null)
         {
             return null;
         }
 
-        _firstVault ??= (client, mount);
+        if (isPrevious && options is not ["key"])
+        {
+            _firstPrevious ??= new Engine(client, mount);
+        }
+        else if (!isPrevious && inherited is null)
+        {
+            _firstCurrent ??= new Engine(client, mount);
+        }
+
         return new VaultTransit(client, mount, key);
     }
 
@@ -73,24 +88,27 @@ internal sealed class KeyServiceReader(SettingReader settings, IReadOnlyDictiona
         var address = Require(section + ".address", Address);
         var vaultNamespace = settings.Read(section + ".namespace", "", VaultPath);
         var caFile = settings.Read(section + ".ca_file", null, SettingTypes.OptionalText);
-        var logins = new List<VaultLogin>();
+        var logins = new List<Func<VaultConnection, VaultLogin>>();
         if (settings.Read(section + ".token_file", null, SettingTypes.OptionalText, isSecret: true) is { } tokenFile)
         {
-            logins.Add(VaultLogin.WithToken(Secret(section + ".token_file", tokenFile)));
+            logins.Add(vault => new VaultLogin(vault, VaultMethod.TokenFile, Mount: "", Role: "", Secret(section + ".token_file", tokenFile)));
         }
 
         if (section + ".approle" is var role && settings.IsSection(role))
         {
-            var file = Require(role + ".secret_id_file", SettingTypes.Text, isSecret: true) ?? "";
-            logins.Add(VaultLogin.WithAppRole(
-                ReadMount(role, "approle"), Require(role + ".role_id", SettingTypes.Text) ?? "", Secret(role + ".secret_id_file", file)));
+            var secret = Secret(role + ".secret_id_file", Require(role + ".secret_id_file", SettingTypes.Text, isSecret: true) ?? "");
+            var mount = ReadMount(role, "approle");
+            var roleId = Require(role + ".role_id", SettingTypes.Text) ?? "";
+            var isLimited = settings.Read(role + ".limited_uses", false, SettingTypes.Flag);
+            logins.Add(vault => new VaultLogin(vault, VaultMethod.AppRole, mount, roleId, secret) { HasLimitedUses = isLimited });
         }
 
         if (section + ".kubernetes" is var pod && settings.IsSection(pod))
         {
-            var file = settings.Read(pod + ".token_file", ServiceAccountToken, SettingTypes.Text, isSecret: true);
-            logins.Add(VaultLogin.WithKubernetes(
-                ReadMount(pod, "kubernetes"), Require(pod + ".role", SettingTypes.Text) ?? "", Secret(pod + ".token_file", file)));
+            var secret = Secret(pod + ".token_file", settings.Read(pod + ".token_file", ServiceAccountToken, SettingTypes.Text, isSecret: true));
+            var mount = ReadMount(pod, "kubernetes");
+            var name = Require(pod + ".role", SettingTypes.Text) ?? "";
+            logins.Add(vault => new VaultLogin(vault, VaultMethod.Kubernetes, mount, name, secret));
         }
 
         if (logins.Count != 1)
@@ -100,7 +118,7 @@ internal sealed class KeyServiceReader(SettingReader settings, IReadOnlyDictiona
 
         return address is null || logins.Count != 1
             ? null
-            : new VaultClient(new Uri(address), logins[0], vaultNamespace is "" ? null : vaultNamespace, caFile, TimeProvider.System);
+            : Vaults.GetClient(logins[0](new VaultConnection(new Uri(address), vaultNamespace is "" ? null : vaultNamespace, caFile)));
 
         string ReadMount(string method, string fallback) => settings.Read(method + ".mount", fallback, VaultPath).Trim('/');
     }
@@ -155,10 +173,12 @@ internal sealed class KeyServiceReader(SettingReader settings, IReadOnlyDictiona
     }
 
     // The file is read at each use, because an agent may replace it.
-    private static Func<string> Secret(string key, string path)
-        => () => SecretFile.Read(key, path) switch
+    private static VaultSecret Secret(string key, string path)
+        => new(key, path, () => SecretFile.Read(key, path) switch
         {
             ({ } secret, _) => secret.Trim(),
             var (_, error) => throw new KeyServiceException($"{key}: {error}"),
-        };
+        });
+
+    private sealed record Engine(VaultClient Client, string Mount);
 }

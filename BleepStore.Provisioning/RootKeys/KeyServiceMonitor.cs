@@ -109,7 +109,13 @@ internal sealed partial class KeyServiceMonitor : BackgroundService, IHealthCond
 
         var check = Job.Every("key_check", Tick, token => CheckAsync(includesAll: false, token)) with { StallLimit = TimeSpan.FromMinutes(5) };
         var rotate = Job.Every("root_key_rotation", Tick, RotateAsync) with { StallLimit = TimeSpan.FromHours(1) };
-        return Task.WhenAll(_jobs.RunAsync(check, stoppingToken), _rotation is null ? Task.CompletedTask : _jobs.RunAsync(rotate, stoppingToken));
+        List<Job> jobs = _rotation is null ? [check] : [check, rotate];
+        if (_settings.Vaults is { } vaults && vaults.Clients.Any())
+        {
+            jobs.Add(Job.Every("vault_token_renewal", Tick, vaults.RenewAsync));
+        }
+
+        return Task.WhenAll(jobs.Select(job => _jobs.RunAsync(job, stoppingToken)));
     }
 
     private KeyServiceException? FindRootFailure() => _checks.GetValueOrDefault(RootKeyName).Failure;

@@ -15,6 +15,9 @@ internal sealed record EncryptionSettings(KmsKeyRing KmsKeys, bool EncryptsByDef
     /// <summary>The key service that protects the root key, or null.</summary>
     public KeyProtector? RootKeyService { get; init; }
 
+    /// <summary>The Vault credentials of all keys, whose tokens a server renews.</summary>
+    public VaultLogins? Vaults { get; init; }
+
     /// <summary>The ID of the root account, for <see cref="KmsKey.ListsRoot"/>. Null outside a server.</summary>
     public string? RootAccountId { get; init; }
 

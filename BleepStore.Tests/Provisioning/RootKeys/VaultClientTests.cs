@@ -159,7 +159,7 @@ public sealed class VaultClientTests : IDisposable
         string.Join('\n', Should.Throw<ConfigurationException>(() => Load(settings)).Lines).ShouldContain(error);
     }
 
-    private static string CreateServiceAccountToken()
+    internal static string CreateServiceAccountToken()
     {
         var claims = new JsonObject
         {
