@@ -41,6 +41,13 @@ internal sealed class PlainS3Upload(
     // Keeping the source's parts keeps its ETag, and their digests are known. Cloudflare R2 requires equal parts before a last one that is not larger.
     private List<SourceRange> Partition(List<SourceRange> ranges)
     {
+        // Garage rejects empty parts.
+        ranges = ranges.FindAll(range => range.Length > 0);
+        if (ranges.Count == 0)
+        {
+            return [new SourceRange(Number: 0, Offset: 0, Length: 0, Md5: null, Checksum: null)];
+        }
+
         var length = ranges[0].Length;
         var isEven = ranges.Count == 1
             || (length >= S3Limits.MinPartBytes && ranges[^1].Length <= length && ranges.SkipLast(1).All(range => range.Length == length));

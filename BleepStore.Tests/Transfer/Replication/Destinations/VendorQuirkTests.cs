@@ -187,6 +187,22 @@ public sealed class VendorQuirkTests(SitesFixture sites) : IClassFixture<SitesFi
         (await link.VerifyAsync()).ShouldBeEmpty();
     }
 
+    [Theory]
+    [InlineData(5 << 20, 0)]
+    [InlineData(0)]
+    public async Task An_empty_part_is_not_sent(params int[] sizes)
+    {
+        var link = await LinkAsync();
+        _proxy.Answer = request => request.Line.Contains("partNumber=", StringComparison.Ordinal) && request.Length == 0
+            ? LinkAnswer.Error(400, "InvalidRequest")
+            : null;
+
+        await link.SendAsync("k", await link.PutPartsAsync("k", sizes: sizes));
+
+        (await link.Remote.GetObjectMetadataAsync(link.Copy, "k", Token)).ContentLength.ShouldBe(sizes.Sum());
+        (await link.VerifyAsync()).ShouldBeEmpty();
+    }
+
     [Fact]
     public async Task Generations_are_read_newest_first_across_pages()
     {
