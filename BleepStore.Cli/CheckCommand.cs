@@ -32,6 +32,14 @@ internal static class CheckCommand
         return exitCode;
     }
 
+    /// <summary>Returns the exit code of a check that has ended. An unavailable tier says nothing about its data, so it is no damage.</summary>
+    public static int ExitCodeOf(CheckRun run) => run.GetTotals().Damaged > 0 ? ExitCodes.DamageFound : run.State switch
+    {
+        CheckState.Failed => run.LacksOnlyTiers ? ExitCodes.Failure : ExitCodes.DamageFound,
+        CheckState.Stopped => ExitCodes.Interrupted,
+        _ => ExitCodes.Success,
+    };
+
     private static async Task<int> CheckAsync(
         CheckArguments arguments, BleepStoreOptions options, HostEnvironmentValues host, TextWriter output, TextWriter errors, CancellationToken stop)
     {
@@ -53,9 +61,7 @@ internal static class CheckCommand
         }
 
         report.ShowSummary(run);
-        return run.GetTotals().Damaged > 0 || run.State == CheckState.Failed ? ExitCodes.DamageFound
-            : run.State == CheckState.Stopped ? ExitCodes.Interrupted
-            : ExitCodes.Success;
+        return ExitCodeOf(run);
     }
 
     /// <summary>
@@ -116,6 +122,12 @@ internal static class CheckCommand
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
             run.End(CheckState.Stopped, time.GetUtcNow());
+        }
+        catch (UnreadTierException e)
+        {
+            var disks = FindOfflineDisks(store.Storage.Primary() as PoolObjectStorage);
+            run.LacksOnlyTiers = disks is null;
+            run.End(CheckState.Failed, time.GetUtcNow(), disks is null ? e.Message : $"{disks} {e.Message}");
         }
         catch (Exception e) when (e is MetadataUnavailableException or MetadataFormatException or InvalidDataException)
         {

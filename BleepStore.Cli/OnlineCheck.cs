@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using BleepStore.Configuration;
-using BleepStore.Maintenance.Integrity;
 using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Cli;
@@ -32,6 +31,6 @@ internal sealed class OnlineCheck(CommandBuilder cli)
         query += arguments.ReadsTiers ? $"{(query.Length == 0 ? '?' : '&')}tiers=true" : "";
         var (run, _) = await RemoteRun.RunAsync(client, report, arguments.Scrub is null ? "fsck" : "scrub", query, body: null, signals.Stop);
         report.ShowSummary(run);
-        return run.State == CheckState.Failed ? ExitCodes.DamageFound : BackupCommand.ExitCodeOf(run);
+        return CheckCommand.ExitCodeOf(run);
     }
 }

@@ -67,6 +67,7 @@ internal static class CheckJson
         if (view.GetProperty("state").GetString() is var state and not "running")
         {
             run.AddLimitation(view.TryGetProperty("limitation", out var limitation) ? limitation.GetString() : null);
+            run.LacksOnlyTiers = view.TryGetProperty("tier_unavailable", out var tier) && tier.GetBoolean();
             run.End(
                 state switch { "done" => CheckState.Done, "stopped" => CheckState.Stopped, _ => CheckState.Failed },
                 view.GetProperty("ended_at").GetDateTimeOffset(),
@@ -83,6 +84,7 @@ internal static class CheckJson
             FormatState(run.State),
             run.Failure,
             run.Limitation,
+            run.LacksOnlyTiers,
             run.StartedAt,
             run.EndedAt,
             run.Phase,
@@ -166,6 +168,7 @@ internal static class CheckJson
         string State,
         string? Failure,
         string? Limitation,
+        bool TierUnavailable,
         DateTimeOffset StartedAt,
         DateTimeOffset? EndedAt,
         string Phase,

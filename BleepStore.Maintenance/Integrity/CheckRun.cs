@@ -50,6 +50,9 @@ internal sealed class CheckRun(string name, DateTimeOffset startedAt, Action<Fin
     /// <summary>The error message if the check failed.</summary>
     public string? Failure { get; private set; }
 
+    /// <summary>True if the check verified everything except the data in tiers that were unavailable.</summary>
+    public bool LacksOnlyTiers { get; set; }
+
     /// <summary>The name of the current phase.</summary>
     public string Phase { get; private set; } = "";
 

@@ -60,6 +60,7 @@ internal sealed class TierReads(StorageTiers tiers, bool isRequested, Func<BlobI
 
         if (_outages.Count > 0)
         {
+            run.LacksOnlyTiers = true;
             throw new UnreadTierException(string.Join(' ', _outages.Select(outage => $"The data in tier {outage.Key} was not verified. {outage.Value}")));
         }
     }

@@ -1,5 +1,6 @@
 using System.Net;
 using BleepStore.Maintenance.Integrity;
+using BleepStore.Provisioning.Startup;
 using BleepStore.Storage;
 using BleepStore.Tests.Maintenance.Integrity;
 using Microsoft.Extensions.DependencyInjection;
@@ -9,6 +10,8 @@ namespace BleepStore.Tests.EndToEnd.Tiers;
 /// <summary>The checks of a store that has data in a tier.</summary>
 public sealed class TierCheckTests
 {
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
     [Fact]
     [Slow]
     public async Task Checks_read_a_tier_only_on_request_and_then_find_its_faults()
@@ -51,7 +54,8 @@ public sealed class TierCheckTests
         foreach (var check in (string[])["fsck", "scrub"])
         {
             await site.Store.RunSuccessfullyAsync(check, "--online");
-            var output = await site.FailAsync(check, "--online", "--tiers");
+            var (exitCode, output) = await site.Store.RunAsync(check, "--online", "--tiers");
+            exitCode.ShouldBe(ExitCodes.Failure, output);
             output.ShouldContain("The data in tier cold was not verified");
             output.ShouldContain("2 objects and parts in tier cold were not read");
             output.TrimEnd().ShouldEndWith("did not complete");
@@ -63,6 +67,24 @@ public sealed class TierCheckTests
         scheduled.State.ShouldBe(CheckState.Done);
         scheduled.Limitation.ShouldNotBeNull().ShouldContain("was not verified");
         checks.FindProblem().ShouldBeNull();
+
+        await site.Store.StopAsync();
+        (await site.Store.RunAsync("fsck", "--tiers")).ExitCode.ShouldBe(ExitCodes.Failure);
+        (await site.Store.RunAsync("scrub", "--tiers")).ExitCode.ShouldBe(ExitCodes.Failure);
+    }
+
+    [Fact]
+    [Slow]
+    public async Task Damage_elsewhere_decides_the_exit_code_while_a_tier_is_unavailable()
+    {
+        await using var site = await TieredSite.StartAsync();
+        await site.Bucket.PutAsync("a", TieredBucket.Infrequent);
+        await site.Bucket.PutPartsAsync("local");
+        var blob = (await site.Store.Server.Services.GetRequiredService<IObjectStorage>().ListAsync(Token).ToListAsync(Token))[0];
+        await site.Store.Server.Services.GetRequiredService<IObjectStorage>().DeleteAsync(blob, Token);
+        await site.SetTierDownAsync(isDown: true);
+
+        (await site.Store.RunAsync("scrub", "--online", "--tiers")).ExitCode.ShouldBe(ExitCodes.DamageFound);
     }
 
     [Fact]
