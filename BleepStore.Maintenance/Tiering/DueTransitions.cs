@@ -3,6 +3,7 @@ using BleepStore.Common;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Rules.Expiration;
 using BleepStore.S3.Rules.Tiering;
@@ -10,7 +11,7 @@ using BleepStore.S3.Rules.Tiering;
 namespace BleepStore.Maintenance.Tiering;
 
 /// <summary>Finds the versions that a bucket's lifecycle rules require to move now.</summary>
-internal sealed class DueTransitions(IMetadataStore metadata, TransitionTargets targets, LifecycleSettings settings, TimeProvider time)
+internal sealed class DueTransitions(IMetadataStore metadata, PartReader parts, TransitionTargets targets, LifecycleSettings settings, TimeProvider time)
 {
     /// <summary>Yields the due moves of each page of versions. Ends early if the bucket or its rules change.</summary>
     public async IAsyncEnumerable<List<VersionMove>> ScanAsync(string bucketName, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -55,7 +56,7 @@ internal sealed class DueTransitions(IMetadataStore metadata, TransitionTargets 
             {
                 Rules = bucket.Configurations[ExpireObjects.Configuration],
             };
-            if (storageClass != placed.Version.StorageClass || await IsOnlyLabeledAsync(move, cancellationToken))
+            if (storageClass != placed.Version.StorageClass || await HasDataElsewhereAsync(move, cancellationToken))
             {
                 due.Add(move);
             }
@@ -64,9 +65,9 @@ internal sealed class DueTransitions(IMetadataStore metadata, TransitionTargets 
         return due;
     }
 
-    // A version that was written before the tier existed has the class, but its data is in primary storage. The first part moves last.
-    private async ValueTask<bool> IsOnlyLabeledAsync(VersionMove move, CancellationToken cancellationToken)
+    // A version can have the class although it was written before the tier existed, or although an interrupted recall has moved any of its parts.
+    private async ValueTask<bool> HasDataElsewhereAsync(VersionMove move, CancellationToken cancellationToken)
         => move.Version.UploadId is { } uploadId
-            ? await metadata.ListPartsAsync(uploadId, after: 0, limit: 1, cancellationToken) is [var first] && first.Segments.Any(move.Includes)
+            ? (await parts.ListAsync(uploadId, after: 0, move.Version.PartCount, cancellationToken)).Any(part => part.Segments.Any(move.Includes))
             : move.Version.Segments.Any(move.Includes);
 }

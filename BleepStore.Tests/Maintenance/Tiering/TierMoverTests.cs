@@ -145,6 +145,32 @@ public sealed class TierMoverTests : IAsyncLifetime
         await UntilBlobsAsync(primary: 0, warm: 2, cold: 0);
     }
 
+    [Fact]
+    public async Task A_half_recalled_version_counts_in_the_backlog_and_moves_back()
+    {
+        await _bucket.PutInPartsAsync("key", Parts);
+        await SetRulesAsync(Rule(Current(1, "STANDARD_IA")));
+        var version = await UntilClassAsync("key", "STANDARD_IA");
+        await _bucket.SendAsync("DELETE", null, "lifecycle", null);
+        await UntilBacklogAsync(0);
+        var first = (await _host.Metadata.ListPartsAsync(version.UploadId!, after: 0, limit: 1, Token))[0].Segments[0].BlobId;
+        _gate.Opening = blob => blob.Id.Value == first ? throw new IOException("The recall was interrupted.") : Task.CompletedTask;
+        var recall = new VersionMove((await _host.Metadata.FindBucketAsync(_bucket.Name, Token))!, version, IsCurrent: true, Tier: null, "STANDARD");
+        using var budget = new MoveBudget(new BandwidthLimiter(0, TimeProvider.System));
+        await Should.ThrowAsync<IOException>(() => _host.Services.GetRequiredService<VersionMover>().MoveAsync(recall, budget, Token));
+        await UntilBlobsAsync(primary: 1, warm: 1, cold: 0);
+        var open = new TaskCompletionSource();
+        _gate.Gate = open.Task;
+
+        await SetRulesAsync(Rule(Current(1, "STANDARD_IA")));
+
+        await TestTimeout.UntilAsync(
+            async () => (await _host.Services.GetRequiredService<TierBacklog>().ReadAsync(Token)).GetValueOrDefault("warm").Versions == 1);
+        open.SetResult();
+        await UntilBlobsAsync(primary: 0, warm: 2, cold: 0);
+        await UntilBacklogAsync(0);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

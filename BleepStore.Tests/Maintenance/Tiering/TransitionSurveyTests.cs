@@ -1,5 +1,6 @@
 using BleepStore.Maintenance.Tiering;
 using BleepStore.Metadata.Commands;
+using BleepStore.S3.Content.Reading;
 using BleepStore.S3.Rules.Expiration;
 using BleepStore.S3.Rules.Tiering;
 using BleepStore.Storage.Tiers;
@@ -35,7 +36,7 @@ public sealed class TransitionSurveyTests : StoreTest<MemoryEngine>
         var (tiers, settings) = (new StorageTiers([cold.Tier]), LifecycleSettings.Default);
         var (targets, backlog) = (new TransitionTargets(metadata, new StorageClassRules(tiers, metadata)), new TierBacklog(metadata, settings, clock));
         var survey = new TransitionSurvey(
-            metadata, new DueTransitions(metadata, targets, settings, clock), backlog, tiers, targets, clock, settings, NullLogger<TransitionSurvey>.Instance);
+            metadata, new DueTransitions(metadata, new PartReader(metadata), targets, settings, clock), backlog, tiers, targets, clock, settings, NullLogger<TransitionSurvey>.Instance);
 
         for (; hour < 46; hour++)
         {
