@@ -29,6 +29,8 @@ public sealed class McTierTests
         (await mc.RunAsync("ilm tier info s COLD")).ShouldContain("20 KiB");
         var info = JsonNode.Parse(await mc.RunAsync("ilm tier info s --json"))!["tiers"]![0]!;
         ((string?)info["Name"], (int)info["Stats"]!["numVersions"]!).ShouldBe(("COLD", 2));
+        await mc.RunAsync("ilm rule add --transition-days 0 --transition-tier COLD s/files");
+        await mc.RunAsync("ilm rule add --noncurrent-transition-days 0 --noncurrent-transition-tier COLD s/files");
         foreach (var change in (string[])
             [
                 $"add minio s WARM --endpoint {server.Endpoint} --access-key key --secret-key secret-key --bucket files",

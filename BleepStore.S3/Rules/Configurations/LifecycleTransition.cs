@@ -28,14 +28,18 @@ internal sealed record LifecycleTransition(string StorageClass, int? Days, DateT
         => HotClasses.Contains(storageClass) ? 0 : 1 + Waterfall.IndexOf(Waterfall.Contains(storageClass) ? storageClass : "");
 
     /// <summary>Reads a rule's <c>Transition</c> actions.</summary>
-    /// <param name="isStrict">False to accept any storage class, and the zero days that MinIO's clients send together with a date.</param>
+    /// <param name="isStrict">False to accept any storage class. MinIO's clients also omit zero days, or send them together with a date.</param>
     public static ImmutableArray<LifecycleTransition> ParseCurrent(XmlNode rule, bool isStrict) =>
     [
         .. rule.All(Current).Select(node =>
         {
             var storageClass = ReadClass(node.Allow("Days", "Date", "StorageClass"), isStrict);
             var (days, date) = (ReadDays(node, "Days"), LifecycleRule.ReadDate(node));
-            days = !isStrict && days == 0 && date is not null ? null : days;
+            if (!isStrict && days is (null or 0))
+            {
+                days = date is null ? 0 : null;
+            }
+
             return days is null == date is null ? throw node.Malformed("must have either Days or Date") : new LifecycleTransition(storageClass, days, date);
         }),
     ];
@@ -45,7 +49,7 @@ internal sealed record LifecycleTransition(string StorageClass, int? Days, DateT
     [
         .. rule.All(Noncurrent).Select(node => new LifecycleTransition(
             ReadClass(node.Allow("NoncurrentDays", "StorageClass", "NewerNoncurrentVersions"), isStrict),
-            ReadDays(node, "NoncurrentDays") ?? throw node.Missing("NoncurrentDays"),
+            ReadDays(node, "NoncurrentDays") ?? (isStrict ? throw node.Missing("NoncurrentDays") : 0),
             Date: null,
             LifecycleRule.ReadNewerVersions(node, isStrict))),
     ];

@@ -26,27 +26,29 @@ internal sealed class TransitionEvaluator(LifecycleConfiguration configuration, 
     /// <summary>The enabled rules with a transition that can take effect.</summary>
     public IReadOnlyList<LifecycleRule> Rules { get; } = [.. configuration.Rules.Where(rule => rule.IsEnabled && rule.TransitionClasses.Any(isServed))];
 
-    /// <summary>Returns the due transition to the coldest class, or null. That class is the version's own or a colder one.</summary>
+    /// <summary>Returns the due transition that takes precedence, or null. Its class is the version's own or a colder one.</summary>
     public (LifecycleRule Rule, string StorageClass)? FindDue(PlacedVersion placed, DateTimeOffset now)
     {
         var version = placed.Version;
         var ownRank = LifecycleTransition.RankOf(version.StorageClass);
-        (LifecycleRule Rule, string StorageClass)? found = null;
-        var best = (Rank: 0, At: DateTimeOffset.MinValue);
+        var candidates = new List<Candidate>();
         foreach (var rule in Rules.Where(rule => !version.IsDeleteMarker && rule.Filter.Matches(version)))
         {
             foreach (var (transition, at) in ListDue(rule, placed, now))
             {
                 var rank = LifecycleTransition.RankOf(transition.StorageClass);
-                if ((rank > ownRank || transition.StorageClass == version.StorageClass) && (rank, at).CompareTo(best) > 0
+                if ((rank > ownRank || transition.StorageClass == version.StorageClass)
                     && IsLargeEnough(rule, transition, version) && isServed(transition.StorageClass))
                 {
-                    (found, best) = ((rule, transition.StorageClass), (rank, at));
+                    candidates.Add(new Candidate(rule, transition.StorageClass, rank, at));
                 }
             }
         }
 
-        return found;
+        // AWS favors INTELLIGENT_TIERING over every class except GLACIER and DEEP_ARCHIVE. A transition that falls due later is no conflict.
+        var intelligentAt = candidates.Where(due => due.StorageClass == "INTELLIGENT_TIERING").Max(due => (DateTimeOffset?)due.At);
+        candidates.RemoveAll(due => due.StorageClass is "ONEZONE_IA" or "GLACIER_IR" && due.At <= intelligentAt);
+        return candidates.MaxBy(due => (due.Rank, due.At)) is { } best ? (best.Rule, best.StorageClass) : null;
     }
 
     /// <summary>Checks whether a rule is about to delete the version permanently, which takes precedence over a transition.</summary>
@@ -90,4 +92,6 @@ internal sealed class TransitionEvaluator(LifecycleConfiguration configuration, 
     private bool IsLargeEnough(LifecycleRule rule, LifecycleTransition transition, ObjectRecord version)
         => version.Size >= DefaultMinimumBytes || rule.Filter.HasSize || transition.NamesTier
             || (configuration.ArchivesSmallObjects && transition.StorageClass is "GLACIER" or "DEEP_ARCHIVE");
+
+    private sealed record Candidate(LifecycleRule Rule, string StorageClass, int Rank, DateTimeOffset At);
 }

@@ -85,6 +85,32 @@ public sealed class TransitionEvaluatorTests
         LifecycleConfiguration.Document.Read(stored).Rules[0].Transitions.ShouldHaveSingleItem().ShouldBe(new LifecycleTransition("COLD", Days: null, Written.AddHours(-10)));
     }
 
+    [Fact]
+    public void A_minio_transition_without_days_has_zero_days()
+    {
+        var sent = Document(Rule(
+            "<Transition><StorageClass>COLD</StorageClass></Transition><NoncurrentVersionTransition><StorageClass>COLD</StorageClass></NoncurrentVersionTransition>"));
+
+        var stored = LifecycleConfiguration.Document.Format(new MinioLifecycleParser().Parse(Encoding.UTF8.GetBytes(sent)));
+
+        stored.ShouldContain("<Days>0</Days>");
+        stored.ShouldContain("<NoncurrentDays>0</NoncurrentDays>");
+    }
+
+    [Theory]
+    [InlineData(30, "ONEZONE_IA", "STANDARD", "INTELLIGENT_TIERING")]
+    [InlineData(30, "ONEZONE_IA", "INTELLIGENT_TIERING", "INTELLIGENT_TIERING")]
+    [InlineData(10, "GLACIER_IR", "STANDARD", "INTELLIGENT_TIERING")]
+    [InlineData(30, "ONEZONE_IA", "ONEZONE_IA", "ONEZONE_IA")]
+    [InlineData(30, "GLACIER", "STANDARD", "GLACIER")]
+    [InlineData(60, "ONEZONE_IA", "INTELLIGENT_TIERING", "ONEZONE_IA")]
+    public void Intelligent_tiering_wins_a_conflict_with_every_class_but_the_archives(int days, string other, string storageClass, string expected)
+    {
+        var rules = Evaluate(Document(Rule(Current(30, "INTELLIGENT_TIERING")), Rule(Current(days, other), id: "other")));
+
+        (rules.FindDue(Place(storageClass: storageClass), Written.AddDays(99))?.StorageClass).ShouldBe(expected);
+    }
+
     private static TransitionEvaluator Evaluate(string document, string? minimumSize = null)
         => new(LifecycleConfiguration.Document.Read(document).WithMinimumSize(minimumSize), LifecycleCalendar.Real, name => name != "DEEP_ARCHIVE");
 
