@@ -23,7 +23,10 @@ internal static class LifecycleTranslation
     /// <param name="lose">Called with a message for each action or rule that is removed.</param>
     /// <param name="translate">Called with a message for each rule that is rewritten in a supported form.</param>
     /// <param name="tierClasses">The storage classes to which the target can move objects.</param>
-    public static void Apply(XElement document, bool isMinioMode, Action<string> lose, Action<string> translate, string[]? tierClasses = null)
+    /// <param name="classesByTier">The storage class that selects each of the target's tiers, by the tier's uppercase name.</param>
+    public static void Apply(
+        XElement document, bool isMinioMode, Action<string> lose, Action<string> translate, string[]? tierClasses = null,
+        Dictionary<string, string>? classesByTier = null)
     {
         var rules = document.Elements("Rule").ToList();
         document.RemoveAll();
@@ -43,6 +46,7 @@ internal static class LifecycleTranslation
             }
 
             RemoveUnsupported(rule, id, isMinioMode, lose);
+            NormalizeTransitions(rule, id, classesByTier ?? [], translate);
             RemoveTransitions(rule, id, lose, name => tierClasses?.Contains(name) == true ? null : $"needs a tier for the class {name} in storage.tiers");
             NormalizeNoncurrentDays(rule, id, isMinioMode, translate);
             var markers = SplitMarkerExpiration(rule, id, translate);
@@ -95,6 +99,30 @@ internal static class LifecycleTranslation
         }
 
         return rule.Elements().Count() < count;
+    }
+
+    // MinIO omits zero days, and uses the name of a tier as the class.
+    private static void NormalizeTransitions(XElement rule, string id, Dictionary<string, string> classesByTier, Action<string> translate)
+    {
+        foreach (var action in rule.Elements().Where(element => Transitions.Contains(element.Name.LocalName, StringComparer.Ordinal)))
+        {
+            if (action.Text("StorageClass") is not { Length: > 0 } name)
+            {
+                continue;
+            }
+
+            var days = action.Name == LifecycleTransition.Current ? "Days" : "NoncurrentDays";
+            if (action.Element(days) is null && action.Element("Date") is null)
+            {
+                action.AddFirst(new XElement(days, "0"));
+            }
+
+            if (classesByTier.TryGetValue(name, out var tierClass) && tierClass != name)
+            {
+                action.SetElementValue("StorageClass", tierClass);
+                translate($"The {action.Name} action of rule {id} now uses the class {tierClass} of tier {name}.");
+            }
+        }
     }
 
     private static void RemoveUnsupported(XElement rule, string id, bool isMinioMode, Action<string> lose)

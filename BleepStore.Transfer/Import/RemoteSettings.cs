@@ -147,7 +147,8 @@ internal sealed class RemoteSettings(SettingsResponse server)
                     server.IsMinioMode,
                     loss => Losses.Add((setting.Title, loss)),
                     change => Translations.Add((setting.Title, change)),
-                    server.TierClasses);
+                    server.TierClasses,
+                    server.ClassesByTier);
                 break;
             case ImportedSetting.Versioning when document.Element("ExcludedPrefixes") is not null || document.Text("ExcludeFolders") == "true":
                 Losses.Add((setting.Title, "This server cannot exclude prefixes or folders from versioning."));

@@ -23,6 +23,7 @@ internal sealed class VersionCopier(
     private const long RangeBytes = 1L << 30;
 
     private readonly KmsKeyRing _kmsKeys = new([.. bucket.KmsKeys.Select(id => new KmsKey(id, []))]);
+    private readonly Dictionary<string, string> _classesByTier = bucket.ClassesByTier ?? [];
 
     /// <summary>Copies a version, and returns a message for each property that was not preserved.</summary>
     public async Task<List<string>> CopyAsync(VersionPlan plan, CancellationToken cancellationToken)
@@ -43,7 +44,7 @@ internal sealed class VersionCopier(
         var (stored, wanted) = (ImportMark.Parse(plan.Stored?.Mark), ImportMark.Parse(request.Version.ImportMark)!);
 
         // A transition at the source changes only the class, which is no reason to copy the data again.
-        if (stored is not null && ObjectHeaders.StorageClasses.Any(
+        if (stored is not null && ObjectHeaders.StorageClasses.Concat(_classesByTier.Values).Any(
             name => wanted.WithContent(request.Version with { StorageClass = name }).Content == stored.Content))
         {
             wanted = wanted with { Content = stored.Content };
@@ -96,7 +97,11 @@ internal sealed class VersionCopier(
     {
         var version = await source.DescribeAsync(plan.Source, headers, trustsTagCount: true, cancellationToken);
         var losses = new List<string>();
-        if (!ObjectHeaders.StorageClasses.Contains(version.StorageClass))
+        if (_classesByTier.TryGetValue(version.StorageClass, out var tierClass))
+        {
+            version = version with { StorageClass = tierClass };
+        }
+        else if (!ObjectHeaders.StorageClasses.Contains(version.StorageClass))
         {
             losses.Add($"The storage class {version.StorageClass} is not supported, so the version is stored as STANDARD.");
             version = version with { StorageClass = "STANDARD" };

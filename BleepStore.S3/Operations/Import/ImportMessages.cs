@@ -65,6 +65,9 @@ internal sealed record SettingsResponse(
 {
     /// <summary>The storage classes that a lifecycle transition can name. Null from a release without tiers.</summary>
     public string[]? TierClasses { get; init; }
+
+    /// <summary>The storage class that selects each tier, by the tier's uppercase name. Null from a release before 0.4.</summary>
+    public Dictionary<string, string>? ClassesByTier { get; init; }
 }
 
 /// <summary>A setting that differs between the source and the target.</summary>

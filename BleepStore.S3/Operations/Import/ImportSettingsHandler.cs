@@ -99,6 +99,7 @@ internal sealed class ImportSettingsHandler(
             IsMinioMode: lifecycles is not null)
         {
             TierClasses = [.. classes.ListTierClasses(isMinio: lifecycles is not null)],
+            ClassesByTier = classes.MapMinioNames(isMinio: lifecycles is not null),
         };
         return ImportProtocol.Respond(response, ImportJson.Default.SettingsResponse);
     }

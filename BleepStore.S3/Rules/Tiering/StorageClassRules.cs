@@ -39,6 +39,17 @@ internal sealed class StorageClassRules(StorageTiers tiers, IMetadataStore metad
     public IEnumerable<string> ListTierClasses(bool isMinio)
         => tiers.All.SelectMany(tier => isMinio ? tier.Classes.Add(MinioNameOf(tier)) : tier.Classes).Distinct(StringComparer.Ordinal);
 
+    /// <summary>
+    /// Maps each tier's <see cref="MinioNameOf"/> to the class for the objects that MinIO reports under that name. They need no restore in
+    /// MinIO, so it is never an archive class.
+    /// </summary>
+    public Dictionary<string, string> MapMinioNames(bool isMinio) => tiers.All
+        .Where(tier => !IsArchive(MinioNameOf(tier)) && !Labels.Contains(MinioNameOf(tier)))
+        .ToDictionary(
+            MinioNameOf,
+            tier => (isMinio ? null : Labels.FirstOrDefault(tier.Classes.Contains)) ?? MinioNameOf(tier),
+            StringComparer.Ordinal);
+
     /// <summary>Returns whether a client can store an object with this class.</summary>
     public bool IsAccepted(string storageClass, bool isMinio)
         => Labels.Contains(storageClass) || (FindTier(storageClass) is { } tier && (isMinio || tier.Classes.Contains(storageClass)));

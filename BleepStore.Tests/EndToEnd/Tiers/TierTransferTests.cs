@@ -115,6 +115,32 @@ public sealed class TierTransferTests
         await site.ShouldPassFsckAsync();
     }
 
+    [Theory]
+    [Slow]
+    [InlineData(true, "COLD")]
+    [InlineData(false, TieredBucket.Infrequent)]
+    public async Task An_import_uses_the_tier_that_is_named_like_a_MinIO_class(bool isMinioMode, string expected)
+    {
+        await using var source = new TieredSite();
+        await using var target = new TieredSite(hasTier: true, source);
+        source.Store.Settings["server.compatibility"] = "minio";
+        target.Use(isMinioMode ? new() { ["server.compatibility"] = "minio" } : []);
+        await source.Store.StartAsync();
+        await target.Store.StartAsync();
+        await source.Bucket.PutSamplesAsync("", "COLD");
+        await source.Bucket.PutTransitionAsync("none/", "COLD");
+        var environment = ImportFixture.CreateEnvironment(source.Store.Server.AccessKey, source.Store.Server.SecretKey, target.Store.Server);
+
+        foreach (var options in (string[][])[[], [], ["--verify"]])
+        {
+            await ImportFixture.RunAsync(0, environment, source.Store.Server.Endpoint, target.Store.Server.Endpoint, ["s3://" + Files, "--to", Files, .. options]);
+            target.TierFiles.Length.ShouldBe(4);
+        }
+
+        await target.Bucket.ShouldBeIntactAsync(expected);
+        Encoding.UTF8.GetString((await target.Bucket.Client.SendAsync("GET", $"/{Files}?lifecycle", [], Token)).Body).ShouldContain($">{expected}<");
+    }
+
     [Fact]
     [Slow]
     public async Task An_import_keeps_the_transitions_that_a_tier_serves_and_copies_nothing_again_after_a_move()

@@ -82,6 +82,8 @@ public sealed class ForeignSourceTests(ImportFixture fixture) : IClassFixture<Im
     [InlineData("<Transition><Days>1</Days><StorageClass>COLD</StorageClass></Transition>", "<LifecycleConfiguration />", 1)]
     [InlineData("<Transition><Days>1</Days><StorageClass>GLACIER</StorageClass></Transition>", "<StorageClass>GLACIER</StorageClass>", 0)]
     [InlineData("<Expiration><Days>1</Days></Expiration><Transition><Days>2</Days><StorageClass>GLACIER</StorageClass></Transition>", "</Expiration><Filter />", 1)]
+    [InlineData("<Transition><StorageClass>GLACIER</StorageClass></Transition>", "<Days>0</Days>", 0)]
+    [InlineData("<NoncurrentVersionTransition><StorageClass>GLACIER</StorageClass></NoncurrentVersionTransition>", "<NoncurrentDays>0</NoncurrentDays>", 0)]
     [InlineData("<Filter><Unknown>a</Unknown></Filter><Expiration><Days>1</Days></Expiration>", "<LifecycleConfiguration />", 1)]
     [InlineData("<Filter>tmp/</Filter><Expiration><Days>1</Days></Expiration>", "<LifecycleConfiguration />", 1)]
     [InlineData("<Filter/><Expiration>30</Expiration>", "<LifecycleConfiguration />", 1)]
