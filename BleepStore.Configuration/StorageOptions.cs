@@ -44,6 +44,9 @@ internal sealed record StorageOptions
     /// </summary>
     public ImmutableArray<string> Disks { get; init; } = [];
 
+    /// <summary>The storage classes at a tier's provider, or null for the provider's default.</summary>
+    public ProviderClasses? ProviderClasses { get; init; }
+
     public PoolOptions Pool { get; init; } = new();
 
     /// <summary>

@@ -60,6 +60,7 @@ internal sealed record TierOptions(TierDefinition Definition, StorageOptions Sto
             Aws = AwsStorageOptions.Read(settings, isUsed: kind == "aws", key),
             Azure = AzureStorageOptions.Read(settings, isUsed: kind == "azure", key),
             Gcp = GcpStorageOptions.Read(settings, isUsed: kind == "gcp", key),
+            ProviderClasses = ProviderClassSetting.Read(settings, key, kind),
         };
         foreach (var other in ((string[])["aws", "azure", "gcp", "local"]).Where(other => other != kind && kind.Length > 0))
         {

@@ -106,6 +106,12 @@ public sealed class StorageUnavailableException(string message, bool isThrottled
     /// <summary>True if retrying cannot help, for example because the credentials are wrong or the bucket does not exist.</summary>
     internal bool IsPermanent { get; init; }
 
+    /// <summary>True if the provider has moved the object to an offline storage class.</summary>
+    internal bool IsArchived { get; init; }
+
+    /// <summary>True if a read was cut short because its tier is unreachable. That says nothing about the blob.</summary>
+    internal bool IsTierOutage { get; init; }
+
     /// <summary>
     /// True if <see cref="IObjectStorage.ListAsync"/> returned the blobs on all online disks, but had to skip offline disks.
     /// </summary>

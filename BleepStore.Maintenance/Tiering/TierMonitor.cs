@@ -21,12 +21,22 @@ internal sealed partial class TierMonitor(StorageTiers tiers, TierSweeper sweepe
     public string Name => "tiers";
 
     public string? FindProblem()
-        => tiers.All.Where(tier => tier.Problem is not null).Select(tier => tier.Name).ToList() is { Count: > 0 } names
-            ? $"These tiers are unreachable or cannot be written: {string.Join(", ", names)}. Run 'bleepstore storage status' for the cause."
+    {
+        if (FindNames(tier => tier.Problem is not null) is { } unusable)
+        {
+            return $"These tiers are unreachable or cannot be written: {unusable}. Run 'bleepstore storage status' for the cause.";
+        }
+
+        return FindNames(tier => !tier.Archived.IsEmpty) is { } archived
+            ? $"The provider has archived blobs of these tiers: {archived}. Run 'bleepstore fsck --online --tiers' to list them, and restore them there."
             : null;
+    }
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken)
         => Task.WhenAll(tiers.All.SelectMany(CreateJobs).Select(job => jobs.RunAsync(job, stoppingToken)));
+
+    private string? FindNames(Func<StorageTier, bool> isSelected)
+        => string.Join(", ", tiers.All.Where(isSelected).Select(tier => tier.Name)) is { Length: > 0 } names ? names : null;
 
     private IEnumerable<Job> CreateJobs(StorageTier tier)
     {
@@ -48,6 +58,10 @@ internal sealed partial class TierMonitor(StorageTiers tiers, TierSweeper sweepe
             {
                 skipped = 0;
                 await tier.CheckAsync(cancellationToken);
+                if (tier.Problem is null)
+                {
+                    await tier.Archived.RecheckAsync(tier, cancellationToken);
+                }
             }
 
             var problem = tier.Problem;

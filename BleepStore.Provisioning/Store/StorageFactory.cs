@@ -93,9 +93,9 @@ internal abstract class StorageFactory : IAsyncDisposable
         var storage = options.Backend switch
         {
             StorageBackend.Sqlite => await OpenSqliteAsync(options, mayWrite, environment, cancellationToken),
-            StorageBackend.Aws => await OpenAwsAsync(options.Aws, environment, cancellationToken),
-            StorageBackend.Azure => await OpenAzureAsync(options.Azure, environment, cancellationToken),
-            StorageBackend.Gcp => await OpenGcpAsync(options.Gcp, environment, cancellationToken),
+            StorageBackend.Aws => await OpenAwsAsync(options.Aws, options.ProviderClasses, environment, cancellationToken),
+            StorageBackend.Azure => await OpenAzureAsync(options.Azure, options.ProviderClasses, environment, cancellationToken),
+            StorageBackend.Gcp => await OpenGcpAsync(options.Gcp, options.ProviderClasses, environment, cancellationToken),
             _ => throw new ArgumentOutOfRangeException(nameof(options), options.Backend, "Unknown storage backend."),
         };
         return new Gateway(storage, options.Location);
@@ -107,7 +107,7 @@ internal abstract class StorageFactory : IAsyncDisposable
             options.SqlitePath, mayWrite, options.IsMemorySnapshot ? options.MemoryMaxSize : null, environment.Time, cancellationToken);
 
     private static async ValueTask<GatewayObjectStorage> OpenAwsAsync(
-        AwsStorageOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+        AwsStorageOptions options, ProviderClasses? classes, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         var access = options.AccessKeyId is null
             ? S3Access.Read(options.EndpointUrl, options.Region, options.UseManagedIdentity, environment.Variables)
@@ -116,11 +116,12 @@ internal abstract class StorageFactory : IAsyncDisposable
         await access.GetCredentials("S3").GetCredentialsAsync().WaitAsync(cancellationToken);
         // Disable the SDK's timeouts and retries, because GatewayObjectStorage applies its own.
         var client = access.Connect(Timeout.InfiniteTimeSpan, retries: 0, options.UsePathStyle);
-        return await S3ObjectStorage.OpenAsync(client, options.Bucket!, options.Prefix, environment.Time, cancellationToken, options.Naming);
+        var provider = new S3BlobProvider(client, options.Bucket!, options.Prefix) { Classes = classes };
+        return await GatewayObjectStorage.OpenAsync(provider, cancellationToken, time: environment.Time, naming: options.Naming);
     }
 
     private static async ValueTask<GatewayObjectStorage> OpenAzureAsync(
-        AzureStorageOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+        AzureStorageOptions options, ProviderClasses? classes, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         if (options.UseManagedIdentity)
         {
@@ -130,7 +131,7 @@ internal abstract class StorageFactory : IAsyncDisposable
                     "storage.azure.use_managed_identity requires an account name in storage.azure.account or an HTTPS URL in storage.azure.endpoint_url.");
             var credentials = await AzureCredentials.OpenAsync(AzureCredentials.StorageScope, environment.Variables, environment.Time, cancellationToken);
             return await GatewayObjectStorage.OpenAsync(
-                AzureObjectStorage.ConnectAs(credentials, endpoint, options.Container!, options.Prefix),
+                AzureObjectStorage.ConnectAs(credentials, endpoint, options.Container!, options.Prefix, classes),
                 cancellationToken,
                 time: environment.Time,
                 naming: options.Naming);
@@ -144,7 +145,8 @@ internal abstract class StorageFactory : IAsyncDisposable
                 + "or AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY.");
         try
         {
-            return await AzureObjectStorage.OpenAsync(connection, options.Container!, options.Prefix, environment.Time, cancellationToken, options.Naming);
+            var provider = AzureObjectStorage.Connect(connection, options.Container!, options.Prefix, classes);
+            return await GatewayObjectStorage.OpenAsync(provider, cancellationToken, time: environment.Time, naming: options.Naming);
         }
         catch (FormatException e)
         {
@@ -153,7 +155,7 @@ internal abstract class StorageFactory : IAsyncDisposable
     }
 
     private static ValueTask<GatewayObjectStorage> OpenGcpAsync(
-        GcpStorageOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+        GcpStorageOptions options, ProviderClasses? classes, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         // Google's SDK requires dynamic code. This check lets Native AOT trim the rest of the method.
         if (!RuntimeFeature.IsDynamicCodeSupported)
@@ -183,7 +185,7 @@ internal abstract class StorageFactory : IAsyncDisposable
             }
 
             return await GatewayObjectStorage.OpenAsync(
-                GcsObjectStorage.ConnectAs(credentials?.Provider, options.EndpointUrl, options.Bucket!, options.Prefix),
+                GcsObjectStorage.ConnectAs(credentials?.Provider, options.EndpointUrl, options.Bucket!, options.Prefix, classes),
                 cancellationToken,
                 time: environment.Time,
                 naming: options.Naming);

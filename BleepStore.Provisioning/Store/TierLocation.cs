@@ -36,7 +36,7 @@ internal sealed class TierLocation(StorageFactory factory, IObjectStorage storag
         StorageTier Create(TierOptions tier)
         {
             var (failure, mayWrite) = (new SyncFailure(), !ownership.Settings.IsReadOnly);
-            return new StorageTier(tier.Definition, new TierOwnership(tier.Definition, ConnectAsync, metadata, ownership, environment.Time));
+            return new StorageTier(tier.Definition, new TierOwnership(tier.Definition, ConnectAsync, metadata, ownership, environment.Time), environment.Time);
 
             async ValueTask<ITierLocation?> ConnectAsync(bool mayCreate, CancellationToken cancellationToken)
             {

@@ -27,6 +27,9 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
 
     private readonly S3WriteConditions _conditions = new(client, bucket);
 
+    /// <summary>The storage classes of new objects, or null for the provider's default.</summary>
+    public ProviderClasses? Classes { get; init; }
+
     public string Name => BackendName;
 
     public string Location => $"s3://{bucket}/{prefix}".TrimEnd('/');
@@ -47,7 +50,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
 
     public async Task<IProviderUpload> BeginUploadAsync(NewObject target, CancellationToken cancellationToken)
     {
-        var request = new InitiateMultipartUploadRequest { BucketName = bucket, Key = prefix + target.Name };
+        var request = new InitiateMultipartUploadRequest { BucketName = bucket, Key = prefix + target.Name, StorageClass = ClassOf(target) };
         Tag(request.Metadata, target);
         var initiated = await client.InitiateMultipartUploadAsync(request, cancellationToken);
         return new Upload(client, _conditions, bucket, prefix + target.Name, initiated.UploadId, target.MustBeNew) { IsUnsigned = IsUnsigned(target) };
@@ -87,6 +90,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
             DestinationBucket = bucket,
             DestinationKey = prefix + target.Name,
             MetadataDirective = target.Blob is null ? S3MetadataDirective.COPY : S3MetadataDirective.REPLACE,
+            StorageClass = ClassOf(target),
         };
         Tag(request.Metadata, target);
         return (await client.CopyObjectAsync(request, cancellationToken)).VersionId ?? "";
@@ -179,6 +183,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
     private static FaultKind KindOf(AmazonS3Exception e) => e.ErrorCode switch
     {
         "NoSuchBucket" => FaultKind.Rejected,
+        "InvalidObjectState" => FaultKind.Archived,
         "SlowDown" or "Throttling" or "ThrottlingException" or "RequestLimitExceeded" or "TooManyRequests" => FaultKind.Throttled,
         "InsufficientStorage" or "QuotaExceeded" or "XMinioStorageFull" or "EntityTooLarge" => FaultKind.Full,
         // These errors can succeed on a retry. They indicate data corrupted or lost in transit, a conflict with another request, or clock
@@ -200,6 +205,8 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
         },
     };
 
+    private S3StorageClass? ClassOf(NewObject target) => Classes is null ? null : S3StorageClass.FindValue(Classes.Of(target));
+
     // Signing costs both sides a SHA-256 of the data. Without TLS, it is the only protection against tampering.
     private bool IsUnsigned(NewObject target)
         => target.IsReadBack && client.Config.ServiceURL?.StartsWith("http:", StringComparison.OrdinalIgnoreCase) != true;
@@ -216,6 +223,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
             // Sign the whole payload instead of each chunk, because every S3 server verifies a whole-payload signature.
             UseChunkEncoding = false,
             DisablePayloadSigning = IsUnsigned(target),
+            StorageClass = ClassOf(target),
             IfNoneMatch = ifNoneMatch,
         };
         Tag(request.Metadata, target);

@@ -22,6 +22,9 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
     private static readonly BlobRequestConditions IfNotExists = new() { IfNoneMatch = ETag.All };
     private static readonly TimeSpan CopyPollInterval = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>The storage classes of new objects, or null for the provider's default.</summary>
+    public ProviderClasses? Classes { get; init; }
+
     public string Name => BackendName;
 
     public string Location { get; } = $"{container.Uri.GetLeftPart(UriPartial.Path)}/{prefix}".TrimEnd('/');
@@ -51,6 +54,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
             {
                 Conditions = target.MustBeNew ? IfNotExists : null,
                 Metadata = TagsOf(target),
+                AccessTier = AccessTierOf(target),
                 // Upload in a single request regardless of size.
                 TransferOptions = new StorageTransferOptions { InitialTransferSize = content.Length + 1, MaximumConcurrency = 1 },
             },
@@ -77,7 +81,8 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
     public async Task<string> CopyAsync(ObjectName source, NewObject target, CancellationToken cancellationToken)
     {
         var blob = BlobOf(target.Name);
-        var copy = await blob.StartCopyFromUriAsync(BlobOf(source).Uri, new BlobCopyFromUriOptions { Metadata = TagsOf(target) }, cancellationToken);
+        var options = new BlobCopyFromUriOptions { Metadata = TagsOf(target), AccessTier = AccessTierOf(target) };
+        var copy = await blob.StartCopyFromUriAsync(BlobOf(source).Uri, options, cancellationToken);
         var headers = copy.GetRawResponse().Headers;
         if (headers.TryGetValue("x-ms-copy-status", out var status) && status == "success")
         {
@@ -186,6 +191,7 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
         404 when e.ErrorCode == BlobErrorCode.ContainerNotFound => FaultKind.Rejected,
         404 => FaultKind.NotFound,
         409 when e.ErrorCode == BlobErrorCode.BlobAlreadyExists => FaultKind.Exists,
+        409 when e.ErrorCode == BlobErrorCode.BlobArchived || e.ErrorCode == BlobErrorCode.BlobBeingRehydrated => FaultKind.Archived,
         409 when e.ErrorCode == BlobErrorCode.PendingCopyOperation => FaultKind.Throttled,
         412 when e.ErrorCode == BlobErrorCode.LeaseIdMissing => FaultKind.Rejected,
         412 => FaultKind.Exists,
@@ -204,6 +210,8 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
 
     private static Dictionary<string, string>? TagsOf(NewObject target)
         => target.Blob is { } blob ? new Dictionary<string, string> { [NewObject.BlobTag] = blob.ToString() } : null;
+
+    private AccessTier? AccessTierOf(NewObject target) => Classes is null ? default(AccessTier?) : new AccessTier(Classes.Of(target));
 
     private BlockBlobClient BlobOf(ObjectName name)
     {
@@ -226,7 +234,12 @@ internal sealed class AzureBlobProvider(BlobContainerClient container, string pr
         public async Task<string> CompleteAsync(CancellationToken cancellationToken)
             => (await blob.CommitBlockListAsync(
                 _blocks.Values,
-                new CommitBlockListOptions { Conditions = target.MustBeNew ? IfNotExists : null, Metadata = TagsOf(target) },
+                new CommitBlockListOptions
+                {
+                    Conditions = target.MustBeNew ? IfNotExists : null,
+                    Metadata = TagsOf(target),
+                    AccessTier = provider.AccessTierOf(target),
+                },
                 cancellationToken)).Value.VersionId ?? "";
 
         /// <summary>Commits an empty blob and then deletes it. This discards the uncommitted blocks, which Azure would otherwise keep for a week.</summary>

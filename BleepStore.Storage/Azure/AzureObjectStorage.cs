@@ -21,11 +21,11 @@ public static class AzureObjectStorage
         string connectionString, string container, string prefix, TimeProvider time, CancellationToken cancellationToken, ObjectNaming naming = ObjectNaming.Id)
         => GatewayObjectStorage.OpenAsync(Connect(connectionString, container, prefix), cancellationToken, time: time, naming: naming);
 
-    internal static AzureBlobProvider Connect(string connectionString, string container, string prefix)
-        => new(new BlobContainerClient(connectionString, container, CreateOptions()), prefix);
+    internal static AzureBlobProvider Connect(string connectionString, string container, string prefix, ProviderClasses? classes = null)
+        => new(new BlobContainerClient(connectionString, container, CreateOptions()), prefix) { Classes = classes };
 
-    internal static AzureBlobProvider ConnectAs(TokenCredential credential, Uri endpoint, string container, string prefix)
-        => new(new BlobServiceClient(endpoint, credential, CreateOptions()).GetBlobContainerClient(container), prefix);
+    internal static AzureBlobProvider ConnectAs(TokenCredential credential, Uri endpoint, string container, string prefix, ProviderClasses? classes = null)
+        => new(new BlobServiceClient(endpoint, credential, CreateOptions()).GetBlobContainerClient(container), prefix) { Classes = classes };
 
     private static BlobClientOptions CreateOptions()
     {

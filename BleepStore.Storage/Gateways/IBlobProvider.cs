@@ -159,6 +159,9 @@ internal enum FaultKind
     /// <summary>The provider is out of space or a quota is exceeded.</summary>
     Full,
 
+    /// <summary>The provider has moved the object to an offline storage class.</summary>
+    Archived,
+
     /// <summary>A permanent failure that requires a configuration or permission change.</summary>
     Rejected,
 }

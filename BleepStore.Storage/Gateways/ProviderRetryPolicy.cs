@@ -169,6 +169,11 @@ internal sealed class ProviderRetryPolicy(IBlobProvider provider, ProviderTimeou
         FaultKind.Full => new StorageFullException($"{provider.Location} is out of space: {fault.Message}", cause),
         FaultKind.Throttled => new StorageUnavailableException($"{provider.Location} is throttling requests: {fault.Message}", isThrottled: true, cause),
         FaultKind.Transient => new StorageUnavailableException($"{provider.Location} cannot be reached: {fault.Message}", isThrottled: false, cause),
+        FaultKind.Archived => new StorageUnavailableException(
+            $"The provider has archived this data in {provider.Location}. Restore it there, and remove the provider's rule that archives it. {fault.Message}",
+            isThrottled: false,
+            cause)
+        { IsPermanent = true, IsArchived = true },
         _ => new StorageUnavailableException($"{provider.Location} rejected the request: {fault.Message}", isThrottled: false, cause) { IsPermanent = true },
     };
 

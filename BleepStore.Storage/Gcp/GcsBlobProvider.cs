@@ -26,6 +26,9 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
     // A generation is the GCS version number of an object. Requiring generation 0 makes the write fail if the object already exists.
     private const string IfNotExists = "&ifGenerationMatch=0";
 
+    /// <summary>The storage classes of new objects, or null for the provider's default.</summary>
+    public ProviderClasses? Classes { get; init; }
+
     public string Name => BackendName;
 
     public string Location => $"gs://{bucket}/{prefix}".TrimEnd('/');
@@ -41,9 +44,9 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
 
     public async Task<string> PutAsync(NewObject target, Part content, CancellationToken cancellationToken)
     {
-        if (target.Blob is not null)
+        if (target.Blob is not null || Classes is not null)
         {
-            // The blob id must be stored in the object's metadata. A simple media upload cannot carry metadata, so use a resumable upload.
+            // A simple media upload cannot carry the blob id or a storage class, so use a resumable upload.
             var upload = await BeginUploadAsync(target, cancellationToken);
             await upload.AddAsync(1, content, isLast: true, cancellationToken);
             return await upload.CompleteAsync(cancellationToken);
@@ -57,9 +60,18 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
     public async Task<IProviderUpload> BeginUploadAsync(NewObject target, CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, UploadUri("resumable", target));
-        request.Content = target.Blob is { } blob
-            ? new StringContent($$$"""{"metadata":{"{{{NewObject.BlobTag}}}":"{{{blob}}}"}}""", Encoding.UTF8, "application/json")
-            : new ByteArrayContent([]);
+        var description = new JsonObject();
+        if (target.Blob is { } blob)
+        {
+            description["metadata"] = new JsonObject { [NewObject.BlobTag] = blob.ToString() };
+        }
+
+        if (Classes is not null)
+        {
+            description["storageClass"] = Classes.Of(target);
+        }
+
+        request.Content = description.Count > 0 ? new StringContent(description.ToJsonString(), Encoding.UTF8, "application/json") : new ByteArrayContent([]);
         using var response = await SendAsync(request, cancellationToken);
         return new GcsUpload(this, response.Headers.Location ?? throw new IOException("The resumable upload response has no Location header."));
     }
@@ -93,7 +105,7 @@ internal sealed class GcsBlobProvider(StorageService service, string bucket, str
 
     public async Task<string> CopyAsync(ObjectName source, NewObject target, CancellationToken cancellationToken)
     {
-        var description = new Google.Apis.Storage.v1.Data.Object();
+        var description = new Google.Apis.Storage.v1.Data.Object { StorageClass = Classes?.Of(target) };
         if (target.Blob is { } blob)
         {
             description.Metadata = new Dictionary<string, string> { [NewObject.BlobTag] = blob.ToString() };

@@ -27,7 +27,7 @@ public static class GcsObjectStorage
     internal static GcsBlobProvider Connect(string? credentialsFile, string? endpointUrl, string bucket, string prefix)
         => ConnectAs(credentialsFile is null ? null : GoogleCredentialsFile.Read(credentialsFile, Scope), endpointUrl, bucket, prefix);
 
-    internal static GcsBlobProvider ConnectAs(GoogleCredential? credential, string? endpointUrl, string bucket, string prefix)
+    internal static GcsBlobProvider ConnectAs(GoogleCredential? credential, string? endpointUrl, string bucket, string prefix, ProviderClasses? classes = null)
     {
 #pragma warning disable CA2000 // The provider disposes it.
         var service = new StorageService(new BaseClientService.Initializer
@@ -40,6 +40,6 @@ public static class GcsObjectStorage
         });
 #pragma warning restore CA2000
         service.HttpClient.Timeout = Timeout.InfiniteTimeSpan;
-        return new GcsBlobProvider(service, bucket, prefix);
+        return new GcsBlobProvider(service, bucket, prefix) { Classes = classes };
     }
 }

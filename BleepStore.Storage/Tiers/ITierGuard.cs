@@ -9,6 +9,9 @@ internal sealed record TierVerdict(string? Problem, bool IsOwned)
 
     /// <summary>True while another server of the store lacks the tier.</summary>
     public bool IsMissingOnPeer { get; init; }
+
+    /// <summary>True if the check failed before it could decide, such as during an outage.</summary>
+    public bool IsUnreachable { get; init; }
 }
 
 /// <summary>Connects to the location of a <see cref="StorageTier"/>, and decides what this server may do there.</summary>

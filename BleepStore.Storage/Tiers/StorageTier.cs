@@ -7,12 +7,16 @@ namespace BleepStore.Storage.Tiers;
 /// One tier (ADR 52). It connects on demand, so an outage never delays startup. Whatever the latest check does not allow fails with
 /// <see cref="StorageUnavailableException"/>. Thread-safe.
 /// </summary>
-internal sealed class StorageTier(TierDefinition definition, ITierGuard guard) : IObjectStorage
+internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, TimeProvider time) : IObjectStorage
 {
     /// <summary>Precedes the tier's name in <see cref="StoredBlob.Backend"/>.</summary>
     public const string BackendPrefix = "tier:";
 
     private static readonly TierVerdict Unchecked = new("It has not responded yet.", IsOwned: false);
+
+    // A provider's retries take up to a minute, which is longer than clients wait.
+    private static readonly TimeSpan OutageReadLimit = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan UncheckedReadLimit = TimeSpan.FromSeconds(15);
 
     private readonly CancellationTokenSource _closing = new();
     private readonly Lock _gate = new();
@@ -45,6 +49,8 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard) :
 
     /// <summary>True while another server of the store lacks the tier, such as during the rolling restart that adds it.</summary>
     public bool IsMissingOnPeer => _verdict.IsMissingOnPeer;
+
+    public ArchivedBlobs Archived { get; } = new();
 
     public bool IsDurable => true;
 
@@ -97,21 +103,22 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard) :
 
     public async ValueTask<Stream?> OpenAsync(StoredBlob blob, long offset, long length, CancellationToken cancellationToken)
     {
-        var storage = await ConnectAsync(cancellationToken);
-        try
+        var verdict = _verdict;
+        if (!verdict.IsUnreachable && !ReferenceEquals(verdict, Unchecked))
         {
-            if (await storage.OpenAsync(blob, offset, length, cancellationToken) is { } content)
-            {
-                return content;
-            }
-        }
-        catch (Exception e) when (IsOutage(e))
-        {
-            throw OnFailed(e);
+            return await OpenBlobAsync(blob, offset, length, cancellationToken);
         }
 
-        await ConfirmAbsenceAsync(cancellationToken);
-        return null;
+        using var limit = new CancellationTokenSource(verdict.IsUnreachable ? OutageReadLimit : UncheckedReadLimit, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
+        try
+        {
+            return await OpenBlobAsync(blob, offset, length, linked.Token);
+        }
+        catch (OperationCanceledException) when (limit.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        {
+            throw new StorageUnavailableException($"Tier {Name} is unavailable. {verdict.Problem}") { IsTierOutage = true };
+        }
     }
 
     public async ValueTask<StoredBlob> CopyAsync(StoredBlob source, long offset, long length, BlobAddress address, CancellationToken cancellationToken)
@@ -124,6 +131,11 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard) :
         catch (FileNotFoundException)
         {
             await ConfirmAbsenceAsync(cancellationToken);
+            throw;
+        }
+        catch (StorageUnavailableException e) when (e.IsArchived)
+        {
+            Archived.Add(source);
             throw;
         }
         catch (Exception e) when (IsOutage(e))
@@ -194,6 +206,30 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard) :
     private static bool IsOutage(Exception e)
         => e is UnauthorizedAccessException or ObjectDisposedException or (IOException and not (BlobCorruptException or StorageFullException));
 
+    private async ValueTask<Stream?> OpenBlobAsync(StoredBlob blob, long offset, long length, CancellationToken cancellationToken)
+    {
+        var storage = await ConnectAsync(cancellationToken);
+        try
+        {
+            if (await storage.OpenAsync(blob, offset, length, cancellationToken) is { } content)
+            {
+                return content;
+            }
+        }
+        catch (StorageUnavailableException e) when (e.IsArchived)
+        {
+            Archived.Add(blob);
+            throw;
+        }
+        catch (Exception e) when (IsOutage(e))
+        {
+            throw OnFailed(e);
+        }
+
+        await ConfirmAbsenceAsync(cancellationToken);
+        return null;
+    }
+
     private Task StartCheckAsync()
     {
         lock (_gate)
@@ -216,7 +252,7 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard) :
         }
         catch (Exception e)
         {
-            _verdict = _verdict with { Problem = e.Message, IsOwned = false };
+            _verdict = _verdict with { Problem = e.Message, IsOwned = false, IsUnreachable = true };
         }
     }
 

@@ -31,7 +31,7 @@ internal sealed class StorageTiers(ImmutableArray<StorageTier> all)
     /// <summary>Tells whether a failed read means that the whole tier is unavailable. Otherwise, only that blob is unreadable.</summary>
     public async ValueTask<bool> IsOutageAsync(string name, StorageUnavailableException error, CancellationToken cancellationToken)
     {
-        if (error.IsThrottled || Find(name) is not { } tier)
+        if (error.IsThrottled || error.IsTierOutage || Find(name) is not { } tier)
         {
             return true;
         }

@@ -11,7 +11,7 @@ internal sealed class TestTier : ITierGuard
 {
     private volatile bool _isDown;
 
-    public TestTier(string name, params ImmutableArray<string> classes) => Tier = new StorageTier(new TierDefinition(name, classes, "aws", "s3://" + name), this);
+    public TestTier(string name, params ImmutableArray<string> classes) => Tier = new StorageTier(new TierDefinition(name, classes, "aws", "s3://" + name), this, TimeProvider.System);
 
     public StorageTier Tier { get; }
 
