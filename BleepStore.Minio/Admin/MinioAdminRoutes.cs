@@ -96,6 +96,27 @@ internal sealed partial class MinioAdminRoutes(
     private static byte[] ToError(string code, string message, string requestId)
         => Encoding.UTF8.GetBytes(new JsonObject { ["Code"] = code, ["Message"] = LogText.Escape(message), ["RequestId"] = requestId }.ToJsonString());
 
+    private static string DescribeUnsupported(string method, string path)
+    {
+        if (path.EndsWith("/service", StringComparison.Ordinal))
+        {
+            // Success would make mc report a restart that did not happen.
+            return "mc admin service is not supported by BleepStore, and the server was not restarted. Changes made with mc apply immediately, "
+                + "so remove this command from your script. To load a changed configuration file, restart the service or container.";
+        }
+
+        if (path.Contains("/idp-config/ldap", StringComparison.Ordinal))
+        {
+            return "The directory is configured at startup. Set auth.ldap or the MINIO_IDENTITY_LDAP_ variables, and check it with 'bleepstore ldap status'.";
+        }
+
+        return path.Split('/') is ["kms", ..] or [_, "kms", ..]
+            ? KmsRoutes.Unsupported
+            : $"The MinIO admin call {method} {path} is not supported by BleepStore. "
+                + "It supports mc quota, mc replicate, mc ilm tier, mc idp ldap and mc admin info, user, group, policy and accesskey. "
+                + "For other tasks, see 'bleepstore --help'.";
+    }
+
     private void Audit(AuditRecord record, HttpContext context)
     {
         if (record.IsFailedSignIn || (record.Action is not null && !HttpMethods.IsGet(context.Request.Method)))
@@ -107,7 +128,7 @@ internal sealed partial class MinioAdminRoutes(
     private async Task<(int Status, byte[] Body)> ExecuteAsync(
         HttpContext context, IncomingRequest incoming, BufferedDocument document, AuditRecord record, CancellationToken cancellationToken)
     {
-        var path = incoming.RawPath[Prefix.Length..];
+        var path = incoming.RawPath.StartsWith(KmsRoutes.Path, StringComparison.Ordinal) ? "kms/" : incoming.RawPath[Prefix.Length..];
         var operation = path.Split('/', 2) is ["v3" or "v4", var name]
             ? _operations.GetValueOrDefault((incoming.Method, TierOperations.ToOperationName(name)))
             : null;
@@ -117,26 +138,9 @@ internal sealed partial class MinioAdminRoutes(
         document.Caller = verified.Caller;
         record.Resource = operation?.Parameter is { } parameter ? incoming.Query[parameter] : null;
         record.Details.Add(("status", incoming.Query["status"]));
-        if (operation is null && path.EndsWith("/service", StringComparison.Ordinal))
-        {
-            // Success would make mc report a restart that did not happen.
-            throw AdminErrors.NotSupported(
-                "mc admin service is not supported by BleepStore, and the server was not restarted. Changes made with mc apply immediately, "
-                    + "so remove this command from your script. To load a changed configuration file, restart the service or container.");
-        }
-
-        if (operation is null && path.Contains("/idp-config/ldap", StringComparison.Ordinal))
-        {
-            throw AdminErrors.NotSupported(
-                "The directory is configured at startup. Set auth.ldap or the MINIO_IDENTITY_LDAP_ variables, and check it with 'bleepstore ldap status'.");
-        }
-
         if (operation is null)
         {
-            throw AdminErrors.NotSupported(
-                $"The MinIO admin call {incoming.Method} {path} is not supported by BleepStore. "
-                    + "It supports mc quota, mc replicate, mc ilm tier, mc idp ldap and mc admin info, user, group, policy and accesskey. "
-                    + "For other tasks, see 'bleepstore --help'.");
+            throw AdminErrors.NotSupported(DescribeUnsupported(incoming.Method, path));
         }
 
         var call = new AdminCall(verified, signer, cipher, record);
@@ -221,7 +225,9 @@ internal static class MinioAdminRegistration
         services.AddSingleton<IAdminOperations>(provider => provider.GetRequiredService<ServiceAccountQueries>());
         services.AddSingleton<IAdminOperations, LdapPolicyOperations>();
         services.AddSingleton<IAdminOperations, LdapKeyOperations>();
-        services.AddSingleton<IMinioRoutes, MinioAdminRoutes>();
+        services.AddSingleton<MinioAdminRoutes>();
+        services.AddSingleton<IMinioRoutes>(provider => provider.GetRequiredService<MinioAdminRoutes>());
+        services.AddSingleton<IMinioRoutes, KmsRoutes>();
         return services;
     }
 }
