@@ -39,12 +39,13 @@ internal static class ExternalUserOptions
         var errors = settings.Errors.Count;
         var servers = settings.ReadList(Section + "servers", Server);
         var ldap = new LdapSettings(
-            [.. servers.Where(text => Server.Parse(text, out _)).Select(text => new Uri(text))],
+            ToUrls(servers),
             settings.Read(Section + "bind_dn", null, SettingTypes.OptionalText) ?? "",
             settings.Read(Section + "bind_password", null, SettingTypes.OptionalText, isSecret: true) ?? "",
             ReadBases(settings, "user_base_dn"),
             ReadFilter(settings, "user_filter") ?? LdapFilter.Any)
         {
+            DomainControllers = ToUrls(settings.ReadList(Section + "domain_controllers", Server)),
             GroupBases = ReadBases(settings, "group_base_dn"),
             GroupFilter = ReadFilter(settings, "group_filter"),
             UsesStartTls = settings.Read(Section + "start_tls", true, SettingTypes.Flag),
@@ -60,7 +61,9 @@ internal static class ExternalUserOptions
         var attribute = SettingTypes.TextWhere(text => text.Length == 0 || LdapFilterParser.IsAttribute(text), "an attribute name");
         if (settings.Read(Section + "id_attribute", "", attribute) is { Length: > 0 } id)
         {
-            ldap = ldap with { IdAttributes = [id] };
+            ldap = ldap.IsNameAttribute(id)
+                ? ldap with { FormerIdAttribute = id }
+                : ldap with { IdAttributes = [.. ldap.IdAttributes.Prepend(id).Distinct(StringComparer.OrdinalIgnoreCase)] };
         }
 
         if (servers.IsEmpty && ldap is { BindDn: "", UserBases.IsEmpty: true, Mappings.IsEmpty: true })
@@ -76,11 +79,14 @@ internal static class ExternalUserOptions
         return ldap;
     }
 
+    private static ImmutableArray<Uri> ToUrls(IEnumerable<string> texts) => [.. texts.Where(text => Server.Parse(text, out _)).Select(text => new Uri(text))];
+
     private static void Check(SettingReader settings, LdapSettings ldap)
     {
         (bool IsWrong, string Key, string Reason)[] rules =
         [
             (ldap.Servers.IsEmpty, "servers", "must be set."),
+            (ldap.DomainControllers.Any(DomainControllers.IsCatalog), "domain_controllers", "must not use the global catalog's ports, 3268 and 3269."),
             (ldap.BindDn.Length == 0, "bind_dn", "must be set to the account that looks users up."),
             (ldap.BindPassword.Length == 0, "bind_password", "must be set."),
             (ldap.UserBases.IsEmpty, "user_base_dn", "must be set."),
@@ -95,7 +101,12 @@ internal static class ExternalUserOptions
             settings.Reject(Section + key, reason, isSecret: key == "bind_password");
         }
 
-        if (!ldap.UsesStartTls && ldap.Servers.Any(server => server.Scheme == "ldap"))
+        if (ldap.FormerIdAttribute is not null)
+        {
+            settings.Warn(Section + "id_attribute", "is ignored, because a name can pass to another person. Remove it, or choose a stable ID.");
+        }
+
+        if (!ldap.UsesStartTls && ldap.Servers.Concat(ldap.DomainControllers).Any(server => server.Scheme == "ldap"))
         {
             settings.Warn(Section + "start_tls", "is off, so passwords are sent to the directory without encryption.");
         }
@@ -108,8 +119,8 @@ internal static class ExternalUserOptions
 
     // A DN contains commas, so several are separated by semicolons.
     private static ImmutableArray<string> ReadBases(SettingReader settings, string key)
-        => [.. (settings.Read(Section + key, null, SettingTypes.OptionalText) ?? "")
-            .Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)];
+        => [.. DistinguishedName.Split(settings.Read(Section + key, null, SettingTypes.OptionalText) ?? "", ';')
+            .Select(dn => dn.Trim()).Where(dn => dn.Length > 0)];
 
     private static LdapFilter? ReadFilter(SettingReader settings, string key)
     {

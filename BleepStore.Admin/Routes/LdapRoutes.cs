@@ -62,7 +62,7 @@ internal sealed class LdapRoutes(
             try
             {
                 var problems = await directory.ReadAsync(server, reader => reader.CheckBasesAsync(cancellationToken), cancellationToken);
-                return new LdapServerView(server.OriginalString, problems.Count == 0 ? null : string.Join(' ', problems));
+                return new LdapServerView(server.OriginalString, problems.Count == 0 ? null : string.Join(' ', problems.Select(item => item.Problem)));
             }
             catch (LdapException e)
             {
@@ -86,7 +86,8 @@ internal sealed class LdapRoutes(
                 entry.Name,
                 entry.Suspension ?? "active",
                 (await records.FindAsync(kind, entry, cancellationToken))?.Name,
-                [.. entry.Groups.Values.Order(StringComparer.Ordinal)]))
+                [.. entry.Groups.Dns.Order(StringComparer.Ordinal)],
+                entry.Problems.IsEmpty ? null : string.Join(' ', entry.Problems)))
             : AdminResponse.NotFound(DirectoryMappings.DescribeMissing(kind, subject));
     }
 
@@ -151,5 +152,5 @@ internal sealed class LdapRoutes(
 
     internal sealed record LdapIdentityList(LdapIdentityView[] Identities);
 
-    internal sealed record EntryView(string Dn, string Name, string State, string? IamName, string[] Groups);
+    internal sealed record EntryView(string Dn, string Name, string State, string? IamName, string[] Groups, string? Problem);
 }

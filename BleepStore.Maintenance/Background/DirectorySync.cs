@@ -34,7 +34,8 @@ internal sealed partial class DirectorySync(
         _hasReachedDirectory = false;
         try
         {
-            problems = new(await directory.ReadAsync(reader => reader.CheckBasesAsync(cancellationToken), cancellationToken));
+            var unreadable = await directory.ReadAsync(reader => reader.CheckBasesAsync(cancellationToken), cancellationToken);
+            problems = new(unreadable.Select(item => item.Problem));
         }
         catch (LdapException)
         {
@@ -52,9 +53,9 @@ internal sealed partial class DirectorySync(
             problems.Enqueue($"The pass took {(long)elapsed.TotalSeconds} seconds, so a change in the directory can take more than five minutes to apply.");
         }
 
-        if (!problems.IsEmpty)
+        if (problems.Distinct(StringComparer.Ordinal).ToArray() is { Length: > 0 } all)
         {
-            throw new LdapException(string.Join(' ', problems.Take(3)) + (problems.Count > 3 ? $" There are {problems.Count - 3} more problems." : ""));
+            throw new LdapException(string.Join(' ', all.Take(3)) + (all.Length > 3 ? $" There are {all.Length - 3} more problems." : ""));
         }
     }
 
@@ -116,8 +117,7 @@ internal sealed partial class DirectorySync(
             isConnected = true;
             for (; waiting.TryPeek(out var identity); waiting.Dequeue())
             {
-                var link = identity.Directory!;
-                found.Add((identity, await reader.CheckAsync(identity.Kind, new DirectoryEntry(link.Id, link.Dn, link.Name), cancellationToken)));
+                found.Add((identity, await reader.CheckAsync(identity.Kind, identity.Directory!, cancellationToken)));
                 JobState.Current?.ReportProgress();
             }
 
@@ -128,11 +128,16 @@ internal sealed partial class DirectorySync(
     private async Task UpdateAsync(
         IdentityRecord identity, DirectoryEntry entry, List<IdentityRecord> groups, ConcurrentQueue<string> problems, CancellationToken cancellationToken)
     {
-        await records.UpdateAsync(identity, entry, groups, cancellationToken);
-        if (entry.Suspension != identity.Directory!.Suspension)
+        var suspension = await records.UpdateAsync(identity, entry, groups, cancellationToken);
+        foreach (var problem in entry.Problems.Concat(groups.Select(entry.Groups.FindDoubt).OfType<string>().Take(1)))
+        {
+            problems.Enqueue(problem);
+        }
+
+        if (suspension != identity.Directory!.Suspension)
         {
             var dn = LogText.EscapeControls(entry.Dn);
-            Log.Changed(logger, identity.Name, dn, entry.Suspension ?? "active");
+            Log.Changed(logger, identity.Name, dn, suspension ?? "active");
         }
 
         if (entry.Suspension == Suspensions.TooManyGroups)

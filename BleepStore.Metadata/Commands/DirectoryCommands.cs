@@ -15,6 +15,13 @@ internal sealed record VerifyDirectoryIdentity : MetadataCommand<IdentityStatus>
 
     public required string? Suspension { get; init; }
 
+    public required ImmutableArray<string> OtherIds { get; init; }
+
+    public required bool IsDomainScoped { get; init; }
+
+    /// <summary>False if the answer was incomplete. The changes then apply, but the last confirmation is not renewed.</summary>
+    public required bool IsConfirmed { get; init; }
+
     public ImmutableArray<string> Join { get; init; } = [];
 
     public ImmutableArray<string> Leave { get; init; } = [];
@@ -45,7 +52,15 @@ internal sealed record VerifyDirectoryIdentity : MetadataCommand<IdentityStatus>
         ];
         transaction.PutIdentity(changes.Aggregate(identity, (current, change) => change.Apply(transaction, current).Changed) with
         {
-            Directory = link with { Dn = Dn, Name = Name, Suspension = Suspension, VerifiedAt = Time },
+            Directory = link with
+            {
+                Dn = Dn,
+                Name = Name,
+                Suspension = Suspension,
+                OtherIds = OtherIds,
+                IsDomainScoped = IsDomainScoped,
+                VerifiedAt = IsConfirmed ? Time : link.VerifiedAt,
+            },
         });
         return IdentityStatus.Done;
     }

@@ -28,6 +28,13 @@ internal static class DirectoryLinkEncoding
             writer.OptionalText(7, arn);
         }
 
+        // Release 0.3 drops these fields when it writes the record. The next synchronization restores them.
+        foreach (var id in link.OtherIds)
+        {
+            writer.OptionalText(8, id);
+        }
+
+        writer.Flag(9, link.IsDomainScoped);
         writer.EndMessage(start);
     }
 
@@ -45,6 +52,8 @@ internal static class DirectoryLinkEncoding
                 5 => link with { VerifiedAt = reader.Time() },
                 6 => link with { DeclaredAs = link.DeclaredAs.Add(reader.Text()) },
                 7 => link with { DeclaredPolicies = link.DeclaredPolicies.Add(reader.Text()) },
+                8 => link with { OtherIds = link.OtherIds.Add(reader.Text()) },
+                9 => link with { IsDomainScoped = reader.Flag() },
                 _ => link,
             };
         }

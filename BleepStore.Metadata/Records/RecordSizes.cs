@@ -13,7 +13,7 @@ internal static class RecordSizes
     public static long Of(IdentityRecord identity)
     {
         var size = Record + Of(identity.Path) + Of(identity.Document) + Of(identity.SourceDocument) + Of(identity.Description)
-            + (identity.Directory is { } link ? Record + Of(link.Dn) + (Entry * link.DeclaredPolicies.Length) : 0)
+            + (identity.Directory is { } link ? Record + Of(link.Dn) + (Entry * (link.DeclaredPolicies.Length + link.OtherIds.Length)) : 0)
             + (Entry * (identity.AccessKeys.Length + identity.AttachedPolicies.Length + identity.Groups.Length + (4 * identity.Tags.Length)));
         foreach (var policy in identity.InlinePolicies)
         {

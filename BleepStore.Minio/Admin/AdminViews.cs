@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Ldap;
 using BleepStore.S3.Operations.QueryApi.Iam;
 
 namespace BleepStore.Minio.Admin;
@@ -54,10 +55,33 @@ internal static class AdminViews
         => name is not null && IamNames.IsName(name, IamLimits.MaxName) && !name.Contains(',', StringComparison.Ordinal) ? name
             : throw AdminErrors.Invalid($"A group or policy name must be 1 to {IamLimits.MaxName} letters, digits and the characters + = . @ _ -");
 
-    /// <summary>Loads an identity of the caller's account.</summary>
+    /// <summary>Returns whether a text is an identity's name, or the DN of its directory entry.</summary>
+    public static bool IsNamed(IdentityRecord identity, string text)
+        => identity.Name == text || (identity.Directory is { } link && DistinguishedName.AreEqual(link.Dn, text));
+
+    /// <summary>Loads an identity of the caller's account by name. A directory user or group is also found by its DN.</summary>
     /// <exception cref="MinioAdminException">The identity does not exist.</exception>
     public static async Task<IdentityRecord> GetAsync(
         this IdentityEditor identities, AdminCall call, IdentityKind kind, string name, CancellationToken cancellationToken)
         => (IamNames.IsName(name, IamLimits.MaxName) ? await identities.FindAsync(call.Account, kind, name, cancellationToken) : null)
+            ?? await FindByDnAsync(identities, call, kind, name, cancellationToken)
             ?? throw AdminErrors.NotFound(kind, name);
+
+    private static async Task<IdentityRecord?> FindByDnAsync(
+        IdentityEditor identities, AdminCall call, IdentityKind kind, string dn, CancellationToken cancellationToken)
+    {
+        if (kind is not (IdentityKind.User or IdentityKind.Group) || !DistinguishedName.IsValid(dn))
+        {
+            return null;
+        }
+
+        var holders = (await identities.ListSummariesAsync(call.Account, kind, cancellationToken)).Where(identity => IsNamed(identity, dn)).ToList();
+        var present = holders.FindAll(identity => identity.Directory?.Suspension != Suspensions.Missing);
+        return (present.Count > 0 ? present : holders) switch
+        {
+            [] => null,
+            [var only] => await identities.FindAsync(call.Account, kind, only.Name, cancellationToken),
+            var several => throw AdminErrors.Conflict($"Several entries have had this DN. Use one of {string.Join(", ", several.Select(one => one.Name))}."),
+        };
+    }
 }

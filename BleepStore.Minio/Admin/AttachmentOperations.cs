@@ -6,7 +6,8 @@ using BleepStore.S3.Accounts;
 namespace BleepStore.Minio.Admin;
 
 /// <summary>The calls behind <c>mc admin policy attach</c>, <c>detach</c> and <c>entities</c>, and the older <c>mc admin policy set</c>.</summary>
-internal sealed class AttachmentOperations(IdentityEditor identities, PolicyCatalog policies, TimeProvider time) : IAdminOperations
+internal sealed class AttachmentOperations(IdentityEditor identities, DirectoryMappings mappings, PolicyCatalog policies, TimeProvider time)
+    : IAdminOperations
 {
     private const string AssociateAction = "admin:UpdatePolicyAssociation";
 
@@ -31,7 +32,7 @@ internal sealed class AttachmentOperations(IdentityEditor identities, PolicyCata
             throw AdminErrors.Invalid("Specify at least one policy, and either a user or a group.");
         }
 
-        var identity = await GetTargetAsync(call, isGroup, body.Group + body.User, names, cancellationToken);
+        var identity = await GetTargetAsync(call, isGroup, body.Group + body.User, names, isAttach, cancellationToken);
         var changed = names.Where(name => AdminViews.PolicyNames(identity).Contains(name, StringComparer.Ordinal) != isAttach).ToArray();
         if (changed.Length == 0)
         {
@@ -46,19 +47,24 @@ internal sealed class AttachmentOperations(IdentityEditor identities, PolicyCata
     private async Task<JsonNode?> SetAsync(AdminCall call, CancellationToken cancellationToken)
     {
         var names = (call.Find("policyName") ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        var identity = await GetTargetAsync(call, call.Find("isGroup") == "true", call.Get("userOrGroup"), names, cancellationToken);
+        var isGroup = call.Find("isGroup") == "true";
+        var identity = await GetTargetAsync(call, isGroup, call.Get("userOrGroup"), names, isAttach: names.Length > 0, cancellationToken);
         var current = AdminViews.PolicyNames(identity).ToArray();
         await ApplyAsync(
             call, identity, [.. names.Except(current, StringComparer.Ordinal)], [.. current.Except(names, StringComparer.Ordinal)], cancellationToken);
         return null;
     }
 
-    private async Task<IdentityRecord> GetTargetAsync(AdminCall call, bool isGroup, string name, string[] policyNames, CancellationToken cancellationToken)
+    private async Task<IdentityRecord> GetTargetAsync(
+        AdminCall call, bool isGroup, string name, string[] policyNames, bool isAttach, CancellationToken cancellationToken)
     {
         call.SetResource(name);
         call.AddDetail("kind", isGroup ? "group" : "user");
         call.AddDetail("policies", string.Join(',', policyNames));
-        var identity = await identities.GetAsync(call, isGroup ? IdentityKind.Group : IdentityKind.User, name, cancellationToken);
+        var kind = isGroup ? IdentityKind.Group : IdentityKind.User;
+        var identity = isAttach && await mappings.NamesEntryAsync(call.Account, kind, name, cancellationToken)
+            ? await mappings.ResolveAsync(kind, name, cancellationToken) ?? throw AdminErrors.NotInDirectory(kind, name)
+            : await identities.GetAsync(call, kind, name, cancellationToken);
         foreach (var policy in policyNames)
         {
             await policies.GetAsync(call, policy, cancellationToken);
@@ -95,14 +101,14 @@ internal sealed class AttachmentOperations(IdentityEditor identities, PolicyCata
         return new JsonObject
         {
             ["timestamp"] = time.GetUtcNow().UtcDateTime,
-            ["userMappings"] = AdminViews.List(users.Where(user => userNames.Contains(user.Name, StringComparer.Ordinal)).Select(user => new JsonObject
+            ["userMappings"] = AdminViews.List(users.Where(user => userNames.Any(name => AdminViews.IsNamed(user, name))).Select(user => new JsonObject
             {
                 ["user"] = user.Name,
                 ["policies"] = AdminViews.List(AdminViews.PolicyNames(user)),
                 ["memberOfMappings"] = AdminViews.List(
                     groups.Where(group => !group.AttachedPolicies.IsEmpty && user.Groups.Contains(group.Name, StringComparer.Ordinal)).Select(GroupView)),
             })),
-            ["groupMappings"] = AdminViews.List(groups.Where(group => groupNames.Contains(group.Name, StringComparer.Ordinal)).Select(GroupView)),
+            ["groupMappings"] = AdminViews.List(groups.Where(group => groupNames.Any(name => AdminViews.IsNamed(group, name))).Select(GroupView)),
             ["policyMappings"] = AdminViews.List(holders.Where(policy => isUnfiltered || policyNames.Contains(policy.Key, StringComparer.Ordinal))
                 .OrderBy(policy => policy.Key, StringComparer.Ordinal)
                 .Select(policy => new JsonObject

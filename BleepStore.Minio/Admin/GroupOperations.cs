@@ -51,7 +51,7 @@ internal sealed class GroupOperations(IdentityEditor identities, AdminAuthorizer
         // Change the caller last, because the change can take away the permission that the other changes need.
         foreach (var user in users.OrderBy(user => user.Id == call.Caller.IdentityId))
         {
-            var change = body.IsRemove ? new ChangeAccess { Leave = [name] } : new ChangeAccess { Join = [name] };
+            var change = body.IsRemove ? new ChangeAccess { Leave = [group.Name] } : new ChangeAccess { Join = [name] };
             AdminErrors.Check(await identities.ChangeAsync(user, change, cancellationToken), IdentityKind.User, user.Name);
         }
 

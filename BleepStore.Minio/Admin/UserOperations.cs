@@ -104,6 +104,7 @@ internal sealed class UserOperations(IdentityEditor identities, MinioKeys keys, 
     {
         var (name, isDisabled) = (call.Get("accessKey"), AdminViews.ParseIsDisabled(call.Get("status")));
         await authorizer.RequireAsync(call, isDisabled ? "admin:DisableUser" : "admin:EnableUser", cancellationToken);
+        name = (await identities.GetAsync(call, IdentityKind.User, name, cancellationToken)).Name;
         if (isDisabled && IsCaller(call, name))
         {
             throw AdminErrors.Invalid("Users cannot disable themselves.");
@@ -116,13 +117,13 @@ internal sealed class UserOperations(IdentityEditor identities, MinioKeys keys, 
 
     private async Task<JsonNode?> RemoveAsync(AdminCall call, CancellationToken cancellationToken)
     {
-        var name = call.Get("accessKey");
+        var user = await identities.GetAsync(call, IdentityKind.User, call.Get("accessKey"), cancellationToken);
+        var name = user.Name;
         if (IsCaller(call, name))
         {
             throw AdminErrors.Invalid("Users cannot remove themselves.");
         }
 
-        var user = await identities.GetAsync(call, IdentityKind.User, name, cancellationToken);
         var authority = await authorizer.GetAuthorityAsync(call, "admin:DeleteUser", cancellationToken);
         foreach (var accessKey in user.AccessKeys)
         {

@@ -54,17 +54,25 @@ internal sealed class DirectoryPlanner(
         IdentityKind kind, IEnumerable<Mapping> mappings, bool delete, CancellationToken cancellationToken)
     {
         var byDn = mappings.Where(mapping => IsDn(mapping.Dn)).ToLookup(mapping => mapping.Dn, mapping => mapping.Policies, StringComparer.Ordinal);
-        var existing = (await records.ListAsync(kind, cancellationToken)).ToLookup(identity => identity.Directory!.Id, StringComparer.Ordinal);
+        var existing = await records.ListAsync(kind, cancellationToken);
+        var byId = existing.SelectMany(identity => identity.Directory!.OtherIds.Prepend(identity.Directory.Id), (identity, id) => (identity, id))
+            .ToLookup(pair => pair.id, pair => pair.identity, StringComparer.OrdinalIgnoreCase);
+        var resolved = new HashSet<string>(StringComparer.Ordinal);
         var (reserved, names) = (local.NamesOf(kind), new Dictionary<string, string>(StringComparer.Ordinal));
-        var holders = existing.SelectMany(all => all).ToLookup(identity => identity.Directory!.Dn, StringComparer.OrdinalIgnoreCase);
+        var holders = existing.ToLookup(identity => identity.Directory!.Dn, StringComparer.OrdinalIgnoreCase);
         var found = await ResolveAsync(kind, byDn.Select(mapping => mapping.Key), cancellationToken);
         foreach (var spellings in found.GroupBy(pair => pair.Entry.Id, StringComparer.Ordinal))
         {
-            var (entry, stored) = (spellings.First().Entry, existing[spellings.Key].FirstOrDefault());
+            var entry = spellings.First().Entry;
+            var stored = entry.FindRecord(entry.Ids.Append(entry.FormerId).OfType<string>().SelectMany(id => byId[id]));
+            if (stored is not null)
+            {
+                resolved.Add(stored.Id);
+            }
 
             // MinIO knows only DNs. If an earlier import or sign-in saw another person at this DN, the archive's grants may be that person's.
             if (kind == IdentityKind.User && (stored is null || !IamImportMark.IsImported(stored))
-                && holders[entry.Dn].FirstOrDefault(other => other.Directory!.Id != entry.Id) is { } former)
+                && holders[entry.Dn].FirstOrDefault(other => !entry.Is(other.Directory!)) is { } former)
             {
                 plan.Problems.Add($"user {entry.Dn}: Not imported, because this DN belonged to another directory entry, the user {former.Name}.");
                 continue;
@@ -86,9 +94,8 @@ internal sealed class DirectoryPlanner(
             await PlanIdentityAsync(identity, stored is null, entry, local.PoliciesOf(SubjectOf(identity), policies), cancellationToken);
         }
 
-        var resolved = found.Select(pair => pair.Entry.Id).ToHashSet(StringComparer.Ordinal);
         await PlanRemovalsAsync(
-            existing.Where(all => !resolved.Contains(all.Key)).SelectMany(all => all)
+            existing.Where(identity => !resolved.Contains(identity.Id))
                 .Where(identity => IamImportMark.IsImported(identity) && !identity.AttachedPolicies.IsEmpty)
                 .Where(identity => !byDn.Any(mapping => DirectoryIdentities.IsCalled(identity, mapping.Key))),
             delete,

@@ -26,8 +26,11 @@ internal sealed class DirectoryIdentities(IMetadataStore metadata, RootAccount r
 
     /// <summary>Returns whether a DN or name refers to a record. This is only for selecting records while the directory may be unavailable.</summary>
     public static bool IsCalled(IdentityRecord identity, string subject)
-        => identity.Directory is { } link
-            && new[] { link.Dn, link.Name, identity.Name }.Any(text => Simplify(text).Equals(Simplify(subject), StringComparison.OrdinalIgnoreCase));
+        => identity.Directory is { } link && (HasName(link, subject) || identity.Name.Equals(subject.Trim(), StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>Returns whether an entry had a DN or name when it was last seen.</summary>
+    public static bool HasName(DirectoryLink link, string subject)
+        => DistinguishedName.AreEqual(link.Dn, subject) || link.Name.Equals(subject.Trim(), StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Returns the ARNs of a record's managed policies, including those that the configuration maps to it.</summary>
     public static IEnumerable<string> PoliciesOf(IdentityRecord identity)
@@ -52,8 +55,8 @@ internal sealed class DirectoryIdentities(IMetadataStore metadata, RootAccount r
             }
         }
 
-        // The entry is new, or has been renamed.
-        return await EnumerateAsync(kind, cancellationToken).FirstOrDefaultAsync(identity => identity.Directory!.Id == entry.Id, cancellationToken);
+        // The entry is new, has been renamed or has other IDs now.
+        return entry.FindRecord(await EnumerateAsync(kind, cancellationToken).Where(identity => entry.Is(identity.Directory!)).ToListAsync(cancellationToken));
     }
 
     /// <summary>Builds the record of a new entry. It gives no access until <see cref="UpdateAsync"/> has run.</summary>
@@ -72,7 +75,8 @@ internal sealed class DirectoryIdentities(IMetadataStore metadata, RootAccount r
             // If another request has just stored the entry, return its name, so that the entry cannot get two records.
             if (await metadata.FindIdentityAsync(Account, kind, name, cancellationToken) is not { } taken || taken.Directory?.Id == entry.Id)
             {
-                return IdentityEditor.NewRecord(Account, kind, name) with { Directory = new DirectoryLink(entry.Id, entry.Dn, entry.Name) };
+                var link = new DirectoryLink(entry.Id, entry.Dn, entry.Name) { IsDomainScoped = entry.IsDomainScoped };
+                return IdentityEditor.NewRecord(Account, kind, name) with { Directory = link with { OtherIds = entry.OtherIdsFor(link) } };
             }
         }
 
@@ -113,41 +117,62 @@ internal sealed class DirectoryIdentities(IMetadataStore metadata, RootAccount r
         throw new LdapException($"Other requests kept changing the record of {entry.Dn}. Try again.");
     }
 
-    /// <summary>Makes a record match its entry. Writes only if something has changed, or if a user's confirmation is due for renewal.</summary>
+    /// <summary>
+    /// Makes a record match its entry. Writes only if something has changed, or if a user's confirmation is due for renewal. A membership that
+    /// could not be checked stays as it is. If that may leave the user too much access, the user is neither confirmed nor resumed.
+    /// </summary>
     /// <param name="groups">The groups whose memberships are updated. Local groups are never among them.</param>
-    public async Task UpdateAsync(IdentityRecord identity, DirectoryEntry entry, IReadOnlyList<IdentityRecord> groups, CancellationToken cancellationToken)
+    /// <returns>The suspension that the record has now.</returns>
+    public async Task<string?> UpdateAsync(
+        IdentityRecord identity, DirectoryEntry entry, IReadOnlyList<IdentityRecord> groups, CancellationToken cancellationToken)
     {
-        var (link, now, isActiveUser) = (identity.Directory!, time.GetUtcNow(), identity.Kind == IdentityKind.User && entry.Suspension is null);
-        var changed = groups.Where(group => isActiveUser && entry.Groups.ContainsKey(group.Directory!.Id) != identity.Groups.Contains(group.Name))
-            .ToLookup(group => entry.Groups.ContainsKey(group.Directory!.Id), group => group.Name);
-        var isDue = isActiveUser && (now - link.VerifiedAt).Duration() >= settings.Ldap!.MaxOutage / 24;
-        if (isDue || changed.Count > 0 || (link.Dn, link.Name, link.Suspension) != (entry.Dn, entry.Name, entry.Suspension))
+        var link = identity.Directory!;
+        var now = time.GetUtcNow();
+        var isActiveUser = identity.Kind == IdentityKind.User && entry.Suspension is null;
+        var changed = groups
+            .Where(group => isActiveUser && entry.Groups.FindDoubt(group) is null)
+            .Where(group => entry.Groups.Contains(group.Directory!) != identity.Groups.Contains(group.Name))
+            .ToLookup(group => entry.Groups.Contains(group.Directory!), group => group.Name);
+        var isConfirmed = !isActiveUser || await CanConfirmAsync(identity, entry, groups, cancellationToken);
+        var command = new VerifyDirectoryIdentity
         {
-            var command = new VerifyDirectoryIdentity
-            {
-                Time = now,
-                Identity = identity,
-                Dn = entry.Dn,
-                Name = entry.Name,
-                Suspension = entry.Suspension,
-                Join = [.. changed[true]],
-                Leave = [.. changed[false]],
-            };
+            Time = now,
+            Identity = identity,
+            Dn = entry.Dn,
+            Name = entry.Name,
+            Suspension = isConfirmed ? entry.Suspension : link.Suspension,
+            OtherIds = entry.OtherIdsFor(link),
+            IsDomainScoped = entry.IsDomainScoped,
+            IsConfirmed = isConfirmed,
+            Join = [.. changed[true]],
+            Leave = [.. changed[false]],
+        };
+        var isDue = isActiveUser && isConfirmed && (now - link.VerifiedAt).Duration() >= settings.Ldap!.MaxOutage / 24;
+        if (isDue || changed.Count > 0 || !link.OtherIds.SequenceEqual(command.OtherIds, StringComparer.Ordinal)
+            || (link.Dn, link.Name, link.Suspension, link.IsDomainScoped) != (command.Dn, command.Name, command.Suspension, command.IsDomainScoped))
+        {
             await metadata.ExecuteAsync(command, cancellationToken);
         }
+
+        return command.Suspension;
     }
 
     /// <summary>Returns whether a policy applies to an entry, directly or through a group.</summary>
     /// <param name="user">The entry's record, if it has one.</param>
     public async Task<bool> HasPolicyAsync(IdentityRecord? user, DirectoryEntry entry, CancellationToken cancellationToken)
-        => (user is not null && HasPolicy(user))
-            || await metadata.EnumerateIdentitiesAsync(Account, IdentityKind.Group, after: null, cancellationToken).AnyAsync(
-                group => HasPolicy(group) && (group.Directory is { } link ? entry.Groups.ContainsKey(link.Id) : user?.Groups.Contains(group.Name) == true),
-                cancellationToken);
+    {
+        var groups = metadata.EnumerateIdentitiesAsync(Account, IdentityKind.Group, after: null, cancellationToken);
+        return (user is not null && HasPolicy(user)) || await groups.AnyAsync(group => HasPolicy(group) && IsMember(group), cancellationToken);
+
+        bool IsMember(IdentityRecord group) => group.Directory is { } link
+            ? entry.Groups.Contains(link) || KeepsUnseenGrants(user, entry, group)
+            : user?.Groups.Contains(group.Name) == true;
+    }
+
+    private static bool KeepsUnseenGrants(IdentityRecord? user, DirectoryEntry entry, IdentityRecord group)
+        => user?.Groups.Contains(group.Name) == true && group.Directory!.Suspension != Suspensions.Missing && entry.Groups.FindDoubt(group) is not null;
 
     private static bool HasPolicy(IdentityRecord identity) => !identity.InlinePolicies.IsEmpty || PoliciesOf(identity).Any();
-
-    private static string Simplify(string dn) => string.Join(',', dn.Split(',', StringSplitOptions.TrimEntries));
 
     private static ImmutableArray<string> NamesOf(DirectoryEntry entry)
     {
@@ -156,6 +181,12 @@ internal sealed class DirectoryIdentities(IMetadataStore metadata, RootAccount r
         ImmutableArray<string> generated = [$"{prefix}-{hash[..8]}", $"{prefix}-{hash[..20]}"];
         return valid == entry.Name && valid.Length <= MaxName ? generated.Insert(0, valid) : generated;
     }
+
+    private async Task<bool> CanConfirmAsync(
+        IdentityRecord user, DirectoryEntry entry, IReadOnlyList<IdentityRecord> groups, CancellationToken cancellationToken)
+        => !(entry.IsExpiryHidden && user.Directory!.Suspension == Suspensions.Expired)
+            && !groups.Any(group => KeepsUnseenGrants(user, entry, group))
+            && await DirectoryDenials.FindUnseenAsync(metadata, user, entry, groups, cancellationToken) is null;
 
     private IAsyncEnumerable<IdentityRecord> EnumerateAsync(IdentityKind kind, CancellationToken cancellationToken)
         => metadata.EnumerateIdentitiesAsync(Account, kind, after: null, cancellationToken).Where(identity => identity.Directory is not null);

@@ -11,9 +11,16 @@ internal sealed class DirectoryMappings(LdapDirectory directory, DirectoryIdenti
 {
     public const string Declared = "This mapping is defined in auth.ldap.mappings. Remove it there and restart the server.";
 
+    private const int MaxIamName = 128;
+
     public static string DescribeMissing(IdentityKind kind, string subject) => kind == IdentityKind.User
         ? $"The directory has no single user {subject} that is below auth.ldap.user_base_dn and matches auth.ldap.user_filter."
-        : $"The directory has no single group {subject} below auth.ldap.group_base_dn.";
+        : $"The directory has no single group {subject} that is below auth.ldap.group_base_dn and that auth.ldap.group_filter can find.";
+
+    /// <summary>Returns whether a name in an account's request is a DN for the directory. An IAM name can look like a DN, and takes precedence.</summary>
+    public async Task<bool> NamesEntryAsync(string account, IdentityKind kind, string name, CancellationToken cancellationToken)
+        => directory.Settings is not null && account == records.Account && DistinguishedName.IsValid(name)
+            && (name.Length > MaxIamName || await identities.FindAsync(account, kind, name, cancellationToken) is null);
 
     /// <summary>Looks a DN or name up in the directory, and returns its record, which is created if necessary. Returns null if there is no entry.</summary>
     /// <exception cref="LdapException">The directory is unavailable.</exception>
@@ -33,7 +40,7 @@ internal sealed class DirectoryMappings(LdapDirectory directory, DirectoryIdenti
         var found = all.FindAll(identity => DirectoryIdentities.IsCalled(identity, subject));
         return found.Count == 0 && directory.Settings is not null && subject.Contains('=', StringComparison.Ordinal)
             && await directory.ReadAsync(reader => reader.FindAsync(kind, subject, cancellationToken), cancellationToken) is { } entry
-                ? all.FindAll(identity => identity.Directory!.Id == entry.Id)
+                ? all.FindAll(identity => entry.Is(identity.Directory!))
                 : found;
     }
 
@@ -46,7 +53,8 @@ internal sealed class DirectoryMappings(LdapDirectory directory, DirectoryIdenti
             var links = (await records.ListAsync(ofKind.Key, cancellationToken)).ConvertAll(identity => identity.Directory!);
             foreach (var mapping in ofKind)
             {
-                var isApplied = links.Exists(link => link.Suspension != Suspensions.Missing && link.DeclaredAs.Contains(mapping.Subject));
+                var isApplied = links.Exists(link => link.DeclaredAs.Contains(mapping.Subject)
+                    && (mapping.Kind == IdentityKind.Group ? link.Suspension is null : link.Suspension != Suspensions.Missing));
                 foreach (var name in mapping.Policies)
                 {
                     isApplied &= await FindArnAsync(name, cancellationToken) is not null;
@@ -89,12 +97,17 @@ internal sealed class DirectoryMappings(LdapDirectory directory, DirectoryIdenti
         return problems;
     }
 
-    // A user's mapping stays with the person who had the DN or name first. A group's mapping follows the DN, so a re-created group keeps its Deny.
+    private static bool IsDeclaredAs(DirectoryLink link, string subject)
+        => link.DeclaredAs.Any(declared => declared.Equals(subject, StringComparison.OrdinalIgnoreCase) || DistinguishedName.AreEqual(declared, subject));
+
+    // A user's mapping stays with the person who had the DN or name first. A group's mapping belongs to the group that has it now.
     private async Task<IdentityRecord?> BindAsync(
         LdapMapping mapping, List<IdentityRecord> existing, bool canRead, List<string> problems, CancellationToken cancellationToken)
     {
-        var earlier = existing.Find(identity => identity.Directory!.DeclaredAs.Contains(mapping.Subject, StringComparer.OrdinalIgnoreCase));
-        if (!canRead || (earlier is not null && (mapping.Kind == IdentityKind.User || earlier.Directory!.Suspension is null)))
+        var earlier = existing.Find(identity => IsDeclaredAs(identity.Directory!, mapping.Subject));
+        var link = earlier?.Directory;
+        var isRenamed = link is not null && !DirectoryIdentities.HasName(link, mapping.Subject);
+        if (!canRead || (link is not null && (mapping.Kind == IdentityKind.User || (link.Suspension is null && !isRenamed))))
         {
             return earlier;
         }
@@ -107,13 +120,15 @@ internal sealed class DirectoryMappings(LdapDirectory directory, DirectoryIdenti
             }
 
             problems.Add("auth.ldap.mappings: " + DescribeMissing(mapping.Kind, mapping.Subject));
+
+            // A missing group may only be hidden, so it keeps the mapping's Deny statements.
+            return isRenamed && link!.Suspension != Suspensions.Missing ? null : earlier;
         }
         catch (LdapException e)
         {
             problems.Add($"auth.ldap.mappings: Cannot look up {mapping.Subject}. {e.Message}");
+            return earlier;
         }
-
-        return earlier;
     }
 
     private async Task<string?> FindArnAsync(string name, CancellationToken cancellationToken)

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
+using BleepStore.S3.Authentication.Ldap;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Rules.Policies;
 
@@ -41,6 +42,21 @@ internal sealed partial class IdentityPolicies(IMetadataStore metadata, TimeProv
         return Denied with { RecordCount = loader.RecordCount };
     }
 
+    /// <summary>Returns whether joining a group could take a permission away.</summary>
+    public static async Task<bool> CanDenyAsync(IMetadataStore metadata, IdentityRecord group, CancellationToken cancellationToken)
+    {
+        var loader = new Loader(metadata, group.AccountId);
+        var policies = ImmutableArray.CreateBuilder<PolicyDocument>();
+        if (await loader.FindAsync(IdentityKind.Group, group.Name, cancellationToken) is not { } current)
+        {
+            return false;
+        }
+
+        await AddAsync(loader, policies, current, cancellationToken);
+        return current.IsDisabled || loader.Problem is not null
+            || policies.Any(policy => policy.Statements.Any(statement => statement.Effect == PolicyEffect.Deny));
+    }
+
     private static async ValueTask<ImmutableArray<PolicyDocument>> FindIdentityPoliciesAsync(
         Loader loader, Caller.Account caller, CancellationToken cancellationToken)
     {
@@ -69,11 +85,25 @@ internal sealed partial class IdentityPolicies(IMetadataStore metadata, TimeProv
                     return Denied.Identity;
                 }
 
+                var first = policies.Count;
                 await AddAsync(loader, policies, found, cancellationToken);
+                if (found.Directory?.Suspension == Suspensions.Missing)
+                {
+                    RemoveGrants(policies, first);
+                }
             }
         }
 
         return policies.DrainToImmutable();
+    }
+
+    // A missing directory group keeps its members while a search fails, because it may only be hidden. Its Deny statements still apply.
+    private static void RemoveGrants(ImmutableArray<PolicyDocument>.Builder policies, int first)
+    {
+        for (var index = first; index < policies.Count; index++)
+        {
+            policies[index] = policies[index] with { Statements = policies[index].Statements.RemoveAll(statement => statement.Effect == PolicyEffect.Allow) };
+        }
     }
 
     private static async ValueTask AddAsync(

@@ -92,6 +92,29 @@ public sealed class MinioLdapTests
         (await LdapSite.CanWriteAsync(key)).ShouldBeFalse();
     }
 
+    [Fact]
+    public async Task Mc_admin_takes_a_DN_in_any_spelling_and_rejects_kms_commands()
+    {
+        const string Dn = @"CN=müller\,\20zoë,OU=People,dc=example,dc=com";
+        await using var ldap = await OpenLdapServer.StartAsync();
+        await using var site = await StartAsync(ldap);
+        using var mc = await McProgram.FindAsync(site.Server.Endpoint, site.Server.AccessKey, site.Server.SecretKey);
+
+        await mc.RunAsync($"admin policy attach s readwrite --user {Dn}");
+        await mc.RunAsync($"admin user svcacct add s {Dn} --access-key zoe-key --secret-key zoe-secret");
+        var key = new QueryClient(site.Server, "zoe-key", "zoe-secret");
+        (await LdapSite.CanWriteAsync(key)).ShouldBeTrue();
+
+        await ldap.StopAsync();
+        (await mc.RunAsync($"idp ldap accesskey ls s {Dn}")).ShouldContain("zoe-key");
+        (await mc.RunAsync($"idp ldap policy entities s --user {Dn}")).ShouldContain("readwrite");
+        (await mc.RunAsync($"admin user info s {Dn}")).ShouldContain("readwrite");
+        await mc.RunAsync($"admin user disable s {Dn}");
+        (await LdapSite.CanWriteAsync(key)).ShouldBeFalse();
+        await mc.RunAsync($"admin policy detach s readwrite --user {Dn}");
+        (await mc.TryAsync("admin kms key status s")).StandardError.ShouldContain("mc admin kms is not supported");
+    }
+
     private static Dictionary<string, string> VariablesOf(OpenLdapServer ldap) => new(StringComparer.Ordinal)
     {
         ["MINIO_IDENTITY_LDAP_SERVER_ADDR"] = ldap.Url["ldap://".Length..],

@@ -6,65 +6,66 @@ using BleepStore.S3.Wire.Protocol;
 namespace BleepStore.S3.Authentication.Ldap;
 
 /// <summary>
-/// Finds users and groups over one connection. It leaves the comparison of names and DNs to the server. Each method throws an
-/// <see cref="LdapException"/> unless it has a complete answer.
+/// Finds users and groups on one server. A method returns what the successful searches prove, and throws an <see cref="LdapException"/> if they
+/// prove nothing.
 /// </summary>
-internal sealed class DirectoryReader(LdapConnection connection, LdapSettings settings, TimeProvider time)
+internal sealed class DirectoryReader : IAsyncDisposable
 {
     public const int MaxLoginLength = 256;
 
-    private const int MaxGroups = 5000;
+    private readonly LdapSession _session;
+    private readonly DomainControllers _controllers;
+    private readonly LdapSettings _settings;
+    private readonly TimeProvider _time;
+    private readonly EntrySchema _schema;
+    private readonly MembershipReader _memberships;
 
-    private readonly string[] _groupAttributes = [.. settings.IdAttributes, "cn"];
-    private readonly string[] _userAttributes =
-    [
-        .. settings.IdAttributes.Concat(Suspensions.Attributes).Concat(settings.UserFilter.LoginAttributes.Select(login => login.Name))
-            .Distinct(StringComparer.OrdinalIgnoreCase),
-    ];
+    /// <summary>Takes ownership of the connections.</summary>
+    public DirectoryReader(LdapSession session, DomainControllers controllers, LdapSettings settings, TimeProvider time)
+    {
+        _session = session;
+        _controllers = controllers;
+        _settings = settings;
+        _time = time;
+        _schema = new EntrySchema(settings);
+        _memberships = new MembershipReader(session, controllers, _schema, settings);
+    }
+
+    /// <summary>True to throw on any incomplete answer, because another server may have a complete one.</summary>
+    public bool IsStrict { get; init; }
 
     public static bool IsLogin(string text)
         => text.Length <= MaxLoginLength && !string.IsNullOrWhiteSpace(text) && !text.AsSpan().ContainsAny(@"*()\") && !LogText.HasControls(text);
 
-    public async Task BindLookupAccountAsync(CancellationToken cancellationToken)
-    {
-        if (await connection.BindAsync(settings.BindDn, settings.BindPassword, cancellationToken) is { Result: not LdapResult.Success } rejection)
-        {
-            throw new LdapException($"The server rejected auth.ldap.bind_dn and bind_password with {rejection.Description}.");
-        }
-    }
-
     /// <summary>Returns whether the directory accepts a user's password.</summary>
-    public async Task<bool> VerifyPasswordAsync(DirectoryEntry user, string password, CancellationToken cancellationToken)
-    {
-        var response = await connection.BindAsync(user.Dn, password, cancellationToken);
-        if (response.Result is LdapResult.Busy or LdapResult.Unavailable or LdapResult.Other)
-        {
-            throw new LdapException($"The server could not verify a password: {response.Description}.");
-        }
-
-        await BindLookupAccountAsync(cancellationToken);
-        return response.Result == LdapResult.Success;
-    }
+    public Task<bool> VerifyPasswordAsync(DirectoryEntry user, string password, CancellationToken cancellationToken)
+        => _session.VerifyPasswordAsync(user.Dn, password, cancellationToken);
 
     /// <summary>Returns the only user that the user filter finds for a login name, without its groups.</summary>
     public async Task<DirectoryEntry?> FindUserAsync(string login, CancellationToken cancellationToken)
-        => IsLogin(login) && await FindOneAsync(IdentityKind.User, settings.UserFilter, login, cancellationToken) is { } entry
-            ? ToUser(entry) ?? throw new LdapException("The lookup account cannot read the attribute that auth.ldap.user_filter compares with %s.")
+        => IsLogin(login) && await FindOneAsync(IdentityKind.User, _settings.UserFilter.ForAny([login]), cancellationToken) is { } entry
+            ? await ToUserAsync(entry, cancellationToken)
             : null;
 
-    /// <summary>Finds a user with its groups, or a group, by DN or name. It must be below a base DN, and a user must match the filter.</summary>
+    /// <summary>Finds a user with its groups, or a group, by DN or name. It must be below a base DN, and fit the filter of its kind.</summary>
     public async Task<DirectoryEntry?> FindAsync(IdentityKind kind, string subject, CancellationToken cancellationToken)
     {
         if (subject.Contains('=', StringComparison.Ordinal))
         {
-            var (entries, done) = await connection.SearchAsync(
-                new LdapSearch(subject, LdapFilter.Any, _groupAttributes) { IsBaseOnly = true }, cancellationToken);
-            Require(done, subject, LdapResult.NoSuchObject, LdapResult.InvalidDnSyntax, LdapResult.Referral);
-            return entries is [var entry]
-                && await CheckAsync(kind, new DirectoryEntry(IdOf(entry), entry.Dn, ""), cancellationToken) is
-                { Suspension: not (Suspensions.Missing or Suspensions.Excluded) } found
-                    ? found
-                    : null;
+            var result = await ReadAsync(kind, subject, LdapFilter.Any, cancellationToken);
+            if (result.Result is not (LdapResult.Success or LdapResult.NoSuchObject or LdapResult.InvalidDnSyntax or LdapResult.Referral))
+            {
+                throw new LdapException(result.Problem!);
+            }
+
+            if (result.Entries is not [var entry])
+            {
+                return null;
+            }
+
+            var named = (kind == IdentityKind.User ? _schema.ToUser(entry) : null) ?? _schema.ToGroup(entry);
+            var found = await CheckAsync(kind, named, cancellationToken);
+            return found.Suspension is Suspensions.Missing or Suspensions.Excluded ? null : found;
         }
 
         if (kind == IdentityKind.User)
@@ -72,123 +73,192 @@ internal sealed class DirectoryReader(LdapConnection connection, LdapSettings se
             return await FindUserAsync(subject, cancellationToken) is { } user ? await WithGroupsAsync(user, cancellationToken) : null;
         }
 
-        return await FindOneAsync(kind, LdapFilter.Equal("cn", Encoding.UTF8.GetBytes(subject)), "", cancellationToken) is { } group ? ToGroup(group) : null;
+        return await FindOneAsync(kind, GroupCalled(subject), cancellationToken) is { } group ? await ToGroupAsync(group, cancellationToken) : null;
     }
 
     /// <summary>Returns the current state of a known user or group, which may have been moved, renamed or removed.</summary>
-    public async Task<DirectoryEntry> CheckAsync(IdentityKind kind, DirectoryEntry known, CancellationToken cancellationToken)
-    {
-        var id = known.Id.Split(':');
-        var byId = LdapFilter.Equal(id[0], Convert.FromHexString(id[1]));
-        var user = kind == IdentityKind.User ? await FindAdmittedAsync(known.Name) : null;
-        if (user is null)
-        {
-            if (await FindOneAsync(kind, byId, "", cancellationToken) is not { } entry)
-            {
-                return known with { Suspension = Suspensions.Missing };
-            }
+    public Task<DirectoryEntry> CheckAsync(IdentityKind kind, DirectoryLink link, CancellationToken cancellationToken)
+        => CheckAsync(kind, new DirectoryEntry(_schema.IdsOf(link), link.Dn, link.Name) { IsDomainScoped = link.IsDomainScoped }, cancellationToken);
 
-            if (kind == IdentityKind.Group)
-            {
-                return ToGroup(entry) with { Id = known.Id };
-            }
-
-            user = await FindAdmittedAsync(LoginOf(entry)) ?? known with { Dn = entry.Dn, Suspension = Suspensions.Excluded };
-        }
-
-        return await WithGroupsAsync(user with { Id = known.Id }, cancellationToken);
-
-        async Task<DirectoryEntry?> FindAdmittedAsync(string? login)
-            => !string.IsNullOrEmpty(login) && await FindOneAsync(kind, LdapFilter.And(byId, settings.UserFilter), login, cancellationToken) is { } found
-                ? ToUser(found)
-                : null;
-    }
-
-    /// <summary>Adds the groups of a user that is not suspended. An incomplete list suspends the user, because a missing group may have a Deny.</summary>
+    /// <summary>Adds the groups of a user that is not suspended. A list that the size limit has truncated suspends the user.</summary>
     public async Task<DirectoryEntry> WithGroupsAsync(DirectoryEntry user, CancellationToken cancellationToken)
     {
-        if (user.Suspension is not null || settings.GroupFilter is not { } filter)
+        if (user.Suspension is not null || _settings.GroupFilter is not { } filter)
         {
             return user;
         }
 
-        var groups = ImmutableDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
-        foreach (var baseDn in settings.GroupBases)
-        {
-            var (entries, done) = await connection.SearchAsync(
-                new LdapSearch(baseDn, filter, _groupAttributes) { Values = new(user.Name, user.Dn), Limit = MaxGroups }, cancellationToken);
-            if (done.Result is LdapResult.SizeLimitExceeded or LdapResult.AdminLimitExceeded)
-            {
-                return user with { Suspension = Suspensions.TooManyGroups };
-            }
-
-            Require(done, baseDn);
-            entries.ForEach(group => groups[IdOf(group)] = group.Dn);
-        }
-
-        return user with { Groups = groups.ToImmutable() };
+        var groups = await _memberships.ReadAsync(user, filter, cancellationToken);
+        return groups.IsTruncated ? user with { Suspension = Suspensions.TooManyGroups } : Note(user with { Groups = groups }, groups.Failures);
     }
 
-    /// <summary>Describes each base DN that the lookup account cannot read.</summary>
-    public async Task<List<string>> CheckBasesAsync(CancellationToken cancellationToken)
+    /// <summary>Lists the base DNs that the lookup account cannot read.</summary>
+    public async Task<List<UnreadableBase>> CheckBasesAsync(CancellationToken cancellationToken)
     {
-        var problems = new List<string>();
-        foreach (var (key, baseDn) in settings.UserBases.Select(dn => ("user_base_dn", dn)).Concat(settings.GroupBases.Select(dn => ("group_base_dn", dn))))
+        var unreadable = new List<UnreadableBase>();
+        foreach (var (kind, key) in new[] { (IdentityKind.User, "user_base_dn"), (IdentityKind.Group, "group_base_dn") })
         {
-            // "1.1" requests no attributes.
-            var (_, done) = await connection.SearchAsync(new LdapSearch(baseDn, LdapFilter.Any, ["1.1"]) { IsBaseOnly = true }, cancellationToken);
-            if (done.Result != LdapResult.Success)
+            foreach (var baseDn in BasesOf(kind))
             {
-                problems.Add($"The lookup account cannot read {baseDn} (auth.ldap.{key}): {done.Description}.");
+                var search = new LdapSearch(baseDn, LdapFilter.Any, LdapSearch.NoAttributes) { IsBaseOnly = true };
+                if (await _session.SearchAsync(search, cancellationToken) is { Problem: { } problem })
+                {
+                    unreadable.Add(new UnreadableBase(kind, $"The lookup account cannot read a DN in auth.ldap.{key}. {problem}"));
+                }
             }
         }
 
-        return problems;
+        return unreadable;
     }
 
-    private static void Require(LdapResponse done, string baseDn, params LdapResult[] accepted)
+    public async ValueTask DisposeAsync()
     {
-        if (done.Result != LdapResult.Success && !accepted.Contains(done.Result))
+        await _controllers.DisposeAsync();
+        await _session.DisposeAsync();
+    }
+
+    private async Task<DirectoryEntry> CheckAsync(IdentityKind kind, DirectoryEntry known, CancellationToken cancellationToken)
+    {
+        if (known.Ids.IsEmpty)
         {
-            throw new LdapException($"The search of {LogText.EscapeControls(baseDn)} failed with {done.Description}.");
+            return known with { Suspension = Suspensions.Missing };
         }
+
+        // Most entries are unchanged. A read by DN needs no index, so no search limit can fail it.
+        var byId = EntrySchema.FilterFor(known.Ids);
+        var unchanged = LdapFilter.And(byId, kind == IdentityKind.User ? _settings.UserFilter.ForAny([known.Name]) : GroupCalled(known.Name));
+        var isInBase = BasesOf(kind).Any(baseDn => DistinguishedName.IsWithin(known.Dn, baseDn));
+        if (isInBase && await ReadAsync(kind, known.Dn, unchanged, cancellationToken) is { Entries: [var same] })
+        {
+            return await ToAdmittedAsync(kind, same, cancellationToken);
+        }
+
+        var atDn = isInBase ? await ReadAsync(kind, known.Dn, byId, cancellationToken) : null;
+        var hasLeftDn = atDn is { Entries: [], Result: LdapResult.Success or LdapResult.NoSuchObject };
+        var entry = atDn?.Entries.FirstOrDefault() ?? await LocateAsync(kind, known, [unchanged, byId], hasLeftDn, cancellationToken);
+        if (entry is null)
+        {
+            return known with { Suspension = Suspensions.Missing };
+        }
+
+        var current = kind == IdentityKind.User ? _schema.ToUser(entry) : _schema.ToGroup(entry);
+        return current is not null && await FitsFilterAsync(kind, current, cancellationToken)
+            ? await ToAdmittedAsync(kind, entry, cancellationToken)
+            : (current ?? known) with { Dn = entry.Dn, Suspension = Suspensions.Excluded };
     }
 
-    private async Task<LdapEntry?> FindOneAsync(IdentityKind kind, LdapFilter filter, string login, CancellationToken cancellationToken)
+    // An entry that has left its DN counts as missing even if a search fails. It may only have moved, but a suspension can be undone.
+    private async Task<LdapEntry?> LocateAsync(
+        IdentityKind kind, DirectoryEntry known, LdapFilter[] filters, bool hasLeftDn, CancellationToken cancellationToken)
     {
-        var (bases, attributes) = kind == IdentityKind.User ? (settings.UserBases, _userAttributes) : (settings.GroupBases, _groupAttributes);
+        string? problem = null;
+        foreach (var filter in filters)
+        {
+            (var entries, problem) = await SearchBasesAsync(kind, filter, cancellationToken);
+            if (entries.Length > 0)
+            {
+                return entries is [var single] ? single : Array.Find(entries, entry => _schema.IdsOf(entry).Contains(known.Id));
+            }
+        }
+
+        return problem is null || hasLeftDn ? null : throw new LdapException(problem);
+    }
+
+    private async Task<bool> FitsFilterAsync(IdentityKind kind, DirectoryEntry entry, CancellationToken cancellationToken)
+    {
+        var filter = kind == IdentityKind.User ? _settings.UserFilter.ForAny([.. entry.Logins, .. entry.Aliases]) : AnyGroup();
+        var result = await ReadAsync(kind, entry.Dn, filter, cancellationToken);
+        return result.Problem is null ? result.Entries.Count > 0 : throw new LdapException(result.Problem);
+    }
+
+    private async Task<DirectoryEntry> ToAdmittedAsync(IdentityKind kind, LdapEntry entry, CancellationToken cancellationToken) => kind == IdentityKind.User
+        ? await WithGroupsAsync(await ToUserAsync(entry, cancellationToken), cancellationToken)
+        : await ToGroupAsync(entry, cancellationToken);
+
+    private async Task<DirectoryEntry> ToUserAsync(LdapEntry entry, CancellationToken cancellationToken)
+    {
+        var named = _schema.ToUser(entry)
+            ?? throw new LdapException("The lookup account cannot read the attribute that auth.ldap.user_filter compares with %s.");
+        var user = named with
+        {
+            Suspension = Suspensions.Of(entry, _time.GetUtcNow()),
+            IsFromCatalog = Suspensions.HidesExpiry(entry) || DomainControllers.IsCatalog(_session.Server),
+        };
+        if (user.Suspension is not null || !Suspensions.HidesExpiry(entry))
+        {
+            return user;
+        }
+
+        var domain = DistinguishedName.DomainOf(user.Dn);
+        var search = new LdapSearch(user.Dn, EntrySchema.FilterFor(user.Ids), _schema.UserAttributes) { IsBaseOnly = true };
+        if ((await _controllers.ConnectAsync(cancellationToken)).TryGetValue(domain, out var controller)
+            && await DomainControllers.SearchAsync(controller, search, cancellationToken) is { Entries: [var full] } && !Suspensions.HidesExpiry(full))
+        {
+            return user with { Suspension = Suspensions.Of(full, _time.GetUtcNow()) };
+        }
+
+        var problem = $"Cannot read accountExpires in {domain}, so expired accounts keep their access. The global catalog omits that attribute, "
+            + $"or the lookup account lacks read access. {_controllers.Remedy}";
+        return Note(user with { IsExpiryHidden = true }, [problem]);
+    }
+
+    private async Task<DirectoryEntry> ToGroupAsync(LdapEntry entry, CancellationToken cancellationToken)
+    {
+        var group = _schema.ToGroup(entry);
+        var isHidden = group.IsDomainScoped && DomainControllers.IsCatalog(_session.Server)
+            && !(await _controllers.ConnectAsync(cancellationToken)).ContainsKey(DistinguishedName.DomainOf(group.Dn));
+        return isHidden ? Note(group, [Memberships.DescribeHidden(group.Dn, _controllers.Remedy)]) : group;
+    }
+
+    private DirectoryEntry Note(DirectoryEntry entry, ImmutableArray<string> problems)
+        => IsStrict && !problems.IsEmpty ? throw new LdapException(problems[0]) : entry with { Problems = entry.Problems.AddRange(problems) };
+
+    private ImmutableArray<string> BasesOf(IdentityKind kind) => kind == IdentityKind.User ? _settings.UserBases : _settings.GroupBases;
+
+    private string[] AttributesOf(IdentityKind kind) => kind == IdentityKind.User ? _schema.UserAttributes : _schema.GroupAttributes;
+
+    private LdapFilter AnyGroup() => _settings.GroupFilter?.ForAnyMember ?? LdapFilter.Any;
+
+    private LdapFilter GroupCalled(string name) => LdapFilter.And(LdapFilter.Equal("cn", Encoding.UTF8.GetBytes(name)), AnyGroup());
+
+    private Task<SearchResult> ReadAsync(IdentityKind kind, string dn, LdapFilter filter, CancellationToken cancellationToken)
+        => _session.SearchAsync(new LdapSearch(dn, filter, AttributesOf(kind)) { IsBaseOnly = true }, cancellationToken);
+
+    private async Task<LdapEntry?> FindOneAsync(IdentityKind kind, LdapFilter filter, CancellationToken cancellationToken)
+        => await SearchBasesAsync(kind, filter, cancellationToken) switch
+        {
+            ([var single], _) => single,
+            ([], { } problem) => throw new LdapException(problem),
+            _ => null,
+        };
+
+    // Returns the distinct entries, and why there may be more.
+    private async Task<(LdapEntry[] Entries, string? Problem)> SearchBasesAsync(IdentityKind kind, LdapFilter filter, CancellationToken cancellationToken)
+    {
         var found = new List<LdapEntry>();
-        foreach (var baseDn in bases)
+        string? problem = null;
+        foreach (var baseDn in BasesOf(kind))
         {
-            var (entries, done) = await connection.SearchAsync(new LdapSearch(baseDn, filter, attributes) { Values = new(login, "") }, cancellationToken);
-            if (done.Result == LdapResult.SizeLimitExceeded)
+            var result = await _session.SearchAsync(new LdapSearch(baseDn, filter, AttributesOf(kind)), cancellationToken);
+            if (result.Result == LdapResult.SizeLimitExceeded)
             {
-                return null;
+                // Several entries match, although the server may have returned only one.
+                return ([], null);
             }
 
-            // Deleting a whole organizational unit removes its users.
-            Require(done, baseDn, LdapResult.NoSuchObject);
-            found.AddRange(entries);
+            if (IsStrict && result.Problem is not null)
+            {
+                throw new LdapException(result.Problem);
+            }
+
+            // Deleting a whole organizational unit removes its entries.
+            problem ??= result.IsBaseAbsent ? null : result.Problem;
+            found.AddRange(result.Entries);
         }
 
-        return found.DistinctBy(entry => entry.Dn, StringComparer.Ordinal).ToArray() is [var single] ? single : null;
+        return ([.. found.DistinctBy(entry => entry.Dn, StringComparer.Ordinal)], problem);
     }
-
-    private DirectoryEntry? ToUser(LdapEntry entry)
-        => LoginOf(entry) is { } login ? new DirectoryEntry(IdOf(entry), entry.Dn, login) { Suspension = Suspensions.Of(entry, time.GetUtcNow()) } : null;
-
-    private DirectoryEntry ToGroup(LdapEntry entry) => new(IdOf(entry), entry.Dn, entry.Find("cn") is { Length: > 0 and <= MaxLoginLength } cn ? cn : "group");
-
-    private string? LoginOf(LdapEntry entry) => settings.UserFilter.LoginAttributes
-        .SelectMany(login => entry.Texts(login.Name)
-            .Where(value => value.Length > login.Prefix.Length + login.Suffix.Length
-                && value.StartsWith(login.Prefix, StringComparison.OrdinalIgnoreCase) && value.EndsWith(login.Suffix, StringComparison.OrdinalIgnoreCase))
-            .Select(value => value[login.Prefix.Length..^login.Suffix.Length]))
-        .FirstOrDefault(login => login.Length <= MaxLoginLength);
-
-    private string IdOf(LdapEntry entry) => settings.IdAttributes
-        .SelectMany(name => entry.Attributes[name].Where(id => id.Length is > 0 and <= 256).Select(id => $"{name}:{Convert.ToHexStringLower(id)}"))
-        .FirstOrDefault()
-        ?? throw new LdapException(
-            $"{LogText.EscapeControls(entry.Dn)} has no readable {string.Join(" or ", settings.IdAttributes)}. Set auth.ldap.id_attribute.");
 }
+
+/// <summary>A configured base DN that a server does not have, or does not show.</summary>
+internal sealed record UnreadableBase(IdentityKind Kind, string Problem);

@@ -4,12 +4,19 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
 using BleepStore.Common;
+using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Authentication.Ldap;
 
 /// <summary>A search request.</summary>
 internal sealed record LdapSearch(string BaseDn, LdapFilter Filter, IReadOnlyList<string> Attributes)
 {
+    /// <summary>Requests only the DNs.</summary>
+    public static readonly string[] NoAttributes = ["1.1"];
+
+    /// <summary>The base DN, escaped for logs.</summary>
+    public string Description => BaseDn.Length == 0 ? "the root entry" : LogText.EscapeControls(BaseDn);
+
     /// <summary>True to read only the base entry, instead of its whole subtree.</summary>
     public bool IsBaseOnly { get; init; }
 
@@ -79,9 +86,12 @@ internal sealed class LdapConnection(Uri server, LdapSettings settings) : IAsync
     }
 
     /// <summary>Runs a search. The entries are complete only if the result is a success.</summary>
-    public Task<(List<LdapEntry> Entries, LdapResponse Done)> SearchAsync(LdapSearch search, CancellationToken cancellationToken)
+    public async Task<(List<LdapEntry> Entries, LdapResponse Done)> SearchAsync(LdapSearch search, CancellationToken cancellationToken)
     {
-        return ExchangeAsync(LdapOperation.SearchRequest, LdapOperation.SearchDone, Write, cancellationToken);
+        var result = await ExchangeAsync(LdapOperation.SearchRequest, LdapOperation.SearchDone, Write, cancellationToken);
+
+        // Only the root entry has an empty DN. A bind with that DN would be anonymous.
+        return search.BaseDn.Length > 0 && result.Entries.Exists(entry => entry.Dn.Length == 0) ? throw new LdapException("An entry's DN is empty.") : result;
 
         void Write(AsnWriter writer)
         {
@@ -191,7 +201,7 @@ internal sealed class LdapConnection(Uri server, LdapSettings settings) : IAsync
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new LdapException("The server did not respond within auth.ldap.timeout.", e);
+            throw new LdapException(LdapException.Timeout, e);
         }
         catch (Exception e) when (e is (IOException and not LdapException) or SocketException)
         {

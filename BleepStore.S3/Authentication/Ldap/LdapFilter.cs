@@ -17,6 +17,12 @@ internal sealed class LdapFilter(Action<AsnWriter, FilterValues> write)
 
     public ImmutableArray<LoginAttribute> LoginAttributes { get; init; } = [];
 
+    /// <summary>True if a parsed filter contains <c>%s</c>.</summary>
+    public bool UsesLogin { get; init; }
+
+    /// <summary>For a parsed group filter, a filter for the groups that it could find for some user.</summary>
+    public LdapFilter? ForAnyMember { get; init; }
+
     /// <summary>The context-specific tag of one of the choices in RFC 4511, section 4.5.1.</summary>
     public static Asn1Tag Tag(int number) => new(TagClass.ContextSpecific, number);
 
@@ -25,6 +31,8 @@ internal sealed class LdapFilter(Action<AsnWriter, FilterValues> write)
     public static LdapFilter Equal(string attribute, byte[] value) => Compare(3, attribute, _ => value);
 
     public static LdapFilter And(params IReadOnlyList<LdapFilter> filters) => Combine(0, filters);
+
+    public static LdapFilter Or(params IReadOnlyList<LdapFilter> filters) => filters is [var single] ? single : Combine(1, filters);
 
     public static LdapFilter Compare(int choice, string attribute, Func<FilterValues, byte[]> value) => new((writer, values) =>
     {
@@ -41,6 +49,10 @@ internal sealed class LdapFilter(Action<AsnWriter, FilterValues> write)
             filter.Write(writer, values);
         }
     });
+
+    /// <summary>Returns a filter that matches if this one does with any of the login names.</summary>
+    public LdapFilter ForAny(IEnumerable<string> logins)
+        => Or([.. logins.Select(login => new LdapFilter((writer, values) => Write(writer, values with { Login = login })))]);
 
     public void Write(AsnWriter writer, FilterValues values) => write(writer, values);
 }

@@ -11,11 +11,23 @@ internal sealed class LdapFilterParser
 
     private static readonly FilterValues NoValues = new("", "");
 
+    // The object classes of groups, by the attribute that lists their members. An empty group lacks that attribute.
+    private static readonly (string Attribute, string Class)[] GroupClasses =
+    [
+        ("member", "group"), ("member", "groupOfNames"), ("member", "groupOfMembers"), ("member", "groupOfEntries"), ("member", "groupOfURLs"),
+        ("uniqueMember", "groupOfUniqueNames"), ("uniqueMember", "groupOfURLs"), ("memberUid", "posixGroup"), ("roleOccupant", "organizationalRole"),
+    ];
+
     private readonly string _text;
+    private readonly bool _isForAnyMember;
     private readonly ImmutableArray<LoginAttribute>.Builder _logins = ImmutableArray.CreateBuilder<LoginAttribute>();
     private int _position;
 
-    private LdapFilterParser(string text) => _text = text;
+    private LdapFilterParser(string text, bool isForAnyMember = false)
+    {
+        _text = text;
+        _isForAnyMember = isForAnyMember;
+    }
 
     /// <summary>Parses a filter.</summary>
     /// <exception cref="FormatException">The filter is invalid.</exception>
@@ -24,7 +36,12 @@ internal sealed class LdapFilterParser
         var parser = new LdapFilterParser(text.Length <= MaxLength ? text : throw new FormatException($"It has more than {MaxLength} characters."));
         var filter = parser.ReadFilter(depth: 1, isNegated: false);
         return parser.Peek() is null
-            ? new LdapFilter(filter.Write) { LoginAttributes = parser._logins.ToImmutable() }
+            ? new LdapFilter(filter.Write)
+            {
+                LoginAttributes = parser._logins.ToImmutable(),
+                UsesLogin = text.Contains("%s", StringComparison.Ordinal),
+                ForAnyMember = new LdapFilterParser(text, isForAnyMember: true).ReadFilter(depth: 1, isNegated: false),
+            }
             : throw new FormatException("Text follows the last parenthesis. Combine filters as (&(a=1)(b=2)).");
     }
 
@@ -114,6 +131,19 @@ internal sealed class LdapFilterParser
         });
     }
 
+    // Replaces a comparison with the user by the condition under which some user could satisfy it.
+    private static LdapFilter CouldHaveMember(string attribute, bool isNegated)
+    {
+        if (isNegated)
+        {
+            return LdapFilter.Combine(2, [LdapFilter.Any]);
+        }
+
+        var own = Array.FindAll(GroupClasses, pair => pair.Attribute.Equals(attribute, StringComparison.OrdinalIgnoreCase));
+        var classes = (own.Length > 0 ? own : GroupClasses).Select(pair => LdapFilter.Equal("objectClass", Encoding.UTF8.GetBytes(pair.Class)));
+        return LdapFilter.Or([.. attribute.Length > 0 ? classes.Append(LdapFilter.Present(attribute)) : classes]);
+    }
+
     private char? Peek()
     {
         while (_position < _text.Length && char.IsWhiteSpace(_text[_position]))
@@ -142,7 +172,7 @@ internal sealed class LdapFilterParser
             var operands = new List<LdapFilter>();
             do
             {
-                operands.Add(ReadFilter(depth + 1, isNegated || symbol == '!'));
+                operands.Add(ReadFilter(depth + 1, isNegated != (symbol == '!')));
             }
             while (symbol != '!' && Peek() == '(');
             filter = LdapFilter.Combine(symbol == '&' ? 0 : symbol == '|' ? 1 : 2, operands);
@@ -163,6 +193,11 @@ internal sealed class LdapFilterParser
         if (item.Split('=', 2) is not [[.., var last] left, var value])
         {
             throw new FormatException($"'{item}' is not a comparison such as uid=%s.");
+        }
+
+        if (_isForAnyMember && (value.Contains("%s", StringComparison.Ordinal) || value.Contains("%d", StringComparison.Ordinal)))
+        {
+            return CouldHaveMember(left.Split(':', '>', '<', '~')[0], isNegated);
         }
 
         if (last is ':' or '>' or '<' or '~')

@@ -135,9 +135,8 @@ internal sealed record LdapResponse(int MessageId, LdapOperation Operation, int 
             }
         }
 
-        // A bind with an empty DN would be anonymous.
-        return dn.Length is > 0 and <= MaxDnLength
+        return dn.Length <= MaxDnLength
             ? new LdapEntry(dn, values.ToLookup(pair => pair.Name, pair => pair.Value, StringComparer.OrdinalIgnoreCase))
-            : throw new LdapException($"An entry's DN is empty or has more than {MaxDnLength} characters.");
+            : throw new LdapException($"An entry's DN has more than {MaxDnLength} characters.");
     }
 }

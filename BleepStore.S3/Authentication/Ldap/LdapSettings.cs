@@ -8,13 +8,25 @@ namespace BleepStore.S3.Authentication.Ldap;
 /// <param name="Servers"><c>ldaps://</c> and <c>ldap://</c> URLs of replicas of one directory.</param>
 internal sealed record LdapSettings(ImmutableArray<Uri> Servers, string BindDn, string BindPassword, ImmutableArray<string> UserBases, LdapFilter UserFilter)
 {
+    /// <summary>The order is part of the stored format: every release must choose the same ID for a new record.</summary>
+    public static readonly ImmutableArray<string> StandardIdAttributes = ["objectGUID", "entryUUID", "nsUniqueId", "ipaUniqueID"];
+
+    private static readonly string[] NameAttributes
+        = ["uid", "cn", "mail", "sAMAccountName", "userPrincipalName", "krbPrincipalName", "name", "distinguishedName", "entryDN"];
+
+    /// <summary>The Active Directory servers that have what a global catalog omits.</summary>
+    public ImmutableArray<Uri> DomainControllers { get; init; } = [];
+
     public ImmutableArray<string> GroupBases { get; init; } = [];
 
     /// <summary>Selects the groups of a user. Null if groups are not used.</summary>
     public LdapFilter? GroupFilter { get; init; }
 
-    /// <summary>The attributes that may hold an entry's stable ID. The first one that an entry has is used.</summary>
-    public ImmutableArray<string> IdAttributes { get; init; } = ["objectGUID", "entryUUID", "nsUniqueId"];
+    /// <summary>The attributes that may hold an entry's stable IDs.</summary>
+    public ImmutableArray<string> IdAttributes { get; init; } = StandardIdAttributes;
+
+    /// <summary>The configured <c>id_attribute</c> if it holds a name. It only connects the records of release 0.3 to their stable IDs.</summary>
+    public string? FormerIdAttribute { get; init; }
 
     /// <summary>False to use <c>ldap://</c> servers without TLS.</summary>
     public bool UsesStartTls { get; init; } = true;
@@ -38,6 +50,11 @@ internal sealed record LdapSettings(ImmutableArray<Uri> Servers, string BindDn, 
     public TimeSpan KeyLifetime { get; init; }
 
     public ImmutableArray<LdapMapping> Mappings { get; init; } = [];
+
+    /// <summary>Returns whether an attribute holds a name, which can pass to another person.</summary>
+    public bool IsNameAttribute(string attribute)
+        => NameAttributes.Concat(UserFilter.LoginAttributes.Select(login => login.Name)).Except(StandardIdAttributes, StringComparer.OrdinalIgnoreCase)
+            .Contains(attribute, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Omits the password.</summary>
     public override string ToString() => string.Join(',', Servers);

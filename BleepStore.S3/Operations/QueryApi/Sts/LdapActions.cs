@@ -120,6 +120,8 @@ internal sealed partial class LdapActions(
         }
 
         // The name that was typed is not recorded, because it may be a password.
+        // An earlier server may have found the entry too.
+        request.AuditDetails.RemoveAll(detail => detail is ("Subject" or "Reason", _));
         request.AuditDetails.AddRange([("Subject", entry.Dn), ("Reason", entry.Suspension)]);
 
         // A directory accepts many spellings of a name, so the entry has a counter too. No login name contains an asterisk.
@@ -138,7 +140,22 @@ internal sealed partial class LdapActions(
         // People without a policy get no record, so a large directory does not fill the store.
         var known = await records.FindAsync(IdentityKind.User, entry, cancellationToken);
         var hasPolicy = await records.HasPolicyAsync(known, entry, cancellationToken);
-        var user = known is not null || hasPolicy ? await records.SaveAsync(IdentityKind.User, entry, cancellationToken) : null;
+        var groups = await records.ListAsync(IdentityKind.Group, cancellationToken);
+        var unseenDeny = await DirectoryDenials.FindUnseenAsync(metadata, known, entry, groups, cancellationToken);
+        var user = known is not null || (hasPolicy && unseenDeny is null) ? await records.SaveAsync(IdentityKind.User, entry, cancellationToken) : null;
+        if (unseenDeny is not null)
+        {
+            throw new LdapException(unseenDeny);
+        }
+
+        // If part of the directory could not be read, that may be why the user has no policy or no recent confirmation.
+        var doubt = entry.Groups.Failures.Concat(groups.Select(entry.Groups.FindDoubt)).OfType<string>().FirstOrDefault();
+        var isUnconfirmed = entry.Suspension is null && user is { IsDisabled: false } && records.StateOf(user) != "active";
+        if (isUnconfirmed || (!hasPolicy && doubt is not null))
+        {
+            throw new LdapException(doubt ?? entry.Problems.FirstOrDefault() ?? $"{entry.Dn} was suspended during the sign-in.");
+        }
+
         var error = entry.Suspension is not null ? QueryErrors.AccessDenied.WithMessage("The directory did not list all your groups. Ask your administrator.")
             : user is { IsDisabled: true } ? QueryErrors.AccessDenied.WithMessage("An administrator has disabled your user on this server.")
             : !hasPolicy ? QueryErrors.InvalidParameterValue.WithMessage("No policy is attached to you or to any of your groups. Ask your administrator.")

@@ -111,11 +111,38 @@ public sealed class LdapParserTests
     [InlineData("user_filter", "(uid=%s*)", "must compare an attribute")]
     [InlineData("group_filter", "(objectClass=group)", "must contain %s")]
     [InlineData("group_filter", "(member=%d)", "group_base_dn")]
+    [InlineData("domain_controllers", "ldaps://dc.invalid:3269", "global catalog")]
     [InlineData("ca_file", "missing.pem", "PEM certificates")]
     [InlineData("sync_interval", "12h", "three times")]
     [InlineData("mappings:0:user", "ann", "attached_policies")]
     public void An_invalid_setting_stops_the_start(string key, string value, string expected)
         => Should.Throw<ConfigurationException>(() => Load((key, value))).Message.ShouldContain(expected);
+
+    [Theory]
+    [InlineData(@"cn=Smith\, John,dc=a", @"CN = smith\2c  john , DC=A", true)]
+    [InlineData(@"cn=Smith\, John,dc=a", "cn=\"Smith, John\",dc=a", true)]
+    [InlineData(@"cn=Zo\C3\AB+uid=z,dc=a", "uid=z+cn=ZOË,dc=a", true)]
+    [InlineData(@"cn=a\,dc=b", "cn=a,dc=b", false)]
+    [InlineData(@"cn=a\+uid=b", "cn=a+uid=b", false)]
+    [InlineData(@"cn=a\, b", @"cn=a\,b", false)]
+    [InlineData(@"cn=a\", @"cn=a\", false)]
+    [InlineData("ann", "ann", false)]
+    public void DNs_are_compared_by_their_meaning(string first, string second, bool areEqual) => DistinguishedName.AreEqual(first, second).ShouldBe(areEqual);
+
+    [Theory]
+    [InlineData("ldaps://gc.invalid:3269", "ldaps://gc.invalid")]
+    [InlineData("ldap://[::1]:3268", "ldap://[::1]")]
+    [InlineData("ldaps://dc.invalid:636", "")]
+    public void The_host_of_a_global_catalog_is_the_default_domain_controller(string server, string expected)
+        => string.Join(',', DomainControllers.UrlsFor(new Uri(server), Load().ExternalUsers.Ldap!).Select(url => url.OriginalString)).ShouldBe(expected);
+
+    [Fact]
+    public void A_link_in_a_backup_of_an_earlier_release_has_no_other_IDs()
+    {
+        const string Json = """{"account_id":"a","kind":"User","name":"ann","id":"1","directory":{"id":"entryUUID:31","dn":"uid=ann","name":"ann"}}""";
+
+        System.Text.Json.JsonSerializer.Deserialize(Json, BleepStore.Metadata.RecordEncoding.RecordJsonContext.Default.IdentityRecord)!.Directory!.OtherIds.ShouldBeEmpty();
+    }
 
     private static async Task<LdapResponse> ReadAsync(byte[] bytes)
     {

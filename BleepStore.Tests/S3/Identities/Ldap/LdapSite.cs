@@ -21,13 +21,16 @@ internal sealed class LdapSite(TestServer server, FakeTimeProvider time) : IAsyn
         var server = await TestServer.StartAsync(options =>
         {
             options.Time = time;
-            options.Jobs = new JobRunner(time) { BeforeStep = name => _ = name == "directory_sync" ? throw new IOException("Left to the test") : name };
+            options.Jobs = CreateJobsWithoutSync(time);
             Array.ForEach(configure, step => step(options));
         });
         var site = new LdapSite(server, time);
         (await site.Root.S3Async("PUT", "/data")).Status.ShouldBe(200);
         return site;
     }
+
+    public static JobRunner CreateJobsWithoutSync(TimeProvider time)
+        => new(time) { BeforeStep = name => _ = name == "directory_sync" ? throw new IOException("Left to the test") : name };
 
     public static Task<QueryResult> TrySignInAsync(TestServer server, string login, string password, params (string, string)[] others)
         => new QueryClient(server) { Spoil = request => request.Remove("Authorization") }

@@ -24,6 +24,9 @@ internal sealed class OpenLdapServer : IAsyncDisposable
     private const string Program = "/usr/sbin/slapd";
     private const string Admin = "cn=admin,dc=example,dc=com";
 
+    // Attributes of Active Directory, 389 Directory Server and FreeIPA.
+    private static readonly string[] ForeignAttributes = ["objectGUID", "sAMAccountName", "userAccountControl", "accountExpires", "groupType", "nsUniqueId", "ipaUniqueID"];
+
     private readonly TemporaryDirectory _directory = new();
     private DaemonProcess? _process;
 
@@ -47,6 +50,10 @@ internal sealed class OpenLdapServer : IAsyncDisposable
     public static string Group(string name, params string[] members)
         => Entry($"cn={name},{Groups}", ["objectClass: groupOfNames", "cn: " + name, .. members.Append(Lookup).Select(member => Line("member", member))]);
 
+    /// <summary>A change that gives an entry attributes of any schema, each written as <c>name: value</c>.</summary>
+    public static string Extend(string dn, params string[] lines)
+        => Entry(dn, ["changetype: modify", .. lines.Prepend("objectClass: extensibleObject").Select(line => $"add: {line.Split(':')[0]}\n{line}\n-")]);
+
     public static async Task<OpenLdapServer> StartAsync()
     {
         if (!File.Exists(Program))
@@ -61,6 +68,7 @@ internal sealed class OpenLdapServer : IAsyncDisposable
             include /etc/ldap/schema/cosine.schema
             include /etc/ldap/schema/nis.schema
             include /etc/ldap/schema/inetorgperson.schema
+            {string.Join('\n', ForeignAttributes.Select(DefineAttribute))}
             modulepath /usr/lib/ldap
             moduleload back_mdb
             moduleload ppolicy
@@ -74,11 +82,12 @@ internal sealed class OpenLdapServer : IAsyncDisposable
             rootpw admin
             directory {server._directory.Path}
             dbnosync
+            include {server._directory.Join("rules.conf")}
             overlay ppolicy
 
             """,
             Token);
-        await server.ResumeAsync();
+        await server.RestartAsync("");
         await server.ChangeAsync(
             Entry("dc=example,dc=com", "objectClass: domain", "dc: example"),
             Entry(People, "objectClass: organizationalUnit", "ou: people"),
@@ -115,6 +124,14 @@ internal sealed class OpenLdapServer : IAsyncDisposable
         _process = null;
     }
 
+    /// <summary>Restarts the server with access rules or limits. Whatever they do not match is readable.</summary>
+    public async Task RestartAsync(string rules)
+    {
+        await StopAsync();
+        await File.WriteAllTextAsync(_directory.Join("rules.conf"), rules + "\naccess to * by * read\n", Token);
+        await ResumeAsync();
+    }
+
     public async Task ResumeAsync()
     {
         _process = new DaemonProcess(new ToolCommand(Program, "-d", "none", "-f", _directory.Join("slapd.conf"), "-h", $"{Url} {TlsUrl}"));
@@ -128,7 +145,10 @@ internal sealed class OpenLdapServer : IAsyncDisposable
         _directory.Dispose();
     }
 
-    private static string Entry(string dn, params string[] lines) => string.Join('\n', [Line("dn", dn), .. lines, ""]);
+    public static string Entry(string dn, params string[] lines) => string.Join('\n', [Line("dn", dn), .. lines, ""]);
 
-    private static string Line(string attribute, string value) => $"{attribute}:: {Convert.ToBase64String(Encoding.UTF8.GetBytes(value))}";
+    public static string Line(string attribute, string value) => $"{attribute}:: {Convert.ToBase64String(Encoding.UTF8.GetBytes(value))}";
+
+    private static string DefineAttribute(string name, int index) => string.Create(
+        CultureInfo.InvariantCulture, $"attributetype ( 1.3.6.1.4.1.32473.1.{index} NAME '{name}' EQUALITY caseIgnoreMatch SYNTAX 1.3.6.1.4.1.1466.115.121.1.15 )");
 }
