@@ -62,6 +62,7 @@ internal sealed class MetaCommands(CommandBuilder cli)
             options.Metadata, new HostEnvironmentValues { Variables = cli.Environment }, isReadOnly: true, cancellationToken);
         await using var snapshot = await OpenSnapshotAsync(metadata, cancellationToken);
         await ImportState.RequireCompleteAsync(snapshot, cancellationToken);
+        await WarnOfQueuesAsync(snapshot, cancellationToken);
         var (keys, hasCredentials) = (await ProtectedKeys.ReadAsync(snapshot, cancellationToken), parsed.GetValue(_credentials));
         var rootKey = hasCredentials && keys.Root is null ? RootKeyFile.Open(options, cli.Environment, mayCreate: false) : null;
 
@@ -88,6 +89,17 @@ internal sealed class MetaCommands(CommandBuilder cli)
             ? new JsonObject { ["entries"] = count, ["metadata"] = options.Metadata.Location, ["file"] = path }.ToJsonString()
             : string.Create(CultureInfo.InvariantCulture, $"export: {count} entries from {options.Metadata.Location} written to {path}"));
         return ExitCodes.Success;
+    }
+
+    // An import may be a rehearsal, which must not deliver the original's events.
+    private async Task WarnOfQueuesAsync(IMetadataStore snapshot, CancellationToken cancellationToken)
+    {
+        if (await snapshot.CountEventsAsync(cancellationToken) is var queue && queue != default)
+        {
+            await cli.Errors.WriteLineAsync(
+                $"bleepstore: warning: The export omits {queue.Events} pending events and {queue.DeadLetters} dead letters. "
+                + "To deliver them first, start the server, and run 'bleepstore events redrive' for the dead letters.");
+        }
     }
 
     private async Task<IMetadataStore> OpenSnapshotAsync(IMetadataStore metadata, CancellationToken cancellationToken)

@@ -114,7 +114,10 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
 
         var ownKey = await FindRootKeyAsync(options, metadata, export, workspace, cancellationToken);
         var rootKey = ownKey ?? export.RootKey;
-        var settings = new MetadataImportOptions(parsed.GetValue(_replace), parsed.GetValue(_skipMissing), rootKey);
+        var settings = new MetadataImportOptions(parsed.GetValue(_replace), parsed.GetValue(_skipMissing), rootKey)
+        {
+            MaxSegments = await FindMaxSegmentsAsync(options.Metadata, metadata, environment, cancellationToken),
+        };
         var import = await MetadataImport.PlanAsync(
             export, workspace, report, settings, metadata, storage, tiers.ByName, environment.Time.GetUtcNow(), cancellationToken);
         foreach (var line in report.Lines)
@@ -132,15 +135,7 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
             CultureInfo.InvariantCulture,
             $"{counts.Added} entries added, {counts.Updated} updated, {counts.Removed} removed, "
             + $"{counts.Unchanged} unchanged, {counts.Skipped} skipped");
-        var json = !parsed.GetValue(_json) ? null : new JsonObject
-        {
-            ["dry_run"] = isDryRun,
-            ["added"] = counts.Added,
-            ["updated"] = counts.Updated,
-            ["removed"] = counts.Removed,
-            ["unchanged"] = counts.Unchanged,
-            ["skipped"] = counts.Skipped,
-        }.ToJsonString();
+        var json = parsed.GetValue(_json) ? ToJson(counts, isDryRun) : null;
         if (isDryRun)
         {
             return await cli.PrintAsync(json ?? $"import (dry run, nothing changed): {summary}");
@@ -165,6 +160,16 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
 
         return ExitCodes.Success;
     }
+
+    private static string ToJson(ImportCounts counts, bool isDryRun) => new JsonObject
+    {
+        ["dry_run"] = isDryRun,
+        ["added"] = counts.Added,
+        ["updated"] = counts.Updated,
+        ["removed"] = counts.Removed,
+        ["unchanged"] = counts.Unchanged,
+        ["skipped"] = counts.Skipped,
+    }.ToJsonString();
 
     private void Warn(string message) => cli.Errors.WriteLine($"bleepstore: warning: {LogText.EscapeControls(message)}");
 
@@ -198,6 +203,19 @@ internal sealed class MetaImportCommand(CommandBuilder cli)
         {
             return new MemoryMetadataStore();
         }
+    }
+
+    // The in-memory store of a dry run lacks the transaction limits of the database that it stands in for. PostgreSQL has none that matter.
+    private static async Task<int> FindMaxSegmentsAsync(
+        MetadataOptions options, IMetadataStore metadata, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
+        if (metadata is not MemoryMetadataStore || options.IsOnDisk || options.Engine == MetadataEngine.Postgres)
+        {
+            return metadata.MaxSegments;
+        }
+
+        await using var database = await MetadataStoreFactory.OpenDatabaseAsync(options, environment, isReadOnly: true, cancellationToken);
+        return database.Limits.MaxSegments;
     }
 
     // A killed server stays in the database's server list, so only an advancing heartbeat proves that a server is running.

@@ -66,7 +66,12 @@ internal static class RestoreCommand
 
                 // Only a tier without rows can get its first owner file.
                 await Task.WhenAll(tiers.Tiers.All.Select(tier => tier.CheckHealthAsync(token).AsTask()));
-                await new StoreRestore(repository, destination.Metadata, destination.Storage, tiers.Tiers, TimeProvider.System).RunAsync(manifest, run, token);
+                await RestoreCode.ApplyAsync(destination.Storage, await repository.ReadPropertiesAsync(manifest, token), Warn, token);
+                var restore = new StoreRestore(repository, destination.Metadata, destination.Storage, tiers.Tiers, TimeProvider.System)
+                {
+                    ConfiguredTiers = [.. options.Tiers.Select(tier => tier.Definition)],
+                };
+                await restore.RunAsync(manifest, run, token);
             }
 
             if (newKey is not null)
@@ -76,16 +81,21 @@ internal static class RestoreCommand
 
             await destination.FinishAsync();
             isRestored = true;
-            if (newKey is not null && options.Cluster is { UsesDatabase: true })
-            {
-                await errors.WriteLineAsync($"bleepstore: Copy {options.RootKeyPath} to every node, and set encryption.root_key_file to it on all of them.");
-            }
+            await ShowClusterStepsAsync(options, hasNewKey: newKey is not null, errors);
+        }
+    }
 
-            if (options.Cluster is not null)
-            {
-                await errors.WriteLineAsync(
-                    "bleepstore: List only this node in cluster.peers, and start the node. Then add the other nodes with 'bleepstore cluster add'.");
-            }
+    private static async Task ShowClusterStepsAsync(BleepStoreOptions options, bool hasNewKey, TextWriter errors)
+    {
+        if (hasNewKey && options.Cluster is { UsesDatabase: true })
+        {
+            await errors.WriteLineAsync($"bleepstore: Copy {options.RootKeyPath} to every node, and set encryption.root_key_file to it on all of them.");
+        }
+
+        if (options.Cluster is not null)
+        {
+            await errors.WriteLineAsync(
+                "bleepstore: List only this node in cluster.peers, and start the node. Then add the other nodes with 'bleepstore cluster add'.");
         }
     }
 

@@ -77,6 +77,16 @@ internal static class RestorePeriodSteps
     public static BlobHolder? FindRestored(this IMetadataTransaction transaction, RestorePeriod period)
         => BlobHolder.Find(transaction, new BlobOwner(BlobId: 0, period.BucketId, period.Key, period.Order, UploadId: null, PartNumber: 0));
 
+    /// <summary>Schedules the end of the period of a version that comes from another database.</summary>
+    public static void ScheduleRestoreEnd(this IMetadataTransaction transaction, string bucket, long bucketId, ObjectRecord version)
+    {
+        if (version.RestoreExpiry is { } expiry)
+        {
+            var period = new RestorePeriod(expiry, bucket, bucketId, version.Key, version.Order);
+            transaction.PutProperty(period.Name, period.Value);
+        }
+    }
+
     public static void SetRestoreExpiry(this IMetadataTransaction transaction, BlobHolder holder, DateTimeOffset? expiry)
     {
         var changed = holder.Version! with { RestoreExpiry = expiry };

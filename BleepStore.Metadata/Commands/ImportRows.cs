@@ -122,6 +122,7 @@ public sealed record ImportRows : MetadataCommand<int>
         }
 
         transaction.QueueImportedBlobs(version.Segments);
+        transaction.ScheduleRestoreEnd(bucket.Name, bucketId, version);
         return true;
     }
 

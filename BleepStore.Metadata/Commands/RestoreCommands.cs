@@ -11,6 +11,9 @@ public sealed record RestoreRows : MetadataCommand<bool>
 {
     public required ImmutableArray<SnapshotRow> Rows { get; init; }
 
+    /// <summary>The names of the rows' buckets by ID, which the schedule of restore periods needs.</summary>
+    internal ImmutableDictionary<long, string> BucketNames { get; init; } = ImmutableDictionary<long, string>.Empty;
+
     /// <inheritdoc/>
     public override int SizeBytes => Rows.Sum(row => 512 + row.InlineBody.Length);
 
@@ -32,7 +35,7 @@ public sealed record RestoreRows : MetadataCommand<bool>
         return true;
     }
 
-    private static void Restore(IMetadataTransaction transaction, SnapshotRow row)
+    private void Restore(IMetadataTransaction transaction, SnapshotRow row)
     {
         switch (row.Record)
         {
@@ -58,7 +61,7 @@ public sealed record RestoreRows : MetadataCommand<bool>
         }
     }
 
-    private static void RestoreVersion(IMetadataTransaction transaction, SnapshotRow row, ObjectRecord version)
+    private void RestoreVersion(IMetadataTransaction transaction, SnapshotRow row, ObjectRecord version)
     {
         var isCurrent = row.Kind == SnapshotRowKind.CurrentObject;
         if (isCurrent)
@@ -76,6 +79,10 @@ public sealed record RestoreRows : MetadataCommand<bool>
             new BlobOwner(BlobId: 0, row.BucketId, version.Key, version.Order, UploadId: null, PartNumber: 0),
             isAccepted: true);
         transaction.AddToCounters(row.BucketId, isCurrent ? 1 : 0, version.Size);
+        if (BucketNames.TryGetValue(row.BucketId, out var bucket))
+        {
+            transaction.ScheduleRestoreEnd(bucket, row.BucketId, version);
+        }
     }
 
     private static void RestoreNumbers(IMetadataTransaction transaction, SnapshotNumbers numbers)

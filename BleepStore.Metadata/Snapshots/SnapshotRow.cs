@@ -40,6 +40,11 @@ public sealed record SnapshotRow(SnapshotRowKind Kind, object Record)
     /// <summary>The data of the object or part if it is stored in the metadata; otherwise empty.</summary>
     public ReadOnlyMemory<byte> InlineBody { get; init; }
 
+    /// <summary>The store properties that a backup carries. They are a field of its last row, because earlier releases skip an unknown field.</summary>
+    internal ImmutableSortedDictionary<string, string> Properties { get; init; } = NoProperties;
+
+    internal static ImmutableSortedDictionary<string, string> NoProperties { get; } = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
+
     /// <summary>The data segments that the record references.</summary>
     public ImmutableArray<Segment> Segments => Record switch
     {

@@ -19,6 +19,12 @@ public sealed class SnapshotRowEncoding
         _row.Text(3, row.Key);
         _row.Bytes(4, record);
         _row.Bytes(5, row.InlineBody.Span);
+        foreach (var (name, value) in row.Properties)
+        {
+            _row.OptionalText(6, name);
+            _row.OptionalText(7, value);
+        }
+
         return _row.Written;
     }
 
@@ -30,6 +36,8 @@ public sealed class SnapshotRowEncoding
         var (kind, bucketId, key) = (default(SnapshotRowKind), 0L, "");
         ReadOnlySpan<byte> record = default;
         var inline = default(ReadOnlyMemory<byte>);
+        var properties = SnapshotRow.NoProperties;
+        var name = "";
         while (reader.Next(out var field))
         {
             switch (field)
@@ -39,10 +47,12 @@ public sealed class SnapshotRowEncoding
                 case 3: key = reader.Text(); break;
                 case 4: record = reader.Bytes(); break;
                 case 5: inline = reader.Bytes().ToArray(); break;
+                case 6: name = reader.Text(); break;
+                case 7: properties = properties.SetItem(name, reader.Text()); break;
             }
         }
 
-        return new SnapshotRow(kind, DecodeRecord(kind, record)) { BucketId = bucketId, Key = key, InlineBody = inline };
+        return new SnapshotRow(kind, DecodeRecord(kind, record)) { BucketId = bucketId, Key = key, InlineBody = inline, Properties = properties };
     }
 
     private ReadOnlySpan<byte> EncodeRecord(object record)

@@ -11,7 +11,7 @@ namespace BleepStore.Metadata.Snapshots;
 /// <remarks>
 /// Omits state that a restored store rebuilds or does not need: counters, the blob-to-object index, blob counts per backend, the garbage
 /// collection queue, startup records, pending events, the lifecycle checkpoint, and idempotency records. The idempotency records of
-/// completed uploads are an exception and are included.
+/// completed uploads are an exception and are included. Store properties are not rows, and each kind of move selects its own.
 /// </remarks>
 public static class SnapshotRows
 {

@@ -31,7 +31,7 @@ internal static class DiskMatch
     public static async Task RequireKnownAsync(
         LocalDiskSettings settings, IMetadataStore metadata, PoolMap? map, bool isExternal, CancellationToken cancellationToken)
     {
-        // An imported database has no map, but its blobs name their disks.
+        // A database from an older export has no map, but its blobs name their disks.
         var expected = map?.Disks.Select(entry => entry.Id)
             ?? (await new MetadataPoolCatalog(metadata, settings.Time).ListBlobsAsync(after: null, SampledBlobs, cancellationToken)).Blobs
                 .Where(blob => blob.Backend == Placement.BackendName)

@@ -62,7 +62,7 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
             Node = node,
             Zone = options.Cluster?.Self.Zone,
 
-            // The pool map is the list of disks in the metadata. Exports and backups omit the map, so its absence does not prove that the
+            // The pool map is the list of disks in the metadata. Backups and older exports omit the map, so its absence does not prove that the
             // disks are new. Without a map, this is a first start only if the metadata references no object data in the pool.
             IsFirstStart = request.Access == DiskAccess.Serve
                 && (map is null ? !backends.Contains(Placement.BackendName) : node.Length > 0 && entries.All(entry => entry.Node != node)),

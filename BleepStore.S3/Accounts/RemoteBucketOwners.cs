@@ -12,8 +12,8 @@ namespace BleepStore.S3.Accounts;
 /// </summary>
 internal sealed class RemoteBucketOwners(IMetadataStore metadata, RemoteTargets targets, TimeProvider time)
 {
-    // A store property, which outlives the rules because the replicas do. Backups omit it, so the rules of all buckets count as well.
-    private const string Root = "remote-bucket-owner/";
+    // A store property, which outlives the rules because the replicas do. Older backups omit it, so the rules of all buckets count as well.
+    public const string Root = "remote-bucket-owner/";
 
     private static readonly TimeSpan OverlapLifetime = TimeSpan.FromSeconds(10);
 

@@ -14,7 +14,8 @@ namespace BleepStore.Transfer.Backups;
 /// <param name="LastSuccess">The time at which the latest complete snapshot was taken, or null if there is none.</param>
 internal sealed record BackupReceipt(string Snapshot, DateTimeOffset? LastSuccess = null)
 {
-    private const string Prefix = "backup/";
+    public const string Prefix = "backup/";
+
     private const int MaxTargets = 1000;
 
     public static string PropertyOf(IBackupTarget target) => PropertyOf(target.Name);

@@ -184,6 +184,11 @@ internal sealed class BackupRepository(IBackupTarget target)
         }
     }
 
+    /// <summary>Reads the store properties that a snapshot carries. Snapshots of release 0.3.0 and earlier have none.</summary>
+    public async Task<IReadOnlyDictionary<string, string>> ReadPropertiesAsync(SnapshotManifest manifest, CancellationToken cancellationToken)
+        => (await ReadRowsAsync(manifest.Metadata.TakeLast(1), cancellationToken).LastOrDefaultAsync(cancellationToken))?.Properties
+            ?? SnapshotRow.NoProperties;
+
     /// <summary>Reads the index of a pack (a file of object data). Returns null if the pack is truncated or its index is corrupt.</summary>
     public async ValueTask<BackupPackEntry[]?> FindIndexAsync(BackupFile pack, CancellationToken cancellationToken)
     {

@@ -9,6 +9,7 @@ using BleepStore.S3.Rules.Encryption.KeyServices;
 using BleepStore.Storage;
 using BleepStore.Storage.Checksums;
 using BleepStore.Transfer.Backups.Targets;
+using BleepStore.Transfer.Migration;
 
 namespace BleepStore.Transfer.Backups;
 
@@ -60,12 +61,13 @@ internal sealed class SnapshotWriter(PackCatalog catalog, string run, ParentSnap
     /// <summary>Writes all rows. They are durable on return.</summary>
     public async Task WriteAsync(IMetadataStore snapshot, CheckRun progress, CancellationToken cancellationToken)
     {
+        var properties = SnapshotRow.NoProperties.AddRange(await CarriedProperties.ReadAsync(snapshot, StoreMoves.Backup, cancellationToken));
         try
         {
             await foreach (var row in SnapshotRows.ReadAsync(snapshot, cancellationToken))
             {
                 Inspect(row, progress);
-                var bytes = _rows.Add(row);
+                var bytes = _rows.Add(row.Kind == SnapshotRowKind.Numbers ? row with { Properties = properties } : row);
                 var isEnd = _rows.Length >= MinChunkBytes
                     && Crc32C.Append(0, bytes) < uint.MaxValue / AverageExtraBytes * Math.Min(bytes.Length, AverageExtraBytes);
                 if (isEnd || _rows.Length >= MaxChunkBytes)

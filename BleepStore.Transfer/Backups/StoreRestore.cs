@@ -8,6 +8,7 @@ using BleepStore.Storage;
 using BleepStore.Storage.Gateways;
 using BleepStore.Storage.Local;
 using BleepStore.Storage.Tiers;
+using BleepStore.Transfer.Backups.Buckets;
 using BleepStore.Transfer.Migration;
 
 namespace BleepStore.Transfer.Backups;
@@ -21,9 +22,14 @@ namespace BleepStore.Transfer.Backups;
 internal sealed class StoreRestore(BackupRepository repository, IMetadataStore metadata, IObjectStorage storage, StorageTiers tiers, TimeProvider time)
 {
     private const int RowsPerCommand = 400;
+    private const int ConcurrentJoins = 3;
 
     private readonly ConcurrentQueue<BlobPlace> _written = [];
     private readonly Dictionary<long, string> _buckets = [];
+    private bool _hasJoinedCopies;
+
+    /// <summary>All tiers of the restored store, including those that receive no data.</summary>
+    public IReadOnlyList<TierDefinition> ConfiguredTiers { get; init; } = [];
 
     /// <summary>Restores the snapshot. Everything is durable on return.</summary>
     public async Task RunAsync(SnapshotManifest manifest, CheckRun progress, CancellationToken cancellationToken)
@@ -31,14 +37,20 @@ internal sealed class StoreRestore(BackupRepository repository, IMetadataStore m
         progress.Begin("metadata");
         using var pending = new BackupBlobSet(keepsIds: true);
         await RestoreRowsAsync(manifest, pending, progress, cancellationToken);
-        await metadata.ExecuteAsync(
-            new UpdateProperty { Time = time.GetUtcNow(), Name = ReplicationProgress.RestoredProperty, Expected = null, Value = manifest.Name },
-            cancellationToken);
+        await RestorePropertiesAsync(manifest, cancellationToken);
 
         progress.Begin("objects", manifest.Bytes);
         using var catalog = new PackCatalog(repository);
         await catalog.LoadAsync(cancellationToken);
-        await PackScan.RunAsync(catalog, pending, RestoreBlobAsync, progress, cancellationToken);
+        await PackScan.RunAsync(catalog, pending, (blob, content, token) => WriteBlobAsync(blob.Id, content, blob.Length, token), progress, cancellationToken);
+        if (_hasJoinedCopies)
+        {
+            await Parallel.ForEachAsync(
+                repository.ReadRowsAsync(manifest.Metadata, cancellationToken).Where(row => JoinedCopies.NeedsJoin(row, metadata.MaxSegments)),
+                new ParallelOptions { MaxDegreeOfParallelism = ConcurrentJoins, CancellationToken = cancellationToken },
+                (row, token) => JoinAsync(catalog, [.. BackupBlob.AllOf(row, manifest.Format)], pending, progress, token));
+        }
+
         await SaveLocationsAsync(minimum: 1, cancellationToken);
 
         progress.Begin("checking for missing objects");
@@ -51,7 +63,10 @@ internal sealed class StoreRestore(BackupRepository repository, IMetadataStore m
 
         // A pool's blob needs a locator. A pool also accepts the blobs of a single directory, which have none.
         var redirection = new TierRedirection(
-            tier => tiers.Find(tier) is not null, storage.Name == PoolRows.Backend ? LocalObjectStorage.BackendName : storage.Name);
+            (manifest.TierBytes ?? []).Keys.Where(tier => tiers.Find(tier) is null).ToHashSet(),
+            FindTier,
+            storage.Name == PoolRows.Backend ? LocalObjectStorage.BackendName : storage.Name);
+        await redirection.FindClassesAsync(repository.ReadRowsAsync(manifest.Metadata, cancellationToken), cancellationToken);
         await foreach (var row in repository.ReadRowsAsync(manifest.Metadata, cancellationToken))
         {
             if (row.Record is BucketRecord bucket)
@@ -63,12 +78,14 @@ internal sealed class StoreRestore(BackupRepository repository, IMetadataStore m
                 progress.CountRecord();
             }
 
-            foreach (var blob in BackupBlob.AllOf(row, manifest.Format))
+            var isJoined = JoinedCopies.NeedsJoin(row, metadata.MaxSegments);
+            _hasJoinedCopies |= isJoined;
+            foreach (var blob in isJoined ? [] : BackupBlob.AllOf(row, manifest.Format))
             {
                 blobs.Add(blob);
             }
 
-            foreach (var ready in redirection.Add(row))
+            foreach (var ready in redirection.Add(isJoined ? JoinedCopies.Join(row) : row))
             {
                 await rows.AddAsync(ready, cancellationToken);
             }
@@ -77,9 +94,45 @@ internal sealed class StoreRestore(BackupRepository repository, IMetadataStore m
         await rows.FlushAsync(cancellationToken);
     }
 
-    private async Task RestoreBlobAsync(BackupBlob blob, Stream content, CancellationToken cancellationToken)
+    private string? FindTier(string storageClass)
+        => (ConfiguredTiers.FirstOrDefault(tier => tier.Classes.Contains(storageClass))
+            ?? ConfiguredTiers.FirstOrDefault(tier => tier.Name.Equals(storageClass, StringComparison.OrdinalIgnoreCase)))?.Name;
+
+    private async Task RestorePropertiesAsync(SnapshotManifest manifest, CancellationToken cancellationToken)
     {
-        var owner = await metadata.FindBlobOwnerAsync(blob.Id.Value, cancellationToken) ?? throw new InvalidDataException($"Blob {blob.Id} has no owner row.");
+        // The restored store has other disks than the snapshot's pool.
+        var properties = await repository.ReadPropertiesAsync(manifest, cancellationToken);
+        foreach (var (name, value) in properties.Where(property => !CarriedProperties.IsOfPool(property.Key)))
+        {
+            await CarriedProperties.WriteAsync(metadata, name, value, time.GetUtcNow(), cancellationToken);
+        }
+
+        await CarriedProperties.WriteAsync(metadata, ReplicationProgress.RestoredProperty, manifest.Name, time.GetUtcNow(), cancellationToken);
+    }
+
+    /// <summary>Writes the blobs of a copy as one. If the backup lacks any of them, adds them all to <paramref name="missing"/>.</summary>
+    private async ValueTask JoinAsync(
+        PackCatalog catalog, List<BackupBlob> blobs, BackupBlobSet missing, CheckRun progress, CancellationToken cancellationToken)
+    {
+        var length = blobs.Sum(blob => blob.Length);
+        await using var content = new JoinedBlobStream(catalog, blobs);
+        try
+        {
+            await WriteBlobAsync(blobs[0].Id, content, length, cancellationToken);
+        }
+        catch (InvalidDataException)
+        {
+            blobs.ForEach(missing.Add);
+            return;
+        }
+
+        progress.CountBlob();
+        progress.CountBytes(length);
+    }
+
+    private async Task WriteBlobAsync(BlobId id, Stream content, long length, CancellationToken cancellationToken)
+    {
+        var owner = await metadata.FindBlobOwnerAsync(id.Value, cancellationToken) ?? throw new InvalidDataException($"Blob {id} has no owner row.");
         var address = new BlobAddress(_buckets.GetValueOrDefault(owner.BucketId, ""), owner.Key ?? "", new BlobId(owner.BlobId), owner.UploadId is not null);
         var place = Segment.TierOf(owner.Backend) is { } tier ? tiers.Require(tier) : storage;
         if (place is GatewayObjectStorage { Naming: ObjectNaming.Key })
@@ -87,7 +140,7 @@ internal sealed class StoreRestore(BackupRepository repository, IMetadataStore m
             address = address with { IsPart = !await IsWholeObjectAsync(owner, cancellationToken) };
         }
 
-        var written = await place.WriteAsync(address, content, blob.Length, cancellationToken);
+        var written = await place.WriteAsync(address, content, length, cancellationToken);
         _written.Enqueue(new BlobPlace(owner.BlobId, written.Backend, written.Locator, written.StoredLength));
         await SaveLocationsAsync(RowsPerCommand, cancellationToken);
     }

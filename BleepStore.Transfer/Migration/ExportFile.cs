@@ -7,6 +7,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Wire.Protocol;
+using BleepStore.Storage.Pool.Layout;
 
 namespace BleepStore.Transfer.Migration;
 
@@ -37,6 +38,11 @@ internal sealed class ExportFile
 
     /// <summary>The names of the file's sections (top-level JSON arrays, such as <c>buckets</c>), including empty sections.</summary>
     public IReadOnlySet<string> Sections { get; private set; } = new HashSet<string>();
+
+    /// <summary>The <see cref="CarriedProperties"/>. Exports of release 0.3.0 and earlier have none.</summary>
+    public Dictionary<string, string> Properties { get; } = [];
+
+    public bool HasPoolBlobs { get; private set; }
 
     /// <summary>Reads the whole file. It must be UTF-8, or UTF-16 with a byte order mark.</summary>
     /// <exception cref="InvalidDataException">The file is truncated, malformed, or from a newer release.</exception>
@@ -100,6 +106,7 @@ internal sealed class ExportFile
         else if (entry.TryGetProperty(MetadataExport.RecordField, out var native) || section == "buckets")
         {
             var row = native.ValueKind == JsonValueKind.Undefined ? ReadForeignBucket(entry) : ReadRow(native);
+            HasPoolBlobs |= row.Row.Segments.Any(segment => segment.Backend == PoolRows.Backend);
             if (row.Row.Kind != SnapshotRowKind.Numbers && !workspace.TryAddExported(row))
             {
                 throw new InvalidDataException("It repeats an earlier entry with different contents.");
@@ -134,6 +141,24 @@ internal sealed class ExportFile
         {
             StoreId = id.Length == 32 && id.All(char.IsAsciiHexDigitLower) ? id : throw new InvalidDataException("store_id must be 32 lowercase hex digits.");
             ExportedAt = TimestampConverter.Parse(Text(header, "exported_at"));
+        }
+
+        if (header.TryGetProperty(MetadataExport.PropertiesField, out var properties))
+        {
+            ReadProperties(properties);
+        }
+    }
+
+    private void ReadProperties(JsonElement properties)
+    {
+        foreach (var property in properties.EnumerateObject().Where(property => CarriedProperties.IsCarried(property.Name, StoreMoves.Export)))
+        {
+            Properties[property.Name] = property.Value.GetString() ?? throw new InvalidDataException("A property is null.");
+        }
+
+        if (Properties.TryGetValue(PoolRows.Map, out var map))
+        {
+            _ = PoolMap.Parse(map);
         }
     }
 

@@ -7,7 +7,11 @@ namespace BleepStore.Transfer.Migration;
 /// <param name="Replace">Whether the export overwrites older rows in the database.</param>
 /// <param name="SkipMissing">Whether entries whose data is missing are left out instead of failing the import.</param>
 /// <param name="RootKey">The target store's root key (its master encryption key), or null if it has none yet.</param>
-internal sealed record MetadataImportOptions(bool Replace, bool SkipMissing, RootKey? RootKey);
+internal sealed record MetadataImportOptions(bool Replace, bool SkipMissing, RootKey? RootKey)
+{
+    /// <summary>The segment limit of the target engine, if another store stands in for a database that does not exist yet.</summary>
+    public int? MaxSegments { get; init; }
+}
 
 /// <summary>The inputs of import planning, and the rules that apply to every kind of row.</summary>
 /// <param name="State">The state that earlier imports left in the database.</param>

@@ -43,6 +43,14 @@ internal sealed record ImportFinding(bool IsError, string Problem, string Advice
     public static readonly ImportFinding Kept = new(
         IsError: false, "Entries in the database differ from the export and are kept", "For an exact copy, import into an empty database.");
 
+    public static readonly ImportFinding KeptPool = new(
+        IsError: false, "Pool settings of the export are not applied, because the database may have later ones", "Check 'bleepstore disk list'.");
+
+    public static readonly ImportFinding NoPoolMap = new(
+        IsError: false,
+        "The export does not list the disks of its pool, so drains and a code set by 'bleepstore disk code' are lost",
+        "Export again with this release, or repeat those commands.");
+
     public static readonly ImportFinding NoSecret = new(
         IsError: false, "Access keys are left out because the export has no secrets", "Export with --include-credentials, or create new keys.");
 
@@ -53,6 +61,11 @@ internal sealed record ImportFinding(bool IsError, string Problem, string Advice
 
     public static readonly ImportFinding ForeignObject = new(
         IsError: false, "Objects exported by another product are left out", "Copy them with 'bleepstore import s3://BUCKET'.");
+
+    public static ImportFinding TooManySegments(int limit) => new(
+        IsError: true,
+        $"Linked copies have more than the {limit} parts that this metadata engine allows",
+        "Restore a backup into this engine instead, which joins the parts, or upload these objects again and make a new export.");
 }
 
 /// <summary>Counts the findings of an import and keeps a few examples of each.</summary>

@@ -41,6 +41,9 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
     /// <summary>The name of the section that describes the export.</summary>
     public const string Header = "bleepstore_export";
 
+    /// <summary>The header field that holds the <see cref="CarriedProperties"/>. Earlier releases ignore it.</summary>
+    public const string PropertiesField = "properties";
+
     /// <summary>The header field that holds <see cref="PrecisionValue"/>.</summary>
     public const string PrecisionField = "precision_check";
 
@@ -70,6 +73,7 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
         json.WriteStartObject(Header);
         json.WriteString("exported_at", Time(now));
         json.WriteNumber(PrecisionField, PrecisionValue);
+        await WritePropertiesAsync(json, cancellationToken);
         if (settings.RootKey is { } rootKey)
         {
             // A store with a different root key needs the source's root key to decrypt and re-encrypt the exported encryption keys.
@@ -102,6 +106,16 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
     }
 
     private static string Time(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+
+    private bool IsWanted(string section) => settings.Sections.Count == 0 || settings.Sections.Contains(section);
+
+    private async Task WritePropertiesAsync(Utf8JsonWriter json, CancellationToken cancellationToken)
+    {
+        // An export without objects may start a store on other disks.
+        var properties = await CarriedProperties.ReadAsync(snapshot, StoreMoves.Export, cancellationToken);
+        json.WritePropertyName(PropertiesField);
+        WriteValue(json, properties.Where(property => IsWanted("objects") || !CarriedProperties.IsOfPool(property.Key)));
+    }
 
     private async IAsyncEnumerable<SnapshotRow> IdentityRowsAsync(
         SnapshotRowKind kind, [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)
@@ -139,7 +153,7 @@ internal sealed class MetadataExport(IMetadataStore snapshot, ExportSettings set
     private async Task WriteSectionAsync(Utf8JsonWriter json, string name, IAsyncEnumerable<SnapshotRow> rows, CancellationToken cancellationToken)
     {
         // Buckets are always read, because object entries include the bucket name.
-        var isWanted = settings.Sections.Count == 0 || settings.Sections.Contains(name);
+        var isWanted = IsWanted(name);
         if (!isWanted && name != "buckets")
         {
             return;

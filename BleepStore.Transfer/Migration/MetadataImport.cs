@@ -42,6 +42,8 @@ internal sealed class MetadataImport
     private MetadataImport(IMetadataStore metadata, ImportPlan plan, string? storedState, uint highestBoot, long lastOrder)
         => (_metadata, _plan, _storedState, _highestBoot, _lastOrder) = (metadata, plan, storedState, highestBoot, lastOrder);
 
+    private Dictionary<string, string?> Properties { get; init; } = [];
+
     /// <summary>
     /// Plans the import and adds its findings to the report. Call <see cref="ApplyAsync"/> on the result only if the report has no errors.
     /// </summary>
@@ -85,10 +87,14 @@ internal sealed class MetadataImport
         }
 
         var isStorageChecked = storage is not null && await ImportBlobCheck.TryRunAsync(workspace, storage, tiers, report, cancellationToken);
-        var plan = new ImportPlan(export, workspace, report, options, state, HasServed: highestBoot > 0, now) { MaxSegments = metadata.MaxSegments };
+        var plan = new ImportPlan(export, workspace, report, options, state, HasServed: highestBoot > 0, now)
+        {
+            MaxSegments = options.MaxSegments ?? metadata.MaxSegments,
+        };
         new IdentityImportPlanner(plan).Run();
         var lastOrder = new ObjectImportPlanner(plan, isStorageChecked).Run(cancellationToken);
-        return new MetadataImport(metadata, plan, storedState, highestBoot, lastOrder);
+        var properties = await new PropertyImportPlanner(plan, metadata).RunAsync(cancellationToken);
+        return new MetadataImport(metadata, plan, storedState, highestBoot, lastOrder) { Properties = properties };
     }
 
     /// <summary>Writes the planned changes.</summary>
@@ -115,6 +121,11 @@ internal sealed class MetadataImport
             {
                 throw ConcurrentChange();
             }
+        }
+
+        foreach (var (name, value) in Properties)
+        {
+            await CarriedProperties.WriteAsync(_metadata, name, value, now, cancellationToken);
         }
 
         await SaveStateAsync(new ImportState(baseline, Pending: null), cancellationToken);

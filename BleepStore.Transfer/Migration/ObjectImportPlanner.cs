@@ -209,7 +209,11 @@ internal sealed class ObjectImportPlanner(ImportPlan plan, bool isStorageChecked
 
     private void Keep(List<(RowPair Pair, SnapshotRow Row)> rows, string section, string name, EncryptionRecord? encryption)
     {
-        rows.ForEach(entry => RowRestorer.RequireFit(entry.Row, plan.MaxSegments));
+        if (rows.Exists(entry => entry.Row.Segments.Length > plan.MaxSegments))
+        {
+            plan.Report.Add(ImportFinding.TooManySegments(plan.MaxSegments), name);
+        }
+
         var parent = rows[0].Pair;
         if (Workspace.Add(ImportSet.UsedBucket, parent.Bucket) && Workspace.List(SnapshotRowKind.Bucket, parent.Bucket).Count == 0)
         {

@@ -14,30 +14,25 @@ internal sealed class RowRestorer(IMetadataStore metadata, TimeProvider time)
     private const int BytesPerCommand = 2 << 20;
 
     private readonly ImmutableArray<SnapshotRow>.Builder _rows = ImmutableArray.CreateBuilder<SnapshotRow>();
+    private ImmutableDictionary<long, string> _buckets = ImmutableDictionary<long, string>.Empty;
     private int _bytes;
 
-    /// <summary>Refuses a linked copy that the engine could not store, or could never delete.</summary>
-    /// <exception cref="InvalidDataException">The row has too many segments.</exception>
-    public static void RequireFit(SnapshotRow row, int maxSegments)
-    {
-        var (key, count) = row.Record switch
-        {
-            ObjectRecord version => (version.Key, version.Segments.Length),
-            PartRecord part => (row.Key, part.Segments.Length),
-            _ => ("", 0),
-        };
-        if (count > maxSegments)
-        {
-            throw new InvalidDataException(
-                $"The object '{LogText.EscapeControls(key)}' is a linked copy of {count} parts, but this metadata engine allows {maxSegments}. "
-                + "Use the sqlite or postgres engine. From there, 'bleepstore import' can copy the objects to a store with any engine.");
-        }
-    }
-
     /// <summary>Buffers a row. It is stored no later than the next <see cref="FlushAsync"/>.</summary>
+    /// <exception cref="InvalidDataException">The row has so many segments that the engine could never delete it.</exception>
     public async ValueTask AddAsync(SnapshotRow row, CancellationToken cancellationToken)
     {
-        RequireFit(row, metadata.MaxSegments);
+        if (row.Segments.Length > metadata.MaxSegments)
+        {
+            throw new InvalidDataException(
+                $"The object '{LogText.EscapeControls((row.Record as ObjectRecord)?.Key ?? row.Key)}' has {row.Segments.Length} segments, "
+                + $"but this metadata engine allows {metadata.MaxSegments}. Use the sqlite or postgres engine.");
+        }
+
+        if (row.Record is BucketRecord bucket)
+        {
+            _buckets = _buckets.SetItem(bucket.BucketId, bucket.Name);
+        }
+
         _rows.Add(row);
         _bytes += row.InlineBody.Length;
         if (_rows.Count == RowsPerCommand || _bytes > BytesPerCommand)
@@ -49,7 +44,7 @@ internal sealed class RowRestorer(IMetadataStore metadata, TimeProvider time)
     /// <summary>Writes the buffered rows.</summary>
     public async ValueTask FlushAsync(CancellationToken cancellationToken)
     {
-        await metadata.ExecuteAsync(new RestoreRows { Time = time.GetUtcNow(), Rows = _rows.ToImmutable() }, cancellationToken);
+        await metadata.ExecuteAsync(new RestoreRows { Time = time.GetUtcNow(), Rows = _rows.ToImmutable(), BucketNames = _buckets }, cancellationToken);
         _rows.Clear();
         _bytes = 0;
     }

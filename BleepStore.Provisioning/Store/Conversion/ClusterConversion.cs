@@ -112,6 +112,14 @@ internal sealed class ClusterConversion : IAsyncDisposable
     {
         await ImportState.RequireCompleteAsync(_store, cancellationToken);
         await MarkedRestoreTarget.RequireRestoredAsync(_store, _database, cancellationToken);
+        await CopyWithKeysAsync(metadata, options, environment, cancellationToken);
+        await MetadataCopy.RenameNodeAsync(metadata, oldId: "", options.Cluster!.Self.Id, environment.Time, cancellationToken);
+        await MetadataCopy.CopyEventsAsync(_store, metadata, environment.Time, cancellationToken);
+    }
+
+    private async Task CopyWithKeysAsync(
+        IMetadataStore metadata, BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
+    {
         if (await ProtectedKeys.ReadAsync(_store, cancellationToken) is { Root: not null })
         {
             await MetadataCopy.CopyAsync(_store, sourceKey: null, metadata, targetKey: null, environment.Time, cancellationToken);

@@ -1,12 +1,13 @@
 using BleepStore.Common;
 using BleepStore.Maintenance.Background;
-using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Snapshots;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Writing;
+using BleepStore.Storage.Pool.Disks;
+using BleepStore.Storage.Pool.Layout;
 using BleepStore.Transfer.Migration;
 
 namespace BleepStore.Provisioning.Store.Conversion;
@@ -14,8 +15,6 @@ namespace BleepStore.Provisioning.Store.Conversion;
 /// <summary>The steps that both conversions use: from a standalone store to a cluster, and from a cluster to a standalone store.</summary>
 internal static class MetadataCopy
 {
-    // The ownership ledgers of the tiers, and the boots that wrote to them.
-    private const string TierProperties = "tiers/";
     private const int PageSize = 500;
 
     /// <summary>
@@ -50,21 +49,46 @@ internal static class MetadataCopy
             }
         }
 
-        await CopyPropertyAsync(OwnershipLedger.Property);
-        await CopyPropertyAsync(ReplicationProgress.RestoredProperty);
-        for (string? after = null; await source.ListPropertiesAsync(TierProperties, after, PageSize, cancellationToken) is { IsEmpty: false } page;)
+        foreach (var (name, value) in await CarriedProperties.ReadAsync(source, StoreMoves.Conversion, cancellationToken))
         {
-            after = page[^1].Key;
-            foreach (var property in page)
-            {
-                await CopyPropertyAsync(TierProperties + property.Key);
-            }
+            await CarriedProperties.WriteAsync(target, name, value, now, cancellationToken);
+        }
+    }
+
+    /// <summary>Assigns the disks in the copied pool map to the node's new ID, which is empty for a standalone server.</summary>
+    public static async Task RenameNodeAsync(IMetadataStore target, string oldId, string newId, TimeProvider time, CancellationToken cancellationToken)
+    {
+        if (await target.FindPropertyAsync(PoolRows.Map, cancellationToken) is not { } text)
+        {
+            return;
         }
 
-        async Task CopyPropertyAsync(string name)
+        // No replacement can join a standalone server, so the vacancies of removed nodes end here.
+        var renamed = PoolMap.Parse(text).With(entry => entry.Node == oldId, entry => entry with { Node = newId });
+        var map = renamed.With(entry => entry.Node != newId, DiskRegistration.Retire).Succeed(renamed, [newId]);
+        await CarriedProperties.WriteAsync(target, PoolRows.Map, map.ToString(), time.GetUtcNow(), cancellationToken);
+    }
+
+    /// <summary>Copies the undelivered events and the dead letters, in order and with their IDs.</summary>
+    public static async Task CopyEventsAsync(IMetadataStore source, IMetadataStore target, TimeProvider time, CancellationToken cancellationToken)
+    {
+        (long Sequence, int Ordinal)? lastLetter = null;
+        while (await source.ListDeadLettersAsync(lastLetter, PageSize, cancellationToken) is { IsEmpty: false } letters)
         {
-            var (value, present) = (await source.FindPropertyAsync(name, cancellationToken), await target.FindPropertyAsync(name, cancellationToken));
-            await target.ExecuteAsync(new UpdateProperty { Time = now, Name = name, Expected = present, Value = value }, cancellationToken);
+            foreach (var command in letters.GroupBy(letter => letter.Event.Sequence))
+            {
+                await target.ExecuteAsync(new RestoreEvents([], [.. command]) { Time = time.GetUtcNow() }, cancellationToken);
+            }
+
+            lastLetter = letters[^1].Event.Place;
+        }
+
+        for (var after = 0L; await source.ReadOutboxAsync(after, PageSize, cancellationToken) is { IsEmpty: false } events; after = events[^1].Sequence)
+        {
+            foreach (var command in events.GroupBy(pending => pending.Sequence))
+            {
+                await target.ExecuteAsync(new RestoreEvents([.. command], []) { Time = time.GetUtcNow() }, cancellationToken);
+            }
         }
     }
 

@@ -124,6 +124,7 @@ internal static class StandaloneConversion
         {
             var rootKey = store.RootKey.IsProtected ? null : RootKeyFile.Open(options, environment.Variables, mayCreate: true);
             await MetadataCopy.CopyAsync(store.Metadata, store.RootKey, target, rootKey, environment.Time, cancellationToken);
+            await MetadataCopy.RenameNodeAsync(target, cluster.Self.Id, newId: "", environment.Time, cancellationToken);
         }
 
         MetadataCopy.MoveAside(database, ".unused");

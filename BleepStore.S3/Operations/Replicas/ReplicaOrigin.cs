@@ -11,7 +11,7 @@ namespace BleepStore.S3.Operations.Replicas;
 /// <summary>
 /// Identifies the bucket that a replica comes from, so that no server of its store accepts the replica into that same bucket. The store ID
 /// is not enough, because a second site may have been restored or copied from the first. A restored store lacks the random site ID, since
-/// backups omit properties, and a copied store has another <see cref="ReplicationHome"/>. Thread-safe.
+/// backups omit it, and a copied store has another <see cref="ReplicationHome"/>. Thread-safe.
 /// </summary>
 internal sealed class ReplicaOrigin(IMetadataStore metadata, ReplicationHome home, ReadOnlyMode readOnly, TimeProvider time)
 {

@@ -58,6 +58,46 @@ public sealed class TierBackupTests
             => [.. (await provider.Client.ListObjectsAsync("blobs", "tier/", Token)).S3Objects.Select(found => $"{found.Key} {found.ETag}")];
     }
 
+    [Theory]
+    [Slow]
+    [InlineData("GLACIER", false)]
+    [InlineData("GLACIER", true)]
+    [InlineData(TieredBucket.Infrequent, true)]
+    public async Task Small_and_empty_objects_keep_their_class_only_together_with_their_tier(string storageClass, bool hasLargeObject)
+    {
+        await using var site = await TieredSite.StartAsync();
+        foreach (var size in (int[])[0, 100, hasLargeObject ? TieredBucket.Size : 1])
+        {
+            (await site.Bucket.SendAsync("PUT", $"{size}", new byte[size], ("x-amz-storage-class", storageClass))).Expect(HttpStatusCode.OK);
+        }
+
+        await site.Store.RunSuccessfullyAsync("backup", site.Backups, "--with-root-key");
+
+        foreach (var hasTier in (bool[])[false, true])
+        {
+            await using var copy = new TieredSite(hasTier, site);
+            await copy.Store.RunSuccessfullyAsync("restore", site.Backups);
+            await copy.Store.StartAsync();
+            (await copy.Bucket.ClassOfAsync("0")).ShouldBe(hasTier ? storageClass : "STANDARD");
+            (await copy.Bucket.ClassOfAsync("100")).ShouldBe(hasTier ? storageClass : "STANDARD");
+        }
+    }
+
+    [Fact]
+    [Slow]
+    public async Task A_read_only_server_reads_archived_objects()
+    {
+        await using var site = await TieredSite.StartAsync();
+        await site.Bucket.PutSamplesAsync("", "GLACIER");
+        (await site.Bucket.SendAsync("GET", "plain")).Expect(HttpStatusCode.Forbidden);
+        await site.Store.StopAsync();
+
+        site.Use(new() { ["server.read_only"] = "true" });
+        await site.Store.StartAsync();
+
+        await site.Bucket.ShouldBeIntactAsync("GLACIER");
+    }
+
     [Fact]
     [Slow]
     public async Task A_backup_during_an_outage_fails_but_protects_the_other_data()

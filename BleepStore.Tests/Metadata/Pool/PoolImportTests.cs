@@ -2,6 +2,7 @@ using BleepStore.Metadata.Records;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.Storage;
 using BleepStore.Storage.Memory;
+using BleepStore.Storage.Pool.Layout;
 using BleepStore.Transfer.Migration;
 
 namespace BleepStore.Tests.Metadata.Pool;
@@ -17,7 +18,7 @@ public sealed class PoolImportTests : PoolCatalogTest<MemoryEngine>
     public async Task Two_exports_in_any_order_leave_the_latest_locators_queued_for_repair(bool isNewestFirst, bool replaces)
     {
         using var directory = new TemporaryDirectory();
-        await SetEpochAsync(1);
+        await CarriedProperties.WriteAsync(Store, PoolRows.Map, PoolMap.Empty.ToString(), Now(), Cancellation);
         await ExecuteAsync(Initiate("multi", "upload"));
         Segment[] blobs = [await PutAsync("pool", PoolBlob(1)), await PutAsync("legacy", NewBlob()), await PutPartAsync(1, PoolBlob(1))];
         var older = await ExportAsync(Path.Join(directory.Path, "older.json"));
@@ -36,7 +37,7 @@ public sealed class PoolImportTests : PoolCatalogTest<MemoryEngine>
         var expected = blobs.Select(blob => (IdOf(blob), Locator(1, revision: 1))).ToList();
         (await CatalogOf(target).ListBlobsAsync(after: null, 10, Cancellation)).Blobs.Select(blob => (blob.Id, blob.Locator)).ShouldBe(expected);
         (await CatalogOf(target).ListRepairsAsync(after: null, 10, Cancellation)).Select(blob => (blob.Id, blob.Locator)).ShouldBe(expected);
-        (await CatalogOf(target).ReadMapAsync(Cancellation)).ShouldBeNull();
+        (await CatalogOf(target).ReadEpochAsync(Cancellation)).ShouldBe(2);
     }
 
     [Fact]

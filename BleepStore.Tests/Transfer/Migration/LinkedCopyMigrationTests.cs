@@ -1,3 +1,4 @@
+using Amazon.S3;
 using Amazon.S3.Model;
 
 namespace BleepStore.Tests.Transfer.Migration;
@@ -6,10 +7,10 @@ namespace BleepStore.Tests.Transfer.Migration;
 [Slow]
 public sealed class LinkedCopyMigrationTests : MigrationTest
 {
-    private const string Message = "'copy' is a linked copy of 15 parts, but this metadata engine allows 14";
+    private const string Message = "more than the 14 parts that this metadata engine allows (1): \"bucket/copy\"";
 
     [Fact]
-    public async Task An_import_and_a_restore_name_the_copy_that_does_not_fit()
+    public async Task A_restore_joins_the_copy_that_does_not_fit_and_an_import_names_it()
     {
         await Source.ServeAsync(async server =>
         {
@@ -24,6 +25,16 @@ public sealed class LinkedCopyMigrationTests : MigrationTest
 
             await client.CompleteMultipartUploadAsync(new CompleteMultipartUploadRequest { BucketName = "bucket", Key = "large", UploadId = id, PartETags = parts }, Token);
             await client.CopyObjectAsync("bucket", "large", "bucket", "copy", Token);
+            await client.CopyObjectAsync(
+                new CopyObjectRequest
+                {
+                    SourceBucket = "bucket",
+                    SourceKey = "copy",
+                    DestinationBucket = "bucket",
+                    DestinationKey = "encrypted",
+                    ServerSideEncryptionMethod = ServerSideEncryptionMethod.AES256,
+                },
+                Token);
             await client.DeleteObjectAsync("bucket", "large", Token);
         });
         var (backup, restored) = (Path.Combine(Root, "backup"), new MigrationStore(Path.Combine(Root, "restored"), "restored"));
@@ -32,7 +43,20 @@ public sealed class LinkedCopyMigrationTests : MigrationTest
         await Target.UseEngineAsync("dynamodb");
         await restored.UseEngineAsync("dynamodb");
 
-        (await ImportAsync(4)).ShouldContain(Message);
-        (await restored.RunAsync(1, "restore", backup)).ShouldContain(Message);
+        (await ImportAsync(1, "--dry-run")).ShouldContain(Message);
+        (await ImportAsync(1)).ShouldContain(Message);
+        await restored.RunAsync(0, "restore", backup);
+
+        await restored.RunAsync(0, "fsck", "--deep");
+        await restored.ServeAsync(async server =>
+        {
+            foreach (var key in (string[])["copy", "encrypted"])
+            {
+                using var response = await server.Client.GetObjectAsync("bucket", key, Token);
+                await response.ResponseStream.CopyToAsync(Stream.Null, Token);
+                response.ContentLength.ShouldBe(15 * (5 << 20));
+                await server.Client.DeleteObjectAsync("bucket", key, Token);
+            }
+        });
     }
 }

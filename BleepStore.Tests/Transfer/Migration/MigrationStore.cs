@@ -25,6 +25,13 @@ internal sealed class MigrationStore(string root, string name)
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
+    public void UseDisks(string[] disks)
+    {
+        _settings.Remove("storage.local.root_dir");
+        foreach (var (index, disk) in disks.Index())
+            _settings[$"storage.disks.{index}"] = disk;
+    }
+
     public async Task UseEngineAsync(string engine)
     {
         var unique = SharedEngines.NewName("moved");
