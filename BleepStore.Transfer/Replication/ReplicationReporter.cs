@@ -10,6 +10,12 @@ using BleepStore.Transfer.Replication.Destinations;
 namespace BleepStore.Transfer.Replication;
 
 /// <summary>Reports the status of replication from the metadata, so that every server of a store gives the same answer.</summary>
+/// <remarks>
+/// A status is not a snapshot. It reads the destination's progress, then the backlog, and then the differences. These fields come from the
+/// progress, and can therefore lag behind a task that the backlog shows as ended: <c>Duplicates</c>, <c>Limitations</c>, <c>LeftOut</c>,
+/// <c>LeftOutReasons</c>, <c>Scanned</c>, <c>IsSurveying</c>, and a <c>State</c> of <c>paused</c>, <c>outage</c> or <c>scanning</c> with its
+/// <c>Reason</c>. The count of a long backlog, or of many differences, can be older than all other fields.
+/// </remarks>
 internal sealed class ReplicationReporter(
     IMetadataStore metadata, BacklogCounter counter, DifferenceCounter differences, RemoteTargets targets, RemoteBucketOwners owners, ReplicationHome home,
     ReadOnlyMode readOnly, TimeProvider time)

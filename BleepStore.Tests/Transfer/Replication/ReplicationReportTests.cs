@@ -26,7 +26,7 @@ public sealed class ReplicationReportTests
         await source.DrainAsync();
         await source.PutAsync("second");
 
-        (await source.DrainAsync()).Limitations.ShouldBe(["Grants were dropped. First key: first"]);
+        (await source.UntilAsync(status => status is { Pending: 0, Limitations: not [] })).Limitations.ShouldBe(["Grants were dropped. First key: first"]);
         (await source.RunAsync(0, "status")).ShouldContain("Grants were dropped.");
     }
 

@@ -74,16 +74,14 @@ internal sealed class ReplicationSource(TestServer server) : IAsyncDisposable
         return (await server.Services.GetRequiredService<ReplicationReporter>().ListAsync(bucket, TestTimeout.Limit, Token))[0];
     }
 
+    /// <summary>Returns the first status that meets the condition, which must cover each asserted field that <see cref="ReplicationReporter"/> lets lag.</summary>
     public async Task<DestinationStatus> UntilAsync(Func<DestinationStatus, bool> condition)
     {
         DestinationStatus? status = null;
         try
         {
             await TestTimeout.UntilAsync(async () => condition(status = await StatusAsync()));
-
-            // A status reads its totals before its backlog, so only the next one is sure to count the task that has just ended.
-            var next = await StatusAsync();
-            return condition(next) ? next : status!;
+            return status!;
         }
         catch (TimeoutException e)
         {

@@ -99,7 +99,7 @@ public sealed class ReplicationWorkerTests
         _destination.Rechecked.ShouldBeEmpty();
 
         _time.Advance(ScriptedDestination.RecheckAfter / 2);
-        var status = await source.UntilAsync(status => status.Rechecks == 0);
+        var status = await source.UntilAsync(status => status is { Rechecks: 0, Duplicates: > 0 });
         (status.RecoveryPoint, status.Duplicates, _destination.Rechecked.Single().Receipt).ShouldBe((_time.GetUtcNow(), 1, "remote"));
     }
 
