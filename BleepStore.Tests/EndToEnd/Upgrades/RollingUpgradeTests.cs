@@ -49,18 +49,23 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         await using var upstream = await ServerProcess.StartAsync(
             new ServerProcessOptions { Environment = new Dictionary<string, string?> { ["BLEEPSTORE__SERVER__BUCKETS"] = "blobs,archive" } }, Token);
         var settings = TwoServers.Settings((await SharedServers.GetPostgresAsync()).ConnectionString, SharedEngines.NewName("upgrade"), upstream);
+        var tier = TieredBucket.S3TierSettings(upstream.S3Url, ServerProcess.AccessKey, ServerProcess.SecretKey, prefix: "");
+        tier["storage.tiers.0.aws.bucket"] = "archive";
+        foreach (var (key, value) in tier)
+        {
+            settings["BLEEPSTORE__" + key.Replace(".", "__", StringComparison.Ordinal).ToUpperInvariant()] = value;
+        }
+
         var options = new ServerProcessOptions { Executable = previous, Environment = settings };
         await using var first = await ServerProcess.StartAsync(options, Token);
         await using var second = await ServerProcess.StartAsync(options, Token);
-
-        var tier = TieredBucket.S3TierSettings(upstream.S3Url, ServerProcess.AccessKey, ServerProcess.SecretKey, prefix: "");
-        tier["storage.tiers.0.aws.bucket"] = "archive";
         using var archive = new CrashClient { Endpoint = upstream.S3Url, Name = "archive" };
 
-        await UpgradeAsync(
-            [first, second],
-            server => UseTierAsync(server, [first, second], archive),
-            tier.ToDictionary(setting => "BLEEPSTORE__" + setting.Key.Replace(".", "__", StringComparison.Ordinal).ToUpperInvariant(), string? (setting) => setting.Value));
+        await UpgradeAsync([first, second], async _ =>
+        {
+            await UseTierAsync(first, [first, second], archive);
+            await UseTierAsync(second, [first, second], archive);
+        });
     }
 
     private static Task<string> RunAsync(ServerProcess server, params string[] arguments)
@@ -93,7 +98,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         (await client.DeleteAsync(key, Token)).Expect(HttpStatusCode.NoContent);
     }
 
-    // Once every server has this release, a large copy is a link, which the previous release could not read.
+    // In a cluster, a large copy is a link, which must outlive its source on the nodes of both releases.
     private static async Task RenameAsync(CrashClient client, CrashClient[] readers)
     {
         byte[] body = [.. Enumerable.Range(0, 3 << 20).Select(index => (byte)(index % 251))];
@@ -108,20 +113,23 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         (await client.DeleteAsync("renamed", Token)).Expect(HttpStatusCode.NoContent);
     }
 
-    // The previous release cannot read a tier, so data goes there only after the last server has been upgraded.
-    private static async Task UseTierAsync(ServerProcess upgraded, ServerProcess[] servers, CrashClient archive)
+    // Both releases accept transitions, write to the tier that they share, and read what the other has written there.
+    private static async Task UseTierAsync(ServerProcess writer, ServerProcess[] servers, CrashClient archive)
     {
         const string Rules = """
             <LifecycleConfiguration><Rule><Status>Enabled</Status><Filter/><Transition><Days>30</Days><StorageClass>STANDARD_IA</StorageClass></Transition></Rule></LifecycleConfiguration>
             """;
-        var (isLast, body) = (upgraded == servers[^1], SeededBytes.Create(300_000, seed: 1));
-        using var client = new CrashClient { Endpoint = upgraded.S3Url };
+        using var client = new CrashClient { Endpoint = writer.S3Url };
         var rules = Encoding.UTF8.GetBytes(Rules);
-        var response = await client.SendAsync("PUT", $"/{CrashClient.Bucket}?lifecycle", rules, Token, ("x-amz-checksum-sha256", Convert.ToBase64String(SHA256.HashData(rules))));
-        Encoding.UTF8.GetString(response.Expect(isLast ? HttpStatusCode.OK : HttpStatusCode.BadRequest).Body).ShouldContain(isLast ? "" : "Upgrade every server");
+        var checksum = Convert.ToBase64String(SHA256.HashData(rules));
+        (await client.SendAsync("PUT", $"/{CrashClient.Bucket}?lifecycle", rules, Token, ("x-amz-checksum-sha256", checksum))).Expect(HttpStatusCode.OK);
+
+        // A server that has just started must check the tier before it writes there.
+        var earlier = await archive.ListAsync(Token);
+        var body = SeededBytes.Create(300_000, seed: earlier.Count);
         await TestTimeout.UntilAsync(async () =>
             (await client.SendAsync("PUT", $"/{CrashClient.Bucket}/tiered", body, Token, ("x-amz-storage-class", TieredBucket.Infrequent))).Status == HttpStatusCode.OK
-            && (await archive.ListAsync(Token)).Exists(name => !name.EndsWith(".json", StringComparison.Ordinal)) == isLast);
+            && (await archive.ListAsync(Token)).Except(earlier).Any(name => !name.EndsWith(".json", StringComparison.Ordinal)));
         foreach (var server in servers)
         {
             using var reader = new CrashClient { Endpoint = server.S3Url };
@@ -131,7 +139,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         (await client.DeleteAsync("tiered", Token)).Expect(HttpStatusCode.NoContent);
     }
 
-    private async Task UpgradeAsync(ServerProcess[] servers, Func<ServerProcess, Task> finishStep, Dictionary<string, string?>? newSettings = null)
+    private async Task UpgradeAsync(ServerProcess[] servers, Func<ServerProcess, Task> finishStep)
     {
         var clients = servers.Select(server => new CrashClient { Endpoint = server.S3Url }).ToArray();
         await CreateBucketsAsync(clients[0]);
@@ -141,11 +149,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
             workload.Start(Token);
             await workload.WaitForAsync(ChangesPerStep);
             (await server.StopAsync(Token)).ShouldBe(0, server.Log.Tail(20));
-            await server.RestartAsync(Token, options => options with
-            {
-                Executable = RepositoryPaths.ServerExecutable,
-                Environment = options.Environment.Concat(newSettings ?? []).ToDictionary(),
-            });
+            await server.RestartAsync(Token, options => options with { Executable = RepositoryPaths.ServerExecutable });
             client.Endpoint = server.S3Url;
             await workload.EndAsync();
             await workload.VerifyAsync(Token);
@@ -153,8 +157,12 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
             // Both releases now write, and each reads what the other wrote.
             var before = workload.Acknowledged;
             workload.Start(Token);
-            await UndeleteAsync(client, "undeleted");
-            await RenameAsync(client, clients);
+            foreach (var writer in clients)
+            {
+                await UndeleteAsync(writer, "undeleted");
+                await RenameAsync(writer, clients);
+            }
+
             await workload.WaitForAsync(ChangesPerStep);
             await workload.EndAsync();
             (workload.Acknowledged - before).ShouldBeGreaterThanOrEqualTo(ChangesPerStep);
