@@ -192,7 +192,7 @@ public sealed class DistributedWorkTests : IAsyncDisposable
     private Task RepairAsync()
     {
         var worker = new PoolWorker(_nodes[0].Pool, static () => true, static _ => ValueTask.FromResult(true));
-        return TestTimeout.UntilAsync(async () => !await worker.RunOnceAsync(Token) && _nodes[0].Pool.Status is { Queued.Blobs: 0, IsSurveying: false });
+        return TestTimeout.StepUntilAsync(async () => !await worker.RunOnceAsync(Token) && _nodes[0].Pool.Status is { Queued.Blobs: 0, IsSurveying: false });
     }
 
     private async Task DeleteAndCollectAsync()

@@ -55,7 +55,7 @@ public sealed class PositionLinkTests : IAsyncLifetime
         });
         using var link = new PositionLink(_peer, _certificates, _time);
 
-        await TestTimeout.UntilAsync(async () =>
+        await TestTimeout.StepUntilAsync(async () =>
         {
             _time.Advance(TimeSpan.FromSeconds(1));
             (await link.QueryAsync()).ShouldBe(default);
@@ -84,7 +84,7 @@ public sealed class PositionLinkTests : IAsyncLifetime
 
     private VisiblePosition NextPosition() => new(Epoch: -7, Interlocked.Increment(ref _queries));
 
-    private Task ConnectAsync(PositionLink link) => TestTimeout.UntilAsync(() =>
+    private Task ConnectAsync(PositionLink link) => TestTimeout.StepUntilAsync(() =>
     {
         _time.Advance(TimeSpan.FromSeconds(1));
         return link.TryPrepare();

@@ -199,7 +199,7 @@ public sealed class ReplicaRepairTests : IAsyncDisposable
     private Task RepairAsync(Func<Task<bool>> isDone, int reader = 0)
     {
         var worker = new PoolWorker(_nodes[0].Pool, static () => true, static _ => ValueTask.FromResult(true));
-        return TestTimeout.UntilAsync(async () =>
+        return TestTimeout.StepUntilAsync(async () =>
         {
             await _nodes[reader].Pool.Damage.FlushAsync(Token);
             await worker.RunOnceAsync(Token);

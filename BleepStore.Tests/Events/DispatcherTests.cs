@@ -36,7 +36,7 @@ public sealed class DispatcherTests : IAsyncDisposable
         await PutAsync("a", 1);
         await using var running = Start(time);
 
-        await TestTimeout.UntilAsync(() =>
+        await TestTimeout.StepUntilAsync(() =>
         {
             time.Advance(TimeSpan.FromMinutes(5));
             return !_sink.Taken.IsEmpty;

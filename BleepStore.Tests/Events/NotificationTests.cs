@@ -123,7 +123,7 @@ public sealed class NotificationTests : IAsyncLifetime
         const string Rules = "<LifecycleConfiguration><Rule><ID>r</ID><Status>Enabled</Status><Filter><Prefix/></Filter><Expiration><Date>2020-01-01T00:00:00Z</Date></Expiration></Rule></LifecycleConfiguration>";
         (await _bucket.PutDocumentAsync("lifecycle", Rules)).Status.ShouldBe(200);
         var work = _host.Services.GetRequiredService<LifecycleWorker>();
-        await TestTimeout.UntilAsync(async () =>
+        await TestTimeout.StepUntilAsync(async () =>
         {
             await work.RunBatchAsync(Token);
             return _queue.Taken.Length == 2;

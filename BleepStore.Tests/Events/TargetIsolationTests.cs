@@ -51,7 +51,7 @@ public sealed class TargetIsolationTests : IAsyncDisposable
         foreach (var bucket in buckets)
             (await bucket.PutDocumentAsync("lifecycle", ExpireAll)).Status.ShouldBe(200);
 
-        await TestTimeout.UntilAsync(async () =>
+        await TestTimeout.StepUntilAsync(async () =>
         {
             await host.Services.GetRequiredService<LifecycleWorker>().RunBatchAsync(Token);
             return (await quiet.HeadAsync("key")).Status == 404;

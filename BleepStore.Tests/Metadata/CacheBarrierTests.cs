@@ -128,7 +128,7 @@ public sealed class CacheBarrierTests : StoreTest<ObservedEngine>
         _time.Advance(_ttl * 0.05);
         await TestTimeout.UntilAsync(async () => await find(creator) is not null);
         var found = await find(reader);
-        await TestTimeout.UntilAsync(() =>
+        await TestTimeout.StepUntilAsync(() =>
         {
             _time.Advance(_ttl);
             return deletion.IsCompleted && creation.IsCompleted;

@@ -18,7 +18,7 @@ public sealed class CommandQueueTests
     public async Task The_wait_ends_when_the_commands_have_arrived_or_a_batch_is_full(int count, int maxCount, long maxBytes, int atLeast)
     {
         var waiting = Task.Run(() => _queue.WaitForMore(count, maxCount, maxBytes, Timeout.InfiniteTimeSpan), Token);
-        await TestTimeout.UntilAsync(() =>
+        await TestTimeout.StepUntilAsync(() =>
         {
             var hasEnded = waiting.IsCompleted;
             if (!hasEnded)

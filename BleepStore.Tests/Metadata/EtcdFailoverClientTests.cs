@@ -37,7 +37,7 @@ public sealed class EtcdFailoverClientTests
         }
 
         first.Send(ProcessSignal.Continue);
-        await TestTimeout.UntilAsync(async () =>
+        await TestTimeout.StepUntilAsync(async () =>
         {
             time.Advance(TimeSpan.FromMinutes(1));
             return await AskAsync(members) == "first";

@@ -107,7 +107,7 @@ public sealed class EtcdMonitorTests
         response.SetResult();
         await waiting;
 
-        await TestTimeout.UntilAsync(() =>
+        await TestTimeout.StepUntilAsync(() =>
         {
             _time.Advance(EtcdMonitor.Tick);
             return _time.WaitingTimers == 0 && Volatile.Read(ref probes) >= 6;

@@ -69,7 +69,7 @@ public sealed class RowStoreRetryPolicyTests
                 return answers ? ValueTask.FromResult(true) : throw new RowStoreException(RowStoreFault.Unavailable, "gone");
             },
             TestContext.Current.CancellationToken).AsTask();
-        await TestTimeout.UntilAsync(() =>
+        await TestTimeout.StepUntilAsync(() =>
         {
             // Skip the backoff between attempts.
             if (_time.WaitingTimers > 0)

@@ -60,7 +60,7 @@ public sealed class MetadataLogTests : IAsyncDisposable
 
         Hang(1);
         var commit = Task.Run(() => Commit("b"), Token);
-        await TestTimeout.UntilAsync(() =>
+        await TestTimeout.StepUntilAsync(() =>
         {
             _time.Advance(MetadataLog.StallTimeout / 2);
             return commit.IsCompleted;
@@ -128,7 +128,7 @@ public sealed class MetadataLogTests : IAsyncDisposable
         Commit("b");
 
         FilesOf(0).Intercept = null;
-        await TestTimeout.UntilAsync(() =>
+        await TestTimeout.StepUntilAsync(() =>
         {
             _time.Advance(MetadataLog.RetryPause);
             Log.Refresh();

@@ -12,6 +12,7 @@ public sealed class MetricsHistoryTests : IDisposable
     private readonly FakeTimeProvider _time = new();
     private readonly MetricsRegistry _registry;
     private readonly StoreInstruments _instruments;
+    private readonly JobRunner _jobs;
     private readonly MetricsHistory _history;
     private bool _isStoreDown;
 
@@ -22,7 +23,8 @@ public sealed class MetricsHistoryTests : IDisposable
         var metadata = StoreDouble.Metadata(
             ("get_IsShared", _ => false),
             ("CountAllAsync", _ => _isStoreDown ? throw new IOException("down") : ValueTask.FromResult(new StoreCounters(1, 2, 300))));
-        _history = new MetricsHistory(_registry, _instruments, metadata, StoreDouble.Storage(("get_FreeBytes", _ => 700L)), new JobRunner(_time));
+        _jobs = new JobRunner(_time);
+        _history = new MetricsHistory(_registry, _instruments, metadata, StoreDouble.Storage(("get_FreeBytes", _ => 700L)), _jobs);
     }
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -74,13 +76,12 @@ public sealed class MetricsHistoryTests : IDisposable
         await _history.StartAsync(Token);
         Record("200", count: 10, seconds: 0.001);
 
-        await TestTimeout.UntilAsync(async () =>
-        {
-            _time.Advance(MetricsHistory.Interval);
-            return (await _history.ListAsync(Token)).Length > 2;
-        });
+        _time.Advance(MetricsHistory.Interval / 2);
+        await _jobs.RunJobAsync("metrics_history");
 
-        (await _history.ListAsync(Token))[0].Requests.ShouldBeGreaterThan(0);
+        var samples = await _history.ListAsync(Token);
+        samples.Length.ShouldBe(2);
+        samples[0].Requests.ShouldBeGreaterThan(0);
         await _history.StopAsync(Token);
     }
 

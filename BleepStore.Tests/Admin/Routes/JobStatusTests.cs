@@ -13,6 +13,7 @@ namespace BleepStore.Tests.Admin.Routes;
 public sealed class JobStatusTests : IAsyncLifetime
 {
     private const string AdminToken = "a-token-that-is-long-enough-0123456789";
+    private const string Collection = "garbage_collection";
 
     private readonly FakeTimeProvider _time = new(TimeProvider.System.GetUtcNow());
     private readonly FaultyStorage _storage = new();
@@ -46,8 +47,14 @@ public sealed class JobStatusTests : IAsyncLifetime
         _storage.BeforeDelete = () => Task.FromException((Exception)Activator.CreateInstance(error, "Denied \u001b[2K")!);
         await CreateGarbageAsync();
 
-        var job = await AdvanceUntilAsync("failing");
+        // The collector reports a storage error itself, and leaves any other to the runner.
+        await Record.ExceptionAsync(() => _server.RunJobAsync(Collection));
+        _time.Advance(2 * JobState.FailingTime);
+        await Record.ExceptionAsync(() => _server.RunJobAsync(Collection));
 
+        // The next retry is not due yet, so this pass only counts the row that waits for it.
+        await _server.RunJobAsync(Collection);
+        var job = await ShouldBeAsync("failing");
         ((int)job["failed_items"]!, (int)job["consecutive_failures"]! > 1).ShouldBe((1, true));
         job["last_error"]!.ToString().ShouldContain("Denied");
         await ShouldBeDegradedAsync();
@@ -57,7 +64,9 @@ public sealed class JobStatusTests : IAsyncLifetime
         screen.ShouldNotContain('\u001b');
 
         _storage.BeforeDelete = () => Task.CompletedTask;
-        ((int)(await AdvanceUntilAsync("ok"))["failed_items"]!).ShouldBe(0);
+        _time.Advance(TimeSpan.FromMinutes(5));
+        await _server.RunJobAsync(Collection);
+        ((int)(await ShouldBeAsync("ok"))["failed_items"]!).ShouldBe(0);
         (await _storage.ListAsync(Token).CountAsync(Token)).ShouldBe(0);
         await RunStatusAsync(exitCode: 0);
     }
@@ -66,15 +75,24 @@ public sealed class JobStatusTests : IAsyncLifetime
     public async Task A_deletion_that_hangs_degrades_the_health_until_it_returns()
     {
         var returned = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _storage.BeforeDelete = () => returned.Task.WaitAsync(TestTimeout.Limit, Token);
+        var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _storage.BeforeDelete = () =>
+        {
+            started.TrySetResult();
+            return returned.Task.WaitAsync(TestTimeout.Limit, Token);
+        };
         await CreateGarbageAsync();
 
-        await AdvanceUntilAsync("stalled");
+        var pass = _server.RunJobAsync(Collection);
+        await started.Task.WaitAsync(TestTimeout.Limit, Token);
+        _time.Advance(Job.DefaultStallLimit);
 
+        await ShouldBeAsync("stalled");
         await ShouldBeDegradedAsync();
         (await RunStatusAsync(exitCode: 1)).ShouldContain("garbage_collection has stalled");
         returned.SetResult();
-        await AdvanceUntilAsync("ok");
+        await pass;
+        await ShouldBeAsync("ok");
     }
 
     private async Task CreateGarbageAsync()
@@ -83,21 +101,14 @@ public sealed class JobStatusTests : IAsyncLifetime
         await _server.Client.DeleteObjectAsync("files", "a", Token);
     }
 
-    private async Task<JsonNode> AdvanceUntilAsync(string state)
+    private async Task<JsonNode> ShouldBeAsync(string state)
     {
         using var admin = _server.CreateAdminClient();
         admin.DefaultRequestHeaders.Authorization = new("Bearer", AdminToken);
-        JsonNode? job = null;
-        await TestTimeout.UntilAsync(
-            async () =>
-            {
-                _time.Advance(TimeSpan.FromSeconds(2));
-                var jobs = JsonNode.Parse(await admin.GetStringAsync("/admin/jobs", Token))!["jobs"]!.AsArray();
-                job = jobs.FirstOrDefault(listed => (string?)listed!["name"] == "garbage_collection");
-                return (string?)job?["state"] == state;
-            },
-            $"garbage collection to be {state}");
-        return job!;
+        var jobs = JsonNode.Parse(await admin.GetStringAsync("/admin/jobs", Token))!["jobs"]!.AsArray();
+        var job = jobs.Single(listed => (string?)listed!["name"] == Collection)!;
+        ((string?)job["state"]).ShouldBe(state);
+        return job;
     }
 
     private async Task ShouldBeDegradedAsync()

@@ -47,7 +47,7 @@ public sealed class JobContractTests
         await QueueWriteWithEventAsync(services, time);
         var expected = ListDocumented("Any store", "Disk pool");
 
-        await TestTimeout.UntilAsync(
+        await TestTimeout.StepUntilAsync(
             async () =>
             {
                 foreach (var job in jobs.List().Where(job => job.Health == JobHealth.Failing && !released.ContainsKey(job.Name)))
@@ -65,7 +65,7 @@ public sealed class JobContractTests
             },
             "every job to be failing");
 
-        await TestTimeout.UntilAsync(
+        await TestTimeout.StepUntilAsync(
             () =>
             {
                 var status = jobs.List();

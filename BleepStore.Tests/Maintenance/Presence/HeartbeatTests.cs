@@ -152,7 +152,7 @@ public sealed class HeartbeatTests : StoreTest<ObservedEngine>
             token => Interlocked.Increment(ref starts) == 1 ? Task.FromException(new IOException("No quorum.")) : Task.Delay(Timeout.Infinite, token),
             stop.Token);
 
-        await TestTimeout.UntilAsync(async () =>
+        await TestTimeout.StepUntilAsync(async () =>
         {
             await RunAsync(seconds: 3, server);
             return Volatile.Read(ref starts) >= 2;

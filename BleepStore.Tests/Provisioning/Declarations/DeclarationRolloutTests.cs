@@ -38,13 +38,15 @@ public sealed class DeclarationRolloutTests
         // Once the newer server has left, the older file is a rollback.
         await first.StopAsync();
         var time = new FakeTimeProvider();
-        using var deferred = new DeferredDeclaration(seeding, new(), new(IsEnabled: false), new JobRunner(time));
+        var jobs = new JobRunner(time);
+        using var deferred = new DeferredDeclaration(seeding, new(), new(IsEnabled: false), jobs);
         await deferred.StartAsync(Token);
-        await TestTimeout.UntilAsync(() =>
-        {
-            time.Advance(DeferredDeclaration.Grace);
-            return deferred.FindProblem() is null;
-        });
+        await TestTimeout.UntilAsync(async () => !await seeding.IsReplacedAsync(Token));
+        await jobs.RunJobAsync("configuration_rollout");
+        deferred.FindProblem().ShouldNotBeNull();
+        time.Advance(DeferredDeclaration.Grace);
+        await jobs.RunJobAsync("configuration_rollout");
+        deferred.FindProblem().ShouldBeNull();
         await deferred.StopAsync(Token);
         (await WorksAsync(second, "bob")).ShouldBeTrue();
 

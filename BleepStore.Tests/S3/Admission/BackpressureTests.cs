@@ -94,7 +94,7 @@ public sealed class BackpressureTests : IAsyncLifetime
         await TestTimeout.UntilAsync(() => _budget.WaitingRequests == 1);
         (await _bucket.PutAsync("tiny", "needs no reservation")).Status.ShouldBe(200);
 
-        await TestTimeout.UntilAsync(() =>
+        await TestTimeout.StepUntilAsync(() =>
         {
             _time.Advance(MemoryBudget.MaxWait);
             return response.IsCompleted;

@@ -39,10 +39,11 @@ public sealed class RestorePeriodTests
         (await SendAsync("GET", "/files/a/b")).Outcome.ShouldBe("403 InvalidObjectState");
         (await SendAsync("HEAD", "/files/a/b")).Header("x-amz-restore").ShouldBeNull();
 
-        await TestTimeout.UntilAsync(
+        await server.RunJobAsync("restore_expiration");
+        await TestTimeout.StepUntilAsync(
             () =>
             {
-                time.Advance(TimeSpan.FromMinutes(5));
+                time.Advance(TimeSpan.FromSeconds(1));
                 return Records().Length == 4;
             },
             "the events");

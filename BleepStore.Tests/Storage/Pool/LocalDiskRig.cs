@@ -47,7 +47,7 @@ internal sealed class LocalDiskRig : IAsyncDisposable
 
     public async Task StopAsync() => await (_set?.DisposeAsync() ?? ValueTask.CompletedTask);
 
-    public Task ProbeUntilAsync(Func<bool> condition) => TestTimeout.UntilAsync(async () =>
+    public Task ProbeUntilAsync(Func<bool> condition) => TestTimeout.StepUntilAsync(async () =>
     {
         await Set.ProbeAsync();
         return condition();

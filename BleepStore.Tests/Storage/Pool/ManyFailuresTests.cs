@@ -93,7 +93,7 @@ public sealed class ManyFailuresTests : PoolTest
 
     private async Task AdvanceUntilDoneAsync(Task read)
     {
-        await TestTimeout.UntilAsync(() =>
+        await TestTimeout.StepUntilAsync(() =>
         {
             Clock.Advance(TimeSpan.FromSeconds(1));
             return read.IsCompleted;

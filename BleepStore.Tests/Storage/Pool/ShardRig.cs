@@ -84,7 +84,7 @@ internal sealed class ShardRig
     /// <summary>Advances the clock until a task ends.</summary>
     public async Task AdvanceUntilAsync(Task task)
     {
-        await TestTimeout.UntilAsync(() =>
+        await TestTimeout.StepUntilAsync(() =>
         {
             Time.Advance(TimeSpan.FromMilliseconds(250));
             return task.IsCompleted;

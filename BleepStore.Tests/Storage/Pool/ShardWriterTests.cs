@@ -165,7 +165,7 @@ public sealed class ShardWriterTests
         rig.Time.Advance(TimeSpan.FromSeconds(5));
         rig.Disks[0].Resume();
         await TestTimeout.UntilAsync(() => rig.Disks[0].Active == 0);
-        await TestTimeout.UntilAsync(() =>
+        await TestTimeout.StepUntilAsync(() =>
         {
             rig.Time.Advance(TimeSpan.FromMilliseconds(250));
             return rig.Time.GetUtcNow() - rig.Time.Start >= TimeSpan.FromSeconds(10);

@@ -262,21 +262,17 @@ public sealed class BackupSafetyTests : BackupTest
         {
             await held.AcquireAsync(Token);
             Target.Writing = _ => throw new BackupTargetException("The target is full.");
-            await AdvanceUntilAsync(JobHealth.Failing);
+            await Should.ThrowAsync<BackupTargetException>(jobs.RunJobAsync("backup_lock_renewal"));
+            time.Advance(JobState.FailingTime);
+            await Should.ThrowAsync<BackupTargetException>(jobs.RunJobAsync("backup_lock_renewal"));
+            jobs.List().Single().Health.ShouldBe(JobHealth.Failing);
             jobs.List()[0].LastError.ShouldNotBeNull().ShouldContain("The target is full.");
             Target.Writing = _ => Task.CompletedTask;
-            await AdvanceUntilAsync(JobHealth.Ok);
+            await jobs.RunJobAsync("backup_lock_renewal");
+            jobs.List().Single().Health.ShouldBe(JobHealth.Ok);
         }
 
         jobs.List().ShouldBeEmpty();
-
-        Task AdvanceUntilAsync(JobHealth health) => TestTimeout.UntilAsync(
-            () =>
-            {
-                time.Advance(TimeSpan.FromSeconds(15));
-                return jobs.List().Single().Health == health;
-            },
-            $"the renewal to be {health}");
     }
 
     [Theory]

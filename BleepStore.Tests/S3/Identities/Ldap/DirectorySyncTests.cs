@@ -207,13 +207,10 @@ public sealed class DirectorySyncTests
     {
         await using var ldap = await OpenLdapServer.StartAsync();
         await using var site = await LdapSite.StartAsync(ldap.Configure);
-        var jobs = site.Server.Services.GetRequiredService<JobRunner>();
 
-        await TestTimeout.UntilAsync(() =>
-        {
-            site.Time.Advance(TimeSpan.FromMilliseconds(200));
-            return jobs.List().Any(job => job is { Name: "directory_sync", Health: JobHealth.Failing });
-        });
+        await Should.ThrowAsync<IOException>(site.Server.RunJobAsync("directory_sync"));
+        site.Time.Advance(JobState.FailingTime);
+        await Should.ThrowAsync<IOException>(site.Server.RunJobAsync("directory_sync"));
 
         (await site.RunAsync(1, "ldap", "status")).ShouldContain("Left to the test");
     }
