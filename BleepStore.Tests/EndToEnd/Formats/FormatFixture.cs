@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.IO.Compression;
 using System.Net;
 using System.Security.Cryptography;
@@ -9,6 +8,7 @@ using BleepStore.Api.CommandLine;
 using BleepStore.Events;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.Metadata.Sqlite;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Faults.Crash;
 using BleepStore.Tests.Metadata;
@@ -31,6 +31,7 @@ internal sealed class FormatFixture : IDisposable
     {
         var path = RepositoryFiles.Absolute(Folder + name);
         ZipFile.ExtractToDirectory(path + ".zip", _directory.Path);
+        RestoreHardLinks();
 
         // A server remembers its disks by absolute path, and would use the directory in which make.py ran.
         foreach (var list in Directory.GetFiles(_directory.Path, "disks.json", SearchOption.AllDirectories))
@@ -67,14 +68,15 @@ internal sealed class FormatFixture : IDisposable
     }
 
     /// <summary>Starts a server in the test process, because a process start costs more than most of these tests.</summary>
-    public static Task<TestServer> StartAsync(Dictionary<string, string?> settings, int port = 0) => TestServer.StartAsync(options =>
+    public static Task<TestServer> StartAsync(Dictionary<string, string?> settings, Action<TestServerOptions>? configure = null) => TestServer.StartAsync(options =>
     {
         options.HasOwnStore = true;
-        options.Set("server.port", port.ToString(CultureInfo.InvariantCulture));
         foreach (var (name, value) in settings.Where(setting => setting.Value is not null))
         {
             options.Variables[name] = value!;
         }
+
+        configure?.Invoke(options);
     });
 
     /// <summary>Verifies the records that the S3 API does not expose, then closes the store.</summary>
@@ -126,13 +128,24 @@ internal sealed class FormatFixture : IDisposable
         ["BLEEPSTORE__LIMITS__UPLOAD_LEASE"] = "0",
     };
 
+    /// <summary>Returns the environment variables for a pool of six disks.</summary>
+    public Dictionary<string, string?> GetPoolSettings()
+    {
+        var settings = GetSettings();
+        settings["BLEEPSTORE__STORAGE__DISKS"] = string.Join(',', Enumerable.Range(1, 6).Select(number => Join($"d{number}")));
+        settings.Remove("BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR");
+        return settings;
+    }
+
+    public SqliteMetadataStore OpenSqlite() => new(new SqliteMetadataOptions { Path = Join("metadata"), IsReadOnly = true });
+
     /// <summary>Verifies the store before, during and after its first start with this release. <c>--release</c> adds a second start.</summary>
-    public async Task VerifyUpgradeAsync(Dictionary<string, string?> settings)
+    public async Task VerifyUpgradeAsync(Dictionary<string, string?> settings, Action<TestServerOptions>? configure = null)
     {
         await RunAsync(settings, "fsck", "--deep");
         for (var start = 0; start < RunLength.Of(usual: 1, release: 2); start++)
         {
-            await using var server = await StartAsync(settings);
+            await using var server = await StartAsync(settings, configure);
             await VerifyAsync(server.Endpoint);
             await server.StopAsync(Token);
         }
@@ -184,6 +197,23 @@ internal sealed class FormatFixture : IDisposable
             foreach (var (name, value) in expected.Metadata!)
             {
                 actual.Headers[name].ShouldBe(value, expected.Path);
+            }
+        }
+    }
+
+    private void RestoreHardLinks()
+    {
+        var list = Join("hard-links.json");
+        foreach (var (link, target) in File.Exists(list) ? JsonSerializer.Deserialize<Dictionary<string, string>>(File.ReadAllText(list))! : [])
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(Join(link))!);
+            if (OperatingSystem.IsLinux())
+            {
+                LinuxCalls.Link(Join(target), Join(link)).ShouldBe(0);
+            }
+            else
+            {
+                File.Copy(Join(target), Join(link));
             }
         }
     }

@@ -24,7 +24,7 @@ public sealed class FormatTests
     public async Task A_SQLite_store_opens_intact(string name)
     {
         using var fixture = new FormatFixture(name);
-        await FormatFixture.VerifyRecordsAsync(OpenSqlite(fixture), hasEvents: !name.StartsWith("1/", StringComparison.Ordinal));
+        await FormatFixture.VerifyRecordsAsync(fixture.OpenSqlite(), hasEvents: !name.StartsWith("1/", StringComparison.Ordinal));
         await fixture.VerifyUpgradeAsync(fixture.GetSettings());
     }
 
@@ -33,8 +33,8 @@ public sealed class FormatTests
     public async Task A_six_disk_pool_opens_intact_and_survives_the_loss_of_two_disks(string name)
     {
         using var fixture = new FormatFixture(name);
-        var settings = GetPoolSettings(fixture);
-        await FormatFixture.VerifyRecordsAsync(OpenSqlite(fixture), hasEvents: true);
+        var settings = fixture.GetPoolSettings();
+        await FormatFixture.VerifyRecordsAsync(fixture.OpenSqlite(), hasEvents: true);
         await fixture.VerifyUpgradeAsync(settings);
 
         Directory.Delete(fixture.Join("d2"), recursive: true);
@@ -49,7 +49,7 @@ public sealed class FormatTests
     public async Task The_metadata_of_a_pool_is_restored_from_its_log(string name)
     {
         using var fixture = new FormatFixture(name);
-        var settings = GetPoolSettings(fixture);
+        var settings = fixture.GetPoolSettings();
         Directory.Delete(fixture.Join("metadata"), recursive: true);
 
         (await FormatFixture.RunAsync(ExitCodes.Success, settings, "disk", "restore-metadata"))
@@ -191,7 +191,7 @@ public sealed class FormatTests
         var (settings, target) = (fixture.GetSettings(), fixture.Join("backup"));
         await FormatFixture.RunAsync(settings, "backup", "verify", target);
         await FormatFixture.RunAsync(settings, "restore", target);
-        await FormatFixture.VerifyRecordsAsync(OpenSqlite(fixture), hasEvents: false);
+        await FormatFixture.VerifyRecordsAsync(fixture.OpenSqlite(), hasEvents: false);
         await fixture.VerifyUpgradeAsync(settings);
 
         await FormatFixture.RunAsync(settings, "backup", target, "--with-root-key", "--keep", "1");
@@ -206,25 +206,13 @@ public sealed class FormatTests
         using var fixture = new FormatFixture(name);
         await FormatFixture.RunAsync(fixture.GetSettings(), "meta", "import", fixture.Join("export.json"));
         await FormatFixture.RunAsync(fixture.GetSettings(), "storage", "claim", "--offline");
-        await FormatFixture.VerifyRecordsAsync(OpenSqlite(fixture), hasEvents: false);
+        await FormatFixture.VerifyRecordsAsync(fixture.OpenSqlite(), hasEvents: false);
         await fixture.VerifyUpgradeAsync(fixture.GetSettings());
     }
 
     // Loading a dump creates a copy of the database, which must claim the storage. The first fixtures predate that check.
     private static Task ClaimCopyAsync(string name, Dictionary<string, string?> settings)
         => name.Contains("-1/", StringComparison.Ordinal) ? Task.CompletedTask : FormatFixture.RunAsync(settings, "storage", "claim", "--offline");
-
-    private static Dictionary<string, string?> GetPoolSettings(FormatFixture fixture)
-    {
-        var settings = new Dictionary<string, string?>(fixture.GetSettings())
-        {
-            ["BLEEPSTORE__STORAGE__DISKS"] = string.Join(',', Enumerable.Range(1, 6).Select(number => fixture.Join($"d{number}"))),
-        };
-        settings.Remove("BLEEPSTORE__STORAGE__LOCAL__ROOT_DIR");
-        return settings;
-    }
-
-    private static SqliteMetadataStore OpenSqlite(FormatFixture fixture) => new(new SqliteMetadataOptions { Path = fixture.Join("metadata"), IsReadOnly = true });
 
     private static Task<TestServer> StartUpstreamAsync(FormatFixture fixture, string? rootKey = null)
         => FormatFixture.StartAsync(new(fixture.GetSettings("upstream")) { ["BLEEPSTORE_ROOT_KEY"] = rootKey });

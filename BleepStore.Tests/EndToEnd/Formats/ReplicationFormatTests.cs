@@ -1,6 +1,5 @@
 using Amazon.S3.Model;
 using BleepStore.Metadata;
-using BleepStore.Metadata.Sqlite;
 using BleepStore.Tests.Support.Servers;
 using BleepStore.Transfer.Replication;
 using Microsoft.Extensions.DependencyInjection;
@@ -11,7 +10,7 @@ namespace BleepStore.Tests.EndToEnd.Formats;
 public sealed class ReplicationFormatTests
 {
     // The fixture's targets contain this port.
-    private const int DestinationPort = 20905;
+    private const string DestinationPort = "20905";
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -22,9 +21,8 @@ public sealed class ReplicationFormatTests
     public async Task The_backlog_is_delivered_and_the_earlier_copies_are_recognized(string name)
     {
         using var fixture = new FormatFixture(name);
-        await FormatFixture.VerifyRecordsAsync(
-            new SqliteMetadataStore(new SqliteMetadataOptions { Path = fixture.Join("metadata"), IsReadOnly = true }), hasEvents: true);
-        await using var destination = await FormatFixture.StartAsync(fixture.GetSettings("upstream"), DestinationPort);
+        await FormatFixture.VerifyRecordsAsync(fixture.OpenSqlite(), hasEvents: true);
+        await using var destination = await FormatFixture.StartAsync(fixture.GetSettings("upstream"), options => options.Set("server.port", DestinationPort));
         await using var source = await FormatFixture.StartAsync(fixture.GetSettings());
         await fixture.VerifyResponsesAsync(source.Endpoint);
 
