@@ -1,9 +1,11 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using BleepStore.Metadata.Postgres;
 using BleepStore.Tests.Cluster;
 using BleepStore.Tests.Metadata;
 using BleepStore.Tests.Metadata.Servers;
 using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.EndToEnd.Formats;
 
@@ -23,15 +25,7 @@ public sealed class ClusterFormatTests
     {
         ThreeNodeCluster.RequireEtcd();
         using var fixture = new FormatFixture(name);
-        await using var first = LaunchNode(fixture, "n0");
-        await using var second = LaunchNode(fixture, "n1");
-        await using var third = LaunchNode(fixture, "n2");
-        ServerProcess[] nodes = [first, second, third];
-        await Task.WhenAll(nodes.Select(node => node.WaitUntilReadyAsync(Token)));
-        foreach (var node in nodes)
-        {
-            await fixture.VerifyAsync(node.S3Url);
-        }
+        await RunClusterAsync(id => GetNodeSettings(fixture, id), nodes => VerifyAsync(fixture, nodes));
     }
 
     [Fact]
@@ -63,21 +57,43 @@ public sealed class ClusterFormatTests
         var (connectionString, schema) = await fixture.RestoreDumpAsync();
         await FormatFixture.VerifyRecordsAsync(
             SharedEngines.Open(await PostgresRowStore.OpenAsync(connectionString, schema, Token), new() { IsReadOnly = true }), hasEvents: true);
-        await using ServerProcess first = Launch("n0"), second = Launch("n1"), third = Launch("n2");
-        ServerProcess[] nodes = [first, second, third];
-        await Task.WhenAll(nodes.Select(node => node.WaitUntilReadyAsync(Token)));
-
-        // Loading the dump created a copy of the database, which must claim the disks.
-        await FormatFixture.RunAsync([], "storage", "claim", "--url", first.AdminUrl!.ToString());
-        foreach (var node in nodes)
+        await RunClusterAsync(id => GetNodeSettings(fixture, id, connectionString, schema), async nodes =>
         {
-            await fixture.VerifyAsync(node.S3Url);
+            // Loading the dump created a copy of the database, which must claim the disks.
+            await FormatFixture.RunAsync([], "storage", "claim", "--url", nodes[0].AdminEndpoint!.ToString());
+            await VerifyAsync(fixture, nodes);
+        });
+    }
+
+    /// <summary>Runs the three nodes in the test process. They start together, because each waits for a quorum.</summary>
+    private static async Task RunClusterAsync(Func<string, Dictionary<string, string?>> getSettings, Func<TestServer[], Task> test)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(Token);
+        timeout.CancelAfter(TestTimeout.Limit);
+        var started = new ConcurrentBag<TestServer>();
+        try
+        {
+            await test(await Task.WhenAll(StartAsync("n0"), StartAsync("n1"), StartAsync("n2")));
+        }
+        finally
+        {
+            await Task.WhenAll(started.Select(node => node.DisposeAsync().AsTask()));
         }
 
-        ServerProcess Launch(string id) => ServerProcess.Launch(new ServerProcessOptions
+        async Task<TestServer> StartAsync(string id)
         {
-            Environment = new Dictionary<string, string?>(GetNodeSettings(fixture, id, connectionString, schema)) { ["BLEEPSTORE__SERVER__ADMIN_PORT"] = "0" },
-        });
+            var node = await FormatFixture.StartAsync(getSettings(id), options => options.Cancellation = timeout.Token);
+            started.Add(node);
+            return node;
+        }
+    }
+
+    private static async Task VerifyAsync(FormatFixture fixture, TestServer[] nodes)
+    {
+        foreach (var node in nodes)
+        {
+            await fixture.VerifyAsync(node.Endpoint);
+        }
     }
 
     private static Dictionary<string, string?> GetNodeSettings(FormatFixture fixture, string id, string connectionString, string schema)
@@ -87,8 +103,6 @@ public sealed class ClusterFormatTests
             ["BLEEPSTORE__METADATA__POSTGRES__CONNECTION_STRING"] = connectionString,
             ["BLEEPSTORE__METADATA__POSTGRES__SCHEMA"] = schema,
         };
-
-    private static ServerProcess LaunchNode(FormatFixture fixture, string id) => ServerProcess.Launch(new ServerProcessOptions { Environment = GetNodeSettings(fixture, id) });
 
     private static Dictionary<string, string?> GetNodeSettings(FormatFixture fixture, string id)
     {
