@@ -12,7 +12,7 @@ internal sealed record SnapshotManifest
     public const int PlainFormat = 2;
 
     /// <summary>
-    /// The format of a snapshot that has moved, linked or tiered data. An older release would compute other keys for that data, and prune it.
+    /// The format of a snapshot that has moved or tiered data. An older release would compute other keys for that data, and prune it.
     /// </summary>
     public const int CurrentFormat = 3;
 
