@@ -11,6 +11,7 @@ namespace BleepStore.Cli;
 [JsonSerializable(typeof(DisksView))]
 [JsonSerializable(typeof(JsonObject))]
 [JsonSerializable(typeof(OverviewView))]
+[JsonSerializable(typeof(RestartView))]
 [JsonSerializable(typeof(PlanResponse))]
 [JsonSerializable(typeof(ReplicationRoutes.ReplicationView))]
 [JsonSerializable(typeof(StorageCommands.OrphanLine))]

@@ -14,6 +14,7 @@ internal static class CommandExamples
         "serve /mnt/disk1 /mnt/disk2 /mnt/disk3",
         "server /data --console-address :9001",
         "status --config /etc/bleepstore/bleepstore.yaml",
+        "restart check --config /etc/bleepstore/bleepstore.yaml",
         "config check --config /etc/bleepstore/bleepstore.yaml",
         "config apply store.yaml --dry-run",
         "config export --secrets-dir secrets --write-secrets",

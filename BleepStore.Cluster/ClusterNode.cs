@@ -41,6 +41,8 @@ internal sealed class ClusterNode : IAsyncDisposable
         _membershipLoop = (settings.Jobs ?? new JobRunner(time)).RunAsync(polling, _shutdown.Token);
     }
 
+    public string Id => _settings.Self.Id;
+
     public HealthExchange Health { get; }
 
     /// <summary>When the certificate that this node presents to its peers expires. A restart issues a new one.</summary>
@@ -137,6 +139,13 @@ internal sealed class ClusterNode : IAsyncDisposable
     {
         var peers = (await _coordinator.FindMembersAsync(cancellationToken))?.Select(member => member.Peer) ?? _coordinator.KnownPeers;
         return [.. peers.Concat(_coordinator.RejoiningNodes).Select(peer => peer.Id).Where(id => id.Length > 0)];
+    }
+
+    /// <summary>Returns the other members that have started, or the last known peers if the member list is unavailable.</summary>
+    public async Task<ImmutableArray<ClusterPeer>> ListPeersAsync(CancellationToken cancellationToken)
+    {
+        var peers = (await _coordinator.FindMembersAsync(cancellationToken))?.Select(member => member.Peer) ?? _coordinator.KnownPeers;
+        return [.. peers.Where(peer => peer.Id.Length > 0 && peer.Id != Id)];
     }
 
     /// <summary>Serves the local disks to peers. Returns the disks of all nodes as a set that owns <paramref name="local"/>.</summary>

@@ -67,6 +67,14 @@ internal static partial class LinuxCalls
         }
     }
 
+    /// <summary>Returns whether this process may read and write a file or directory, without opening it.</summary>
+    public static bool CanReadAndWrite(string path)
+    {
+        const int ReadAndWrite = 4 | 2;
+        const int EffectiveIds = 0x200;
+        return AccessCore(CurrentDirectory, path, ReadAndWrite, EffectiveIds) == 0;
+    }
+
     /// <summary>Converts errno to the exception type that .NET would throw for it.</summary>
     public static Exception ToException(int error, string action, string path)
     {
@@ -182,6 +190,10 @@ internal static partial class LinuxCalls
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static partial int OpenCore(string path, int flags, uint mode);
+
+    [LibraryImport("libc", EntryPoint = "faccessat", StringMarshalling = StringMarshalling.Utf8)]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static partial int AccessCore(int directory, string path, int mode, int flags);
 
     [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

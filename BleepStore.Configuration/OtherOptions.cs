@@ -128,6 +128,9 @@ internal sealed record ObservabilityOptions
     /// <summary>When false, <c>/health</c> omits details and the probe endpoints are disabled.</summary>
     public required bool HealthCheck { get; init; }
 
+    /// <summary>When false, the restart check runs only on request and does not affect the health.</summary>
+    public bool RestartCheck { get; init; } = true;
+
     /// <summary>
     /// The maximum number of buckets that get their own usage metrics. The same limit applies to accounts. Zero turns those metrics off.
     /// </summary>
@@ -140,6 +143,7 @@ internal sealed record ObservabilityOptions
             Metrics = settings.Read("observability.metrics", true, SettingTypes.Flag),
             MetricsPublic = settings.Read("observability.metrics_public", false, SettingTypes.Flag),
             HealthCheck = settings.Read("observability.health_check", true, SettingTypes.Flag),
+            RestartCheck = settings.Read("observability.restart_check", true, SettingTypes.Flag),
         };
 
         // Usage metrics reveal the names of buckets and accounts, so a public endpoint omits them by default.

@@ -1,6 +1,7 @@
 using BleepStore.Cluster;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
+using BleepStore.Provisioning.Restart;
 using BleepStore.S3.Pipeline;
 using BleepStore.ServiceDefaults;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -8,10 +9,17 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace BleepStore.Admin.Clustering;
 
 /// <summary>Builds the report that this node contributes to the cluster status.</summary>
-internal sealed class NodeHealthReporter(ClusterNode node, HealthMonitor health, IntegrityChecks integrity, DrainState drain) : IHostedService
+internal sealed class NodeHealthReporter(
+    ClusterNode node, HealthMonitor health, IntegrityChecks integrity, DrainState drain, RestartMonitor? restart = null) : IHostedService
 {
     public Task StartAsync(CancellationToken cancellationToken)
     {
+        // Peers take a node that reports its health but has no restart check for an older release, so the check comes first.
+        if (restart is not null)
+        {
+            node.Health.PublishRestartCheck(async token => (await restart.CheckAsync(token)).ToJson());
+        }
+
         node.Health.Publish(ReportAsync);
         return Task.CompletedTask;
     }

@@ -65,6 +65,7 @@ namespace BleepStore.Admin.Routes;
 [JsonSerializable(typeof(ReplicationRoutes.FailurePage))]
 [JsonSerializable(typeof(ReplicationSkipRoutes.SkipReport))]
 [JsonSerializable(typeof(ReplicationRoutes.ReplicationView))]
+[JsonSerializable(typeof(RestartView))]
 [JsonSerializable(typeof(RestoreRequest))]
 [JsonSerializable(typeof(RestoreRoutes.RestoreView))]
 [JsonSerializable(typeof(RewindRequest))]

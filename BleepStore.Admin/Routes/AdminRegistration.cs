@@ -21,6 +21,7 @@ internal static class AdminRegistration
         services.AddSingleton<IAdminRoutes, ServerRoutes>();
         services.AddSingleton<IAdminRoutes, OverviewRoutes>();
         services.AddSingleton<IAdminRoutes, JobRoutes>();
+        services.AddSingleton<IAdminRoutes, RestartRoutes>();
         services.AddSingleton<TierReporter>();
         services.AddSingleton<IAdminRoutes, TierRoutes>();
         services.AddSingleton<IAdminRoutes, CredentialRoutes>();

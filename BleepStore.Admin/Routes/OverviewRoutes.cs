@@ -8,6 +8,7 @@ using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
 using BleepStore.Metadata;
+using BleepStore.Provisioning.Restart;
 using BleepStore.Provisioning.Store;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Wire.Protocol;
@@ -26,7 +27,7 @@ namespace BleepStore.Admin.Routes;
 internal sealed class OverviewRoutes(
     OpenedStore store, BleepStoreOptions options, DiskReporter reporter, HealthMonitor health, DrainState drain, IntegrityChecks checks,
     BackupHistory backups, ReplicationReporter replication, TierReporter tiers, JobRunner jobs, TimeProvider time,
-    CertificateExpiry certificates, MetadataDiskSpace metadataDisk, ClusterMonitor? monitor = null) : IAdminRoutes
+    CertificateExpiry certificates, MetadataDiskSpace metadataDisk, ClusterMonitor? monitor = null, RestartMonitor? restart = null) : IAdminRoutes
 {
     public const string Path = "/admin/overview";
 
@@ -51,12 +52,14 @@ internal sealed class OverviewRoutes(
         var (destinations, replicationError) = await replicating;
         var (expired, expiringSoon) = await expiring;
         var redundancy = space is null ? null : RedundancySummary.Of(space.Disks, cluster, options);
+        var nextStart = options.Observability.RestartCheck ? restart?.Report : null;
         List<string?> problems =
         [
             drain.IsDraining ? "The server is stopping." : null,
             .. DescribeChecks(report, space?.Disks, cluster),
             .. DescribeTiers(report, counts?.Tiers),
             .. expired,
+            .. nextStart?.Failures.Select(failure => failure.Message) ?? [],
             .. cluster?.Problems ?? [],
             .. space?.Disks.Problems ?? [],
             .. space?.Problems ?? [],
@@ -75,6 +78,7 @@ internal sealed class OverviewRoutes(
             found,
             [
                 .. expiringSoon,
+                .. nextStart?.Warnings ?? [],
                 .. metadataDisk.ListWarnings(),
                 .. cluster?.Warnings ?? [],
                 .. space?.Disks.MetadataNotes ?? [],
@@ -113,7 +117,7 @@ internal sealed class OverviewRoutes(
     private static IEnumerable<string> DescribeChecks(HealthReport report, DisksView? disks, ClusterStatus? cluster) => report.Entries
         .Where(check => check.Value.Status != HealthStatus.Healthy)
         .Where(check => !(check.Key is "disks" or "lost_blobs" && disks?.Problems.Length > 0) && !(check.Key is "cluster" && cluster is { IsDegraded: true }))
-        .Where(check => check is not { Key: CertificateExpiry.CheckName, Value.Exception: null })
+        .Where(check => check is not { Key: CertificateExpiry.CheckName or RestartMonitor.CheckName, Value.Exception: null })
         .Select(check => check switch
         {
             { Value.Description: { } description } => description,

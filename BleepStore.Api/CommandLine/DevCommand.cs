@@ -119,8 +119,9 @@ internal sealed class DevCommand(CommandBuilder cli)
                 $"127.0.0.1:{Text(port + (peer * PortsPerNode) + ClusterPorts)}";
         }
 
-        var options = CommonOptions.Load(file: null, values, new Dictionary<string, SourcedValue>(), cli.Errors);
-        return ServerHost.StartAsync(options, new HostEnvironmentValues { Variables = values }, cancellationToken);
+        var flags = new Dictionary<string, SourcedValue>();
+        var environment = new HostEnvironmentValues { Variables = values, Restart = RestartInputs.Of(file: null, values, flags) };
+        return ServerHost.StartAsync(CommonOptions.Load(file: null, values, flags, cli.Errors), environment, cancellationToken);
     }
 
     // Later runs must use the same cluster secret, so save it in a file. The root key, which encrypts the stored credentials and keys, is

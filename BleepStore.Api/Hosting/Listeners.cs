@@ -34,6 +34,27 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
         _ = server.IsTls ? TlsCertificates.Open(server) : null;
     }
 
+    /// <summary>Like <see cref="Check"/>, and also binds each address briefly. A port of the running server counts as free.</summary>
+    /// <exception cref="CommandException">An address cannot be bound.</exception>
+    public static void CheckRestart(ServerOptions next, ServerOptions running)
+    {
+        Check(next);
+        TryPort("server.host", next.Host, "server.port", next.Port);
+        if (next.AdminPort is { } adminPort)
+        {
+            TryPort("server.admin_host", next.AdminHost, "server.admin_port", adminPort);
+        }
+
+        void TryPort(string hostKey, string host, string portKey, int port)
+        {
+            foreach (var address in Resolve(hostKey, host).Take(port == 0 ? 1 : int.MaxValue))
+            {
+                var endPoint = new IPEndPoint(address, port);
+                using var socket = Bind(port == running.Port || port == running.AdminPort ? new IPEndPoint(address, 0) : endPoint, endPoint, portKey);
+            }
+        }
+    }
+
     public void Configure(KestrelServerOptions kestrel)
     {
         S3Kestrel.Configure(kestrel);
@@ -58,15 +79,16 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
         transport.CreateBoundListenSocket = Bind;
     }
 
-    private Socket Bind(EndPoint endPoint)
+    private Socket Bind(EndPoint endPoint) => Bind(endPoint, endPoint, _listeners.Find(listener => listener.Requested.Equals(endPoint)).Key ?? "server.port");
+
+    private static Socket Bind(EndPoint bound, EndPoint configured, string key)
     {
         try
         {
-            return SocketTransportOptions.CreateDefaultBoundListenSocket(endPoint);
+            return SocketTransportOptions.CreateDefaultBoundListenSocket(bound);
         }
         catch (SocketException e)
         {
-            var key = _listeners.Find(listener => listener.Requested.Equals(endPoint)).Key ?? "server.port";
             var reason = e.SocketErrorCode switch
             {
                 SocketError.AddressAlreadyInUse => "is already in use",
@@ -74,8 +96,8 @@ internal sealed class Listeners(BleepStoreOptions options, TlsCertificates? cert
                 SocketError.AddressNotAvailable => "is not a local address",
                 _ => $"cannot be bound: {e.Message}",
             };
-            var port = ((IPEndPoint)endPoint).Port.ToString(CultureInfo.InvariantCulture);
-            throw new CommandException(ExitCodes.AddressUnavailable, $"{key} = {port}: {endPoint} {reason}; set {key} to another value.", e);
+            var port = ((IPEndPoint)configured).Port.ToString(CultureInfo.InvariantCulture);
+            throw new CommandException(ExitCodes.AddressUnavailable, $"{key} = {port}: {configured} {reason}; set {key} to another value.", e);
         }
     }
 

@@ -48,6 +48,7 @@ internal static class ServerRegistration
         services.AddReplication(options.Replication, isWritable: !options.Server.IsReadOnly);
         services.AddDiskOperations(store, options);
         services.AddKeyServices(options.Encryption.ToSettings());
+        services.AddRestartCheck(options, environment, store);
         services.AddWebConsole(LibrarySettings.ForConsole(options));
         services.AddAdmin(hasMetrics: options.Observability.Metrics);
         services.AddObservability(LibrarySettings.ForObservability(options), provider => () => provider.GetRequiredService<DrainState>().IsReady);

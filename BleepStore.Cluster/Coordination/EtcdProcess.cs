@@ -232,6 +232,10 @@ internal sealed class EtcdProcess : IDisposable
         return isRestart;
     }
 
+    /// <summary>False if the program is known to be missing from the PATH.</summary>
+    public static bool IsInstalled => !OperatingSystem.IsLinux() || Environment.GetEnvironmentVariable("PATH") is not { } path
+        || path.Split(':').Any(directory => File.Exists(Path.Join(directory, Program)));
+
     private static ProcessStartInfo CreateStartInfo(IReadOnlyList<string> arguments)
         => new(OperatingSystem.IsLinux() ? "setpriv" : Program, OperatingSystem.IsLinux() ? ["--pdeathsig", "KILL", Program, .. arguments] : arguments)
         {

@@ -40,6 +40,17 @@ internal sealed class HealthExchange(ClusterPeer self, PeerServer server, Cluste
         }
     }
 
+    /// <summary>Lets peers run this node's restart check, which returns JSON.</summary>
+    public void PublishRestartCheck(Func<CancellationToken, Task<string>> check)
+        => server.MapRestartCheck(async context => await context.Response.WriteAsync(await check(context.RequestAborted), context.RequestAborted));
+
+    /// <inheritdoc cref="PeerClient.RunRestartCheckAsync"/>
+    public async Task<string?> RunRestartCheckAsync(ClusterPeer node, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        using var client = new PeerClient(node, certificates, time, timeout);
+        return await client.RunRestartCheckAsync(cancellationToken);
+    }
+
     public void Dispose()
     {
         lock (_lock)

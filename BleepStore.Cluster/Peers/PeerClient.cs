@@ -86,6 +86,21 @@ internal sealed class PeerClient : IDisposable
         return await JsonSerializer.DeserializeAsync(content, HealthJson.Default.ClusterNodeHealth, cancellationToken);
     }
 
+    /// <summary>Returns the result of the peer's restart check as JSON, or null if the peer offers none.</summary>
+    public async Task<string?> RunRestartCheckAsync(CancellationToken cancellationToken)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, PeerProtocol.RestartCheck);
+        using var response = await SendAsync(request, cancellationToken);
+        if (response.StatusCode == HttpStatusCode.ServiceUnavailable)
+        {
+            return null;
+        }
+
+        response.EnsureSuccessStatusCode();
+        using var body = new StreamReader(await ReadAsync(response, cancellationToken));
+        return await body.ReadToEndAsync(cancellationToken);
+    }
+
     /// <summary>Opens a metadata snapshot stream. Returns null if the peer's metadata has no commit after the given log position.</summary>
     /// <exception cref="HttpRequestException">The request failed.</exception>
     public async Task<Stream?> OpenRowsAsync(long position, CancellationToken cancellationToken)

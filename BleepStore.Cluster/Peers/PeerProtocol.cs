@@ -16,6 +16,9 @@ internal static class PeerProtocol
     /// <summary>The endpoint that returns the node's <see cref="ClusterNodeHealth"/> as JSON.</summary>
     public const string Health = "/health";
 
+    /// <summary>The endpoint that runs the node's restart check. Release 0.3 responds with 503.</summary>
+    public const string RestartCheck = "/restart-check";
+
     /// <summary>The endpoint that returns a <see cref="DatabaseReport"/> for the node in the <c>from</c> parameter.</summary>
     public const string Database = "/database";
 

@@ -23,6 +23,7 @@ internal sealed class PeerServer : IAsyncDisposable
     private volatile RequestDelegate _disks = Respond(StatusCodes.Status503ServiceUnavailable);
     private volatile RequestDelegate _rows = Respond(StatusCodes.Status404NotFound);
     private volatile RequestDelegate _health = Respond(StatusCodes.Status503ServiceUnavailable);
+    private volatile RequestDelegate _restartCheck = Respond(StatusCodes.Status503ServiceUnavailable);
     private volatile RequestDelegate _position = Respond(StatusCodes.Status503ServiceUnavailable);
     private volatile RequestDelegate _database = Respond(StatusCodes.Status503ServiceUnavailable);
     private bool _isDisposed;
@@ -116,6 +117,9 @@ internal sealed class PeerServer : IAsyncDisposable
     /// <summary>Sets the handler for health requests.</summary>
     public void MapHealth(RequestDelegate handler) => _health = handler;
 
+    /// <summary>Sets the handler that runs the restart check.</summary>
+    public void MapRestartCheck(RequestDelegate handler) => _restartCheck = handler;
+
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
@@ -152,6 +156,7 @@ internal sealed class PeerServer : IAsyncDisposable
         PeerProtocol.State => WriteStateAsync(context),
         PeerProtocol.Rows => _rows(context),
         PeerProtocol.Health => _health(context),
+        PeerProtocol.RestartCheck => _restartCheck(context),
         PeerProtocol.Database => _database(context),
         PositionProtocol.Path => _position(context),
         { } path when path.StartsWith(DiskProtocol.Root, StringComparison.Ordinal) => _disks(context),

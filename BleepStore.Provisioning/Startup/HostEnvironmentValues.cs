@@ -19,6 +19,9 @@ internal sealed record HostEnvironmentValues
     /// <summary>Runs the periodic work of the store and the server. Null for a command, which does not report its status.</summary>
     public JobRunner? Jobs { get; init; }
 
+    /// <summary>Null if the configuration cannot be read again. The server then has no restart check.</summary>
+    public RestartInputs? Restart { get; init; }
+
     public ICrashPoints CrashPoints { get; init; } = NoCrashPoints.Instance;
 
     /// <summary>Ends the process when the server must not continue, for example after its removal from the cluster.</summary>

@@ -85,6 +85,15 @@ internal static class FileOwners
                 + "Run it as the owner, or change the owner of the store's directories with chown -R.");
     }
 
+    /// <summary>Throws if a path exists, but this user may not change it. Does not open the path.</summary>
+    public static void RequireWritable(string path)
+    {
+        if (OperatingSystem.IsLinux() && Path.Exists(path) && !LinuxCalls.CanReadAndWrite(path))
+        {
+            throw new UnauthorizedAccessException($"The user {Environment.UserName} cannot write to {path}. Check its owner, its mode and the mount.");
+        }
+    }
+
     private static bool IsDenied(string path)
     {
         using var file = LinuxCalls.Open(path, LinuxCalls.ReadOnly, out var error);

@@ -44,6 +44,23 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
     [SuppressMessage("Reliability", "CA2000", Justification = "The result owns the disks.")]
     public static async ValueTask<PoolStorageFactory?> TryAcquireAsync(Request request, CancellationToken cancellationToken)
     {
+        if (await FindSettingsAsync(request, cancellationToken) is not { } settings)
+        {
+            return null;
+        }
+
+        var disks = await LocalDiskSet.OpenAsync(request.Environment.ConfigureDisks(settings), cancellationToken);
+        if (request.AcceptsEmptyStorage && await ReadMapAsync(request, cancellationToken) is { } map)
+        {
+            await AdoptAsync(disks, map, request, cancellationToken);
+        }
+
+        return new PoolStorageFactory(disks, settings.StoreId, request);
+    }
+
+    /// <summary>Returns the settings of the node's disks after comparing them with the metadata, or null if there is no pool. Changes nothing.</summary>
+    public static async Task<LocalDiskSettings?> FindSettingsAsync(Request request, CancellationToken cancellationToken)
+    {
         var (options, metadata, locations) = (request.Options, request.Metadata, new DiskLocations(request.Options));
         if (!(request.Access == DiskAccess.Serve ? locations.NeedsPool : locations.HasPool))
         {
@@ -51,7 +68,7 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
         }
 
         var node = options.Cluster?.Self.Id ?? "";
-        var map = await new MetadataPoolCatalog(metadata, request.Environment.Time).ReadMapAsync(cancellationToken) is { } text ? PoolMap.Parse(text) : null;
+        var map = await ReadMapAsync(request, cancellationToken);
         var backends = await metadata.ListBackendsAsync(cancellationToken);
         var entries = map?.Disks.RemoveAll(entry => entry.IsGone) ?? [];
         var members = request.Cluster is null ? [] : await request.Cluster.ListNodesAsync(cancellationToken);
@@ -102,13 +119,7 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
             DiskMatch.RequireSingleDirectory(settings, locations.SingleDirectory);
         }
 
-        var disks = await LocalDiskSet.OpenAsync(request.Environment.ConfigureDisks(settings), cancellationToken);
-        if (request.AcceptsEmptyStorage && map is not null)
-        {
-            await AdoptAsync(disks, map, request, cancellationToken);
-        }
-
-        return new PoolStorageFactory(disks, settings.StoreId, request);
+        return settings;
     }
 
     public override ValueTask ClaimAsync(string storeId, uint boot, CancellationToken cancellationToken) => disks.ClaimAsync(boot, cancellationToken);
@@ -139,6 +150,9 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
     }
 
     public override ValueTask DisposeAsync() => _isOpened ? ValueTask.CompletedTask : disks.DisposeAsync();
+
+    private static async Task<PoolMap?> ReadMapAsync(Request request, CancellationToken cancellationToken)
+        => await new MetadataPoolCatalog(request.Metadata, request.Environment.Time).ReadMapAsync(cancellationToken) is { } text ? PoolMap.Parse(text) : null;
 
     // A server rejects disks of which the metadata knows none, so a forced claim must record them.
     private static async Task AdoptAsync(LocalDiskSet disks, PoolMap map, Request request, CancellationToken cancellationToken)

@@ -77,6 +77,18 @@ internal abstract class StorageFactory : IAsyncDisposable
         return new Local(mayWrite ? StorageRoot.Open(files, options.LocalRoot) : StorageRoot.Inspect(files, options.LocalRoot), environment, PackOptions.Off);
     }
 
+    /// <summary>Reads the identity of storage that this process may be using. Locks and changes nothing. The result is not meant to be opened.</summary>
+    /// <param name="storeId">The ID that an existing SQLite file is assumed to have, because the running server holds its locks.</param>
+    public static async ValueTask<StorageFactory> PeekAsync(
+        StorageOptions options, string storeId, HostEnvironmentValues environment, CancellationToken cancellationToken) => options.Backend switch
+        {
+            StorageBackend.Local => new Peeked(
+                options.Location, StorageRoot.IsThere(options.LocalRoot) ? StorageRoot.ReadIdentity(new PhysicalFileSystem(), options.LocalRoot) : null),
+            StorageBackend.Sqlite => new Peeked(options.Location, File.Exists(options.SqlitePath) ? new StoreIdentity(storeId, uint.MaxValue) : null),
+            StorageBackend.Memory => new Memory(options.MemoryMaxSize),
+            _ => await AcquireGatewayAsync(options, mayWrite: false, environment, cancellationToken),
+        };
+
     /// <summary>Durably records the store ID and the boot number in the storage, to show that this boot may write to it.</summary>
     public virtual ValueTask ClaimAsync(string storeId, uint boot, CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
@@ -226,6 +238,20 @@ internal abstract class StorageFactory : IAsyncDisposable
 
             return ValueTask.CompletedTask;
         }
+    }
+
+    private sealed class Peeked(string name, StoreIdentity? identity) : StorageFactory
+    {
+        public override string Name => name;
+
+        public override string? StoreId => identity?.StoreId;
+
+        public override uint HighestBoot => identity?.HighestBoot ?? 0;
+
+        public override ValueTask<IObjectStorage> OpenAsync(CancellationToken cancellationToken)
+            => throw new InvalidOperationException("The storage is not locked.");
+
+        public override ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }
 
     private sealed class Memory(long? maxSize) : StorageFactory

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Security.Cryptography;
 using BleepStore.Cluster;
 using BleepStore.Common;
@@ -46,72 +47,32 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
     /// </summary>
     public async Task<StorageFactory> OpenAsync(DiskAccess access, CancellationToken cancellationToken)
     {
-        var storage = options.Storage;
-        var backends = await metadata.ListBackendsAsync(cancellationToken);
-        RequireTiers(backends.Select(StorageTier.NameIn).OfType<string>());
-        backends = backends.RemoveAll(backend => StorageTier.NameIn(backend) is not null);
-        var configured = storage.Backend.ToString().ToLowerInvariant();
-        var usedBackends = backends.Select(backend => backend == Placement.BackendName ? LocalObjectStorage.BackendName : backend);
-        if (usedBackends.FirstOrDefault(backend => backend != configured) is { } other)
+        var backends = await RequireBackendsAsync(cancellationToken);
+        return await PoolStorageFactory.TryAcquireAsync(CreatePoolRequest(access), cancellationToken)
+            ?? await OpenWithoutPoolAsync(backends, access, AcquireAsync, cancellationToken);
+
+        ValueTask<StorageFactory> AcquireAsync() => access == DiskAccess.Serve
+            ? StorageFactory.AcquireAsync(options.Storage, environment, cancellationToken)
+            : StorageFactory.AcquireForCheckAsync(options.Storage, mayRepair: access == DiskAccess.Repair, environment, cancellationToken);
+    }
+
+    /// <summary>Throws what <see cref="OpenAsync"/> would throw for a starting server, but locks and changes nothing.</summary>
+    public async Task CheckAsync(CancellationToken cancellationToken)
+    {
+        var access = options.Server.IsReadOnly ? DiskAccess.ReadOnly : DiskAccess.Serve;
+        var backends = await RequireBackendsAsync(cancellationToken);
+        if (await PoolStorageFactory.FindSettingsAsync(CreatePoolRequest(access), cancellationToken) is { } pool)
         {
-            var described = storage.IsMemorySnapshot ? "memory with persistence: snapshot" : configured;
-            throw new CommandException(
-                ExitCodes.StoreUnavailable,
-                $"The metadata references objects in the storage backend {other}, but storage.backend is {described}. "
-                + (storage is { Backend: StorageBackend.Memory } && other == "sqlite"
-                    ? "If the store used storage.memory.persistence: snapshot, set that again. Otherwise, change"
-                    : "Change")
-                + " storage.backend back, or use another metadata path to create a new store.");
+            await DiskDiscovery.CheckAsync(pool, cancellationToken);
+            return;
         }
 
-        // A cluster node may start with empty disks only if a peer can refill them.
-        var mustExist = !backends.IsEmpty && !AcceptsEmptyStorage && storage.Backend != StorageBackend.Memory;
-        if (mustExist && Cluster is not null && !storage.IsRemote
-            && !await new DiskLocations(options).HasStoreAsync(cancellationToken)
-            && !await Cluster.WaitForPeerStorageAsync(environment.Time, cancellationToken))
+        await using var storage = await OpenWithoutPoolAsync(
+            backends, access, () => StorageFactory.PeekAsync(options.Storage, metadata.StoreId, environment, cancellationToken), cancellationToken);
+        if (access == DiskAccess.Serve && options.Storage.Directory is { } directory)
         {
-            throw EmptyStorage();
+            FileOwners.RequireWritable(directory);
         }
-
-        var request = new PoolStorageFactory.Request(options, metadata, access, environment)
-        {
-            Cluster = Cluster,
-            AcceptsEmptyStorage = AcceptsEmptyStorage,
-            CreateLogger = CreateLogger,
-        };
-        if (await PoolStorageFactory.TryAcquireAsync(request, cancellationToken) is { } pool)
-        {
-            return pool;
-        }
-
-        RequireNoPool(usesPool: backends.Contains(Placement.BackendName), access);
-
-        // Local storage is checked before it is opened, because opening would create files in the mount point of an unmounted disk.
-        var mustExistLocally = mustExist && !storage.IsRemote;
-        if (mustExistLocally && !(storage.Backend == StorageBackend.Local ? StorageRoot.IsThere(storage.LocalRoot) : File.Exists(storage.SqlitePath)))
-        {
-            throw EmptyStorage();
-        }
-
-        var storageFactory = access == DiskAccess.Serve
-            ? await StorageFactory.AcquireAsync(storage, environment, cancellationToken)
-            : await StorageFactory.AcquireForCheckAsync(storage, mayRepair: access == DiskAccess.Repair, environment, cancellationToken);
-        try
-        {
-            await RequireSameStoreAsync(storageFactory, mustExist, cancellationToken);
-        }
-        catch
-        {
-            await storageFactory.DisposeAsync();
-            throw;
-        }
-
-        if (mustExistLocally)
-        {
-            await DiskMatch.RequireRestoredAsync(storageFactory, metadata, cancellationToken);
-        }
-
-        return storageFactory;
     }
 
     /// <summary>
@@ -140,6 +101,80 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
             : await MetadataProtection.OpenAsync(
                 SnapshotConfiguration.Of(options, environment, metadata), environment.Time, metadata, pool.Disks, CreateSnapshotLogger, cancellationToken);
         return new StorageOwnership(metadata, metadata.IsDurable ? storageFactory.OwnerFile : null, settings, environment.Time) { History = Protection };
+    }
+
+    /// <summary>Returns the backends of primary storage that hold blobs, and throws if the configuration lacks one of them or a tier.</summary>
+    private async Task<ImmutableArray<string>> RequireBackendsAsync(CancellationToken cancellationToken)
+    {
+        var storage = options.Storage;
+        var backends = await metadata.ListBackendsAsync(cancellationToken);
+        RequireTiers(backends.Select(StorageTier.NameIn).OfType<string>());
+        backends = backends.RemoveAll(backend => StorageTier.NameIn(backend) is not null);
+        var configured = storage.Backend.ToString().ToLowerInvariant();
+        var usedBackends = backends.Select(backend => backend == Placement.BackendName ? LocalObjectStorage.BackendName : backend);
+        if (usedBackends.FirstOrDefault(backend => backend != configured) is { } other)
+        {
+            var described = storage.IsMemorySnapshot ? "memory with persistence: snapshot" : configured;
+            throw new CommandException(
+                ExitCodes.StoreUnavailable,
+                $"The metadata references objects in the storage backend {other}, but storage.backend is {described}. "
+                + (storage is { Backend: StorageBackend.Memory } && other == "sqlite"
+                    ? "If the store used storage.memory.persistence: snapshot, set that again. Otherwise, change"
+                    : "Change")
+                + " storage.backend back, or use another metadata path to create a new store.");
+        }
+
+        // A cluster node may start with empty disks only if a peer can refill them.
+        if (MustExist(backends) && Cluster is not null && !storage.IsRemote
+            && !await new DiskLocations(options).HasStoreAsync(cancellationToken)
+            && !await Cluster.WaitForPeerStorageAsync(environment.Time, cancellationToken))
+        {
+            throw EmptyStorage();
+        }
+
+        return backends;
+    }
+
+    private bool MustExist(ImmutableArray<string> backends) => !backends.IsEmpty && !AcceptsEmptyStorage && options.Storage.Backend != StorageBackend.Memory;
+
+    private PoolStorageFactory.Request CreatePoolRequest(DiskAccess access) => new(options, metadata, access, environment)
+    {
+        Cluster = Cluster,
+        AcceptsEmptyStorage = AcceptsEmptyStorage,
+        CreateLogger = CreateLogger,
+    };
+
+    private async Task<StorageFactory> OpenWithoutPoolAsync(
+        ImmutableArray<string> backends, DiskAccess access, Func<ValueTask<StorageFactory>> acquire, CancellationToken cancellationToken)
+    {
+        var storage = options.Storage;
+        var mustExist = MustExist(backends);
+        RequireNoPool(usesPool: backends.Contains(Placement.BackendName), access);
+
+        // Local storage is checked before it is opened, because opening would create files in the mount point of an unmounted disk.
+        var mustExistLocally = mustExist && !storage.IsRemote;
+        if (mustExistLocally && !(storage.Backend == StorageBackend.Local ? StorageRoot.IsThere(storage.LocalRoot) : File.Exists(storage.SqlitePath)))
+        {
+            throw EmptyStorage();
+        }
+
+        var storageFactory = await acquire();
+        try
+        {
+            await RequireSameStoreAsync(storageFactory, mustExist, cancellationToken);
+        }
+        catch
+        {
+            await storageFactory.DisposeAsync();
+            throw;
+        }
+
+        if (mustExistLocally)
+        {
+            await DiskMatch.RequireRestoredAsync(storageFactory, metadata, cancellationToken);
+        }
+
+        return storageFactory;
     }
 
     private async Task RequireSameStoreAsync(StorageFactory storage, bool mustExist, CancellationToken cancellationToken)

@@ -25,6 +25,15 @@ internal sealed partial class StoreSeeding(DeclarationScope scope, uint boot, Ho
     public async Task<bool> IsReplacedAsync(CancellationToken cancellationToken)
         => await _rollout.FindNewerServerAsync(claims: false, cancellationToken) is not null;
 
+    /// <summary>Throws what <see cref="SeedAsync"/> would throw for a declaration that does not fit the store. Changes nothing.</summary>
+    public async Task CheckAsync(CancellationToken cancellationToken)
+    {
+        if (!await IsReplacedAsync(cancellationToken))
+        {
+            _ = await new DeclarationApplier(scope).CompareAsync(cancellationToken);
+        }
+    }
+
     /// <summary>Returns false if the configuration differs from the store but was not applied, because a newer one has replaced it.</summary>
     public async Task<bool> SeedAsync(CancellationToken cancellationToken)
     {

@@ -38,6 +38,51 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
     /// <exception cref="PoolChangeException">The directories overlap, or too few are usable.</exception>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
+        var known = await InspectAsync(cancellationToken);
+        if (ShouldInitialize(known))
+        {
+            await InitializeAsync(known, cancellationToken);
+            known = known.RemoveAll(disk => mounts.Directories.All(directory => directory.Content.Identity?.Id != disk.Id));
+        }
+
+        foreach (var disk in known)
+        {
+            mounts.Add(disk);
+        }
+
+        await OpenAsync(known, cancellationToken);
+        if (!mounts.Directories.Any(directory => directory.IsOnline))
+        {
+            throw NoUsableDisk(static directory => directory.Problem);
+        }
+    }
+
+    /// <summary>Throws what <see cref="RunAsync"/> would throw for the directories' contents, but locks and changes nothing.</summary>
+    public static async Task CheckAsync(LocalDiskSettings settings, CancellationToken cancellationToken)
+    {
+        var remembered = ReadList(settings);
+        var mounts = new DiskMounts(settings, remembered);
+        try
+        {
+            var discovery = new DiskDiscovery(settings, remembered, mounts);
+            if (discovery.ShouldInitialize(await discovery.InspectAsync(cancellationToken)))
+            {
+                discovery.RequireInitializable();
+            }
+            else if (mounts.Directories.All(directory => mounts.FindProblem(directory) is not null))
+            {
+                throw discovery.NoUsableDisk(directory => directory.Content.Problem ?? mounts.FindForeignDisk(directory) ?? "The directory is not a disk.");
+            }
+        }
+        finally
+        {
+            await mounts.CloseAsync();
+        }
+    }
+
+    /// <summary>Reads the directories, and returns the remembered disks that still belong to this node.</summary>
+    private async Task<ImmutableArray<KnownDisk>> InspectAsync(CancellationToken cancellationToken)
+    {
         var configured = settings.Directories.Select(Normalize).ToList();
         var known = remembered.RemoveAll(
             disk => !configured.Contains(disk.Path) && (settings.Drained.Contains(disk.Id) || (settings.IsFirstStart && configured.Count > 0)));
@@ -58,29 +103,18 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
         RejectForeignStore();
 
         // A cloned data directory lists the disks of the original node.
-        known = known.RemoveAll(disk => mounts.FindOwner(disk.Id) is not null);
-        if (ShouldInitialize(known))
-        {
-            await InitializeAsync(known, cancellationToken);
-            known = known.RemoveAll(disk => mounts.Directories.All(directory => directory.Content.Identity?.Id != disk.Id));
-        }
+        return known.RemoveAll(disk => mounts.FindOwner(disk.Id) is not null);
+    }
 
-        foreach (var disk in known)
-        {
-            mounts.Add(disk);
-        }
-
-        await OpenAsync(known, cancellationToken);
-        if (!mounts.Directories.Any(directory => directory.IsOnline))
-        {
-            var remedy = settings.Node.Length == 0 ? "restore a backup, or run 'bleepstore storage claim --offline --force'" : $"delete {settings.ListPath}";
-            throw Rejection(
-                $"None of the disks is usable. If they are all permanently lost, {remedy} to continue with empty ones.",
-                mounts.Directories,
-                directory => directory.Content.Identity is null && settings.FindMissingMount(directory.Path) is { } missing
-                    ? $"{missing} {directory.Problem}"
-                    : directory.Problem);
-        }
+    private PoolChangeException NoUsableDisk(Func<DiskDirectory, string> problemOf)
+    {
+        var remedy = settings.Node.Length == 0 ? "restore a backup, or run 'bleepstore storage claim --offline --force'" : $"delete {settings.ListPath}";
+        return Rejection(
+            $"None of the disks is usable. If they are all permanently lost, {remedy} to continue with empty ones.",
+            mounts.Directories,
+            directory => directory.Content.Identity is null && settings.FindMissingMount(directory.Path) is { } missing
+                ? $"{missing} {problemOf(directory)}"
+                : problemOf(directory));
     }
 
     private static PoolChangeException Rejection(string summary, IEnumerable<DiskDirectory> directories, Func<DiskDirectory, string?> problemOf)
@@ -148,7 +182,7 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
         return settings.Access == DiskAccess.Serve && (settings.IsFirstStart || (settings.MayStartEmpty && isEmpty && !mayBeUnmounted && !hasMoved));
     }
 
-    private async Task InitializeAsync(ImmutableArray<KnownDisk> known, CancellationToken cancellationToken)
+    private void RequireInitializable()
     {
         // A directory that is only remembered and no longer exists was moved or unmounted. A new disk at its path would be in the wrong place.
         var vanished = mounts.Directories.Where(directory => directory is { IsConfigured: false, Content.IsMissing: true }).ToList();
@@ -170,7 +204,11 @@ internal sealed class DiskDiscovery(LocalDiskSettings settings, ImmutableArray<K
         {
             throw Rejection("Every disk must be usable at the first start.", unusable, directory => directory.Content.Problem);
         }
+    }
 
+    private async Task InitializeAsync(ImmutableArray<KnownDisk> known, CancellationToken cancellationToken)
+    {
+        RequireInitializable();
         foreach (var directory in mounts.Directories.Where(directory => directory.Content.Identity is null))
         {
             var replaces = (known.FirstOrDefault(disk => disk.Path == directory.Path) ?? (known is [var only] ? only : null))?.Id ?? default;

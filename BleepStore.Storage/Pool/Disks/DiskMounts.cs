@@ -263,7 +263,8 @@ internal sealed class DiskMounts(LocalDiskSettings settings, ImmutableArray<Know
         }
     }
 
-    private string? FindProblem(DiskDirectory directory)
+    /// <summary>Returns the reason why the content of a directory is not a usable disk, or null.</summary>
+    public string? FindProblem(DiskDirectory directory)
     {
         var (content, path) = (directory.Content, directory.Path);
         if (content.Problem is not null || content.Identity is not { Id: var id })

@@ -38,6 +38,8 @@ public sealed class AlertAndDashboardTests
         ("MetadataDiskLow", "bleepstore_metadata_disk_capacity_bytes", "instance='large'", "4e12x90", "4e12x90"),
         ("CertificateExpiring", "bleepstore_certificate_expiry_timestamp_seconds", "", "1300000x90", "1000000x90"),
         ("CertificateExpired", "bleepstore_certificate_expiry_timestamp_seconds", "", "1300000x90", "5000x90"),
+        ("RestartWouldFail", "bleepstore_restart_check_failed", "step='root_key'", "0x87 1 1 1", "1x90"),
+        ("VaultCredentialExpiring", "bleepstore_vault_credential_expiry_timestamp_seconds", "", "1300000x90", "1000000x90"),
         ("CorruptData", "bleepstore_corrupt_blobs_total", "", "1x90", "0x80 1x9"),
         ("BackupFailed", "bleepstore_backup_last_run_failed", "", "0x90", "1x90"),
         ("BackupOverdue", "bleepstore_backup_age_seconds", "instance='leader'", "86400+60x90", "172800+60x90"),
@@ -111,7 +113,9 @@ public sealed class AlertAndDashboardTests
     public async Task The_server_exports_every_metric_and_label_that_the_rules_and_the_dashboard_use()
     {
         var text = await File.ReadAllTextAsync(Rules, Token) + await File.ReadAllTextAsync(Dashboard, Token);
-        var metrics = Matches(text, @"\b(bleepstore|process)_\w+").Select(name => $@"\n{name}[ {{]");
+
+        // The expiry of a Vault credential needs Vault, so RestartCheckTests covers it.
+        var metrics = Matches(text, @"\b(bleepstore|process)_(?!vault_)\w+").Select(name => $@"\n{name}[ {{]");
         var labels = Matches(text, @"(?<=\{\{|\$labels\.|by \((\w+, )*)\w+|\w+(?=(=~?|!=)\\?"")").Except(["job", "instance", "namespace"]).Select(name => $"[{{,]{name}=");
         var missing = metrics.Concat(labels).ToList();
         missing.ShouldNotBeEmpty();

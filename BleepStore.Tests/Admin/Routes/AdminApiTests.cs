@@ -26,6 +26,7 @@ public sealed class AdminApiTests
         { "PUT", "/admin/credentials/ann/status" },
         { "POST", "/admin/scrub" },
         { "GET", "/admin/jobs" },
+        { "GET", "/admin/restart-check" },
         { "GET", "/admin/tiers" },
         { "PUT", "/admin/buckets/photos/quota" },
         { "DELETE", "/admin/fsck" },

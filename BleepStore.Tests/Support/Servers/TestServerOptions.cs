@@ -47,6 +47,9 @@ public sealed class TestServerOptions
     /// <summary>The job runner, for a test that injects failures from the start.</summary>
     internal JobRunner? Jobs { get; set; }
 
+    /// <summary>True to give the server the restart check, which loads these options and their files again.</summary>
+    internal bool HasRestartCheck { get; set; }
+
     internal TestLog Log { get; set; } = new();
 
     internal string AccessKey => _settings.GetValueOrDefault("auth.access_key", CredentialOptions.DefaultAccessKey);
@@ -119,6 +122,7 @@ public sealed class TestServerOptions
         Variables = Variables,
         Time = Time,
         Jobs = Jobs,
+        Restart = HasRestartCheck ? new RestartInputs(Variables, () => Load(ownedDirectory: null)) : null,
         CrashPoints = CrashPoints,
         Leave = Leave,
         ConfigureDisks = ConfigureDisks,

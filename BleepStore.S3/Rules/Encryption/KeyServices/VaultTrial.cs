@@ -30,6 +30,9 @@ internal sealed class VaultTrial(VaultLogin login, VaultLogins running, HashSet<
     /// <summary>What the trial could not verify, or a risk other than <see cref="ExpiresAt"/>.</summary>
     public string? Warning { get; private set; }
 
+    /// <summary>True if the secret ID was neither used nor looked up.</summary>
+    public bool IsUnverified { get; private set; }
+
     /// <summary>True if the trial has provided no token in order to save a use of the secret ID.</summary>
     public bool IsSkipped { get; private set; }
 
@@ -93,6 +96,7 @@ internal sealed class VaultTrial(VaultLogin login, VaultLogins running, HashSet<
     {
         if (!isVerified)
         {
+            IsUnverified = true;
             Warning = $"The secret ID in {login.Secret.Setting} was not verified, because it has limited uses and the running server cannot look it up.";
         }
 

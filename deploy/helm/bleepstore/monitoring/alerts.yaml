@@ -100,6 +100,22 @@ groups:
           summary: "The certificate {{ $labels.certificate }} of {{ $labels.instance }} has expired."
           description: Renew it. New TLS connections that depend on it fail.
 
+      - alert: BleepStoreRestartWouldFail
+        expr: bleepstore_restart_check_failed{job=~"bleepstore.*"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A restart would fail on {{ $labels.instance }}, at the {{ $labels.step }} step."
+          description: Do not restart the server. Run bleepstore restart check for the cause.
+
+      - alert: BleepStoreVaultCredentialExpiring
+        expr: bleepstore_vault_credential_expiry_timestamp_seconds{job=~"bleepstore.*"} - time() < 14 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A Vault token or secret ID of {{ $labels.instance }} expires within 14 days."
+          description: Replace it. bleepstore status shows the setting and the date.
+
       - alert: BleepStoreCorruptData
         expr: increase(bleepstore_corrupt_blobs_total{job=~"bleepstore.*"}[1h]) > 0
         labels: {severity: critical}

@@ -1,0 +1,117 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using BleepStore.Api.CommandLine;
+using BleepStore.Provisioning.Restart;
+using BleepStore.Tests.Cluster;
+using BleepStore.Tests.Provisioning.RootKeys;
+using BleepStore.Tests.Support.Servers;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace BleepStore.Tests.Provisioning.Restart;
+
+/// <summary>The result of the restart check reaches the health, the status, the metrics and the command.</summary>
+public sealed class RestartCheckTests : IAsyncDisposable
+{
+    private readonly RestartBed _bed = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public ValueTask DisposeAsync() => _bed.DisposeAsync();
+
+    [Fact]
+    public async Task A_confirmed_failure_degrades_the_server_until_it_is_fixed()
+    {
+        _bed.Configure = options => options.Time = new FakeTimeProvider(TimeProvider.System.GetUtcNow());
+        await _bed.StartAsync();
+        var monitor = _bed.Server.Services.GetRequiredService<RestartMonitor>();
+        var http = _bed.Server.CreateHttpClient();
+        File.Move(_bed.PathOf("data", "root.key"), _bed.PathOf("moved.key"));
+
+        await _bed.Server.RunJobAsync("restart_check");
+        monitor.FindProblem().ShouldBeNull();
+        await _bed.Server.RunJobAsync("restart_check");
+
+        var health = JsonNode.Parse(await http.GetStringAsync("/health", Token))!;
+        ((string?)health["status"]).ShouldBe("degraded");
+        ((string?)health["checks"]!["restart"]!["message"]).ShouldBe("A restart would fail to load the root key. Run 'bleepstore restart check' for the cause.");
+        (await http.GetAsync("/readyz", Token)).StatusCode.ShouldBe(HttpStatusCode.OK);
+        (await http.GetStringAsync("/metrics", Token)).ShouldContain("bleepstore_restart_check_failed{step=\"root_key\"} 1");
+        foreach (var command in new[] { "status", "restart check" })
+        {
+            var (exitCode, output) = await RunAsync(command);
+            exitCode.ShouldBe(1, output);
+            output.ShouldContain("A restart would fail");
+            output.ShouldContain("root.key");
+        }
+
+        File.Move(_bed.PathOf("moved.key"), _bed.PathOf("data", "root.key"));
+        await _bed.Server.RunJobAsync("restart_check");
+        monitor.FindProblem().ShouldBeNull();
+        (await RunAsync("restart check")).ShouldBe((0, "A restart would succeed."));
+    }
+
+    [Fact]
+    public async Task Without_the_job_only_the_command_reports_a_failure()
+    {
+        _bed.Settings["observability.restart_check"] = "false";
+        await _bed.StartAsync();
+        File.Delete(_bed.PathOf("data", "root.key"));
+
+        (await RunAsync("restart check")).ExitCode.ShouldBe(1);
+        (await RunAsync("status")).ExitCode.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task A_Vault_token_that_ends_soon_is_a_warning()
+    {
+        await using var vault = await VaultServer.StartAsync("main");
+        vault.Configure(_bed.Settings, VaultServer.Root, "main");
+        await _bed.StartAsync();
+        (await _bed.CheckAsync()).Warnings.ShouldBeEmpty();
+
+        var token = await vault.PostAsync("auth/token/create", new() { ["policies"] = new JsonArray("bleepstore"), ["explicit_max_ttl"] = "48h" });
+        await File.WriteAllTextAsync(vault.TokenFile, (string)token["auth"]!["client_token"]!, Token);
+
+        foreach (var command in new[] { "restart check", "status" })
+        {
+            var (exitCode, output) = await RunAsync(command);
+            exitCode.ShouldBe(0, output);
+            output.ShouldContain("encryption.root_key_service.vault.token_file");
+        }
+
+        (await _bed.Server.CreateHttpClient().GetStringAsync("/metrics", Token)).ShouldContain("bleepstore_vault_credential_expiry_timestamp_seconds{setting=");
+    }
+
+    [Fact]
+    public async Task The_command_asks_every_node_of_a_cluster()
+    {
+        await using var cluster = new InProcessCluster(count: 3);
+        var (first, second, older) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
+        TestServerOptions? edited = null;
+        first.Configure = options => options.HasRestartCheck = true;
+        second.Configure = options => (edited = options).HasRestartCheck = true;
+        await cluster.StartAsync();
+
+        var output = await first.RunSuccessfullyAsync("restart", "check");
+        output.ShouldContain("n0: A restart would succeed.");
+        output.ShouldContain("n1: A restart would succeed.");
+        output.ShouldContain("n2: Warning: The node has no restart check.");
+
+        edited!.Set("cluster.secret", "a-mistyped-secret-of-this-test-cluster-0123");
+        (var exitCode, output) = await first.RunAsync("restart", "check");
+        exitCode.ShouldBe(1, output);
+        output.ShouldContain("n1: A restart would fail to load the root key.");
+
+        edited.Set("cluster.secret", InProcessCluster.Secret);
+        await older.StopAsync();
+        await TestTimeout.UntilAsync(
+            async () => await first.RunAsync("restart", "check") is (1, var text) && text.Contains("n2: The node did not report", StringComparison.Ordinal));
+    }
+
+    private async Task<(int ExitCode, string Output)> RunAsync(string command)
+    {
+        await using var output = new StringWriter();
+        string[] arguments = [.. command.Split(' '), "--config", _bed.ConfigFile, "--url", _bed.Server.AdminEndpoint!.AbsoluteUri];
+        return (await CommandLineApp.RunAsync(arguments, new Dictionary<string, string>(), output, output), output.ToString().Trim());
+    }
+}

@@ -1,0 +1,224 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json.Nodes;
+using Amazon.S3;
+using BleepStore.Tests.EndToEnd.Clients;
+using BleepStore.Tests.Metadata.Servers;
+using BleepStore.Tests.Provisioning.RootKeys;
+using BleepStore.Tests.Support.Servers;
+
+namespace BleepStore.Tests.Provisioning.Restart;
+
+/// <summary>Changes something under a running server, and compares the restart check's prediction with what a restart then does.</summary>
+public sealed class RestartOracleTests : IAsyncDisposable
+{
+    private static readonly Dictionary<string, (string? Step, Action<RestartBed> Apply)> Changes = new()
+    {
+        ["a syntax error"] = ("configuration", bed => File.AppendAllText(bed.ConfigFile, "\n]: [")),
+        ["a misspelled key"] = ("configuration", bed => bed.Edit("server.regoin", "eu-west-1")),
+        ["a deleted configuration file"] = ("configuration", bed => File.Delete(bed.ConfigFile)),
+        ["a deleted secret file"] = ("configuration", bed => File.Delete(bed.PathOf("secret"))),
+        ["a TLS key of another certificate"] = ("listeners", UseMismatchedTls),
+        ["a deleted database"] = ("metadata", bed => File.Move(bed.PathOf("data", "metadata.db"), bed.PathOf("moved.db"))),
+        ["an unmounted data directory"] = ("metadata", bed => bed.Unmount("data")),
+        ["an unmounted object directory"] = ("storage", bed => bed.Unmount("data", "objects")),
+        ["a corrupt store.json"] = ("storage", bed => bed.Write("data/objects/store.json", "{")),
+        ["another storage backend"] = ("storage", bed => bed.Edit("storage.backend", "sqlite")),
+        ["a code without disks"] = ("storage", bed => bed.Edit("storage.code", "2+1")),
+        ["disks that lack the objects"] = ("storage", UseDisks),
+        ["a deleted root key"] = ("root_key", bed => File.Delete(bed.PathOf("data", "root.key"))),
+        ["another root key"] = ("root_key", bed => bed.Write("data/root.key", new string('a', 64))),
+        ["a mistyped root key file"] = ("root_key", bed => bed.Edit("encryption.root_key_file", bed.PathOf("none.key"))),
+        ["removed root credentials"] = ("declarations", bed => bed.Edit("auth.", value: null)),
+        ["a group in an unknown account"] = ("declarations", DeclareGroupInUnknownAccount),
+        ["a comment"] = (null, bed => File.AppendAllText(bed.ConfigFile, "\n# Reviewed.\n")),
+        ["another bucket"] = (null, bed => bed.Edit("server.buckets", "files,more")),
+        ["a new root secret"] = (null, bed => bed.Write("secret", "another-secret-of-the-root-user")),
+        ["a new TLS certificate"] = (null, UseTls),
+        ["a copy of the root key"] = (null, bed => bed.Edit("encryption.root_key_file", bed.Write("copy.key", File.ReadAllText(bed.PathOf("data", "root.key"))))),
+    };
+
+    private readonly RestartBed _bed = new();
+
+    public static TheoryData<string> ChangeNames => [.. Changes.Keys];
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public ValueTask DisposeAsync() => _bed.DisposeAsync();
+
+    [Theory]
+    [MemberData(nameof(ChangeNames))]
+    public async Task Predicts_a_restart_after(string change)
+    {
+        await StartAsync();
+
+        Changes[change].Apply(_bed);
+
+        await _bed.ShouldPredictAsync(Changes[change].Step);
+    }
+
+    [Fact]
+    public async Task Predicts_a_restart_on_a_port_that_is_in_use()
+    {
+        await StartAsync();
+        using var other = new TcpListener(IPAddress.Loopback, 0);
+        other.Start();
+
+        _bed.Configure = options => options.Set("server.port", $"{((IPEndPoint)other.LocalEndpoint).Port}");
+        _bed.Configure(_bed.Options);
+
+        await _bed.ShouldPredictAsync("listeners");
+    }
+
+    [Theory]
+    [InlineData(1, null)]
+    [InlineData(3, "storage")]
+    public async Task Predicts_a_restart_with_unmounted_disks(int count, string? step)
+    {
+        UseDisks(_bed);
+        await StartAsync();
+
+        for (var disk = 0; disk < count; disk++)
+        {
+            _bed.Unmount($"disk{disk}");
+        }
+
+        await _bed.ShouldPredictAsync(step);
+    }
+
+    [Theory]
+    [InlineData("unmounted", "tiers")]
+    [InlineData("removed", "storage")]
+    public async Task Predicts_a_restart_after_a_tier_with_data_was(string change, string step)
+    {
+        _bed.Settings["storage.tiers.0.name"] = "cold";
+        _bed.Settings["storage.tiers.0.classes"] = "STANDARD_IA";
+        _bed.Settings["storage.tiers.0.backend"] = "local";
+        _bed.Settings["storage.tiers.0.local.root_dir"] = Directory.CreateDirectory(_bed.PathOf("tier")).FullName;
+        await _bed.StartAsync();
+        await _bed.PutAsync(request => request.StorageClass = S3StorageClass.StandardInfrequentAccess);
+        (await _bed.CheckAsync()).Failures.ShouldBeEmpty();
+
+        if (change == "removed")
+        {
+            _bed.Edit("storage.tiers", value: null);
+        }
+        else
+        {
+            _bed.Unmount("tier");
+        }
+
+        await _bed.ShouldPredictAsync(step);
+        (await _bed.CanReadAsync()).ShouldBeFalse();
+    }
+
+    [Fact]
+    public async Task Predicts_a_restart_with_a_wrong_key_for_the_storage_provider()
+    {
+        await using var provider = await TestServer.StartAsync(options => options.Set("server.buckets", "blobs"));
+        _bed.Settings["storage.backend"] = "aws";
+        _bed.Settings["storage.aws.bucket"] = "blobs";
+        _bed.Settings["storage.aws.endpoint_url"] = provider.Endpoint.AbsoluteUri;
+        _bed.Settings["storage.aws.access_key_id"] = provider.AccessKey;
+        _bed.Settings["storage.aws.secret_access_key_file"] = _bed.Write("provider", provider.SecretKey);
+        await StartAsync();
+
+        _bed.Write("provider", "a-wrong-secret-key");
+
+        await _bed.ShouldPredictAsync("storage");
+    }
+
+    [Fact]
+    public async Task Predicts_a_restart_after_the_database_role_has_lost_its_login()
+    {
+        await using var postgres = await PostgresServer.StartAsync(isDurable: false, Token);
+        await postgres.QueryAsync("CREATE ROLE server LOGIN SUPERUSER");
+        _bed.Settings["metadata.engine"] = "postgres";
+        _bed.Settings["metadata.postgres.connection_string"] = postgres.ConnectionString.Replace("=bleep", "=server", StringComparison.Ordinal);
+        await StartAsync();
+
+        await postgres.QueryAsync("ALTER ROLE server NOLOGIN");
+
+        await _bed.ShouldPredictAsync("metadata");
+    }
+
+    [Theory]
+    [InlineData("destroyed", "root_key")]
+    [InlineData("replaced", null)]
+    [InlineData("limited", null)]
+    public async Task Predicts_a_restart_after_the_Vault_secret_ID_was(string change, string? step)
+    {
+        const string Role = "auth/approle/role/server";
+        await using var vault = await VaultServer.StartAsync("main");
+        await vault.PostAsync("sys/auth/approle", new() { ["type"] = "approle" });
+        await vault.PostAsync(Role, new() { ["role_id"] = "server", ["token_policies"] = "bleepstore,lookup" });
+        vault.Configure(_bed.Settings, VaultServer.Root, "main").Remove(VaultServer.Root + ".vault.token_file");
+        _bed.Settings[VaultServer.Root + ".vault.approle.role_id"] = "server";
+        _bed.Settings[VaultServer.Root + ".vault.approle.secret_id_file"] = await WriteSecretIdAsync([]);
+        await StartAsync();
+
+        await vault.PostAsync(Role + "/secret-id/destroy", new() { ["secret_id"] = await File.ReadAllTextAsync(_bed.PathOf("secret-id"), Token) });
+        if (change == "limited")
+        {
+            await vault.PostAsync("sys/policies/acl/lookup", new() { ["policy"] = $$"""path "{{Role}}/secret-id/lookup" { capabilities = ["update"] }""" });
+        }
+
+        if (change != "destroyed")
+        {
+            await WriteSecretIdAsync(new() { ["num_uses"] = change == "limited" ? 1 : 0 });
+        }
+
+        await _bed.ShouldPredictAsync(step);
+
+        async Task<string> WriteSecretIdAsync(JsonObject settings)
+            => _bed.Write("secret-id", (string)(await vault.PostAsync(Role + "/secret-id", settings))["data"]!["secret_id"]!);
+    }
+
+    [Fact]
+    public async Task Predicts_a_restart_with_a_mistyped_service_key_of_an_SSE_KMS_key()
+    {
+        await using var vault = await VaultServer.StartAsync("documents");
+        vault.ConfigureKms(_bed.Settings, "documents");
+        await _bed.StartAsync();
+        await _bed.PutAsync(request => request.ServerSideEncryptionMethod = ServerSideEncryptionMethod.AWSKMS);
+
+        _bed.Edit("encryption.kms.keys.0.vault.key", "docments");
+
+        await _bed.ShouldPredictAsync("kms_keys");
+        (await _bed.CanReadAsync()).ShouldBeFalse();
+    }
+
+    private static void UseTls(RestartBed bed)
+    {
+        var (certificate, key) = SelfSignedCertificate.Create(Directory.CreateDirectory(bed.PathOf("tls")).FullName, TimeProvider.System);
+        bed.Edit("server.tls.cert", certificate);
+        bed.Edit("server.tls.key", key);
+    }
+
+    private static void UseMismatchedTls(RestartBed bed)
+    {
+        UseTls(bed);
+        bed.Edit("server.tls.key", SelfSignedCertificate.Create(Directory.CreateDirectory(bed.PathOf("other")).FullName, TimeProvider.System).Key);
+    }
+
+    private static void UseDisks(RestartBed bed)
+    {
+        for (var disk = 0; disk < 3; disk++)
+        {
+            bed.Edit($"storage.disks.{disk}", Directory.CreateDirectory(bed.PathOf($"disk{disk}")).FullName);
+        }
+    }
+
+    private static void DeclareGroupInUnknownAccount(RestartBed bed)
+    {
+        bed.Edit("auth.groups.0.name", "editors");
+        bed.Edit("auth.groups.0.account", "nobody");
+    }
+
+    private async Task StartAsync()
+    {
+        await _bed.StartAsync();
+        await _bed.PutAsync();
+        (await _bed.CheckAsync()).Failures.ShouldBeEmpty();
+    }
+}
