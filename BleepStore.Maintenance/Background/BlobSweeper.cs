@@ -60,7 +60,8 @@ internal sealed partial class BlobSweeper(
 
         var history = await BootHistory.ReadAsync(metadata, Current, cancellationToken);
         var now = await metadata.CheckTimeAsync(time.GetUtcNow(), cancellationToken);
-        var due = history.Unswept.Where(entry => entry.Value.QuarantinedAt is null || IsExpired(entry.Value, now)).ToDictionary();
+        var pass = new QuarantinePass(settings, now);
+        var due = pass.SelectDue(history.Unswept);
         if (time.GetUtcNow() - now.Earliest > MaxClockLead)
         {
             // This server's clock is ahead of the database's or cluster's clock. RemoveUnfinishedAsync (below) uses the server's clock to
@@ -80,45 +81,33 @@ internal sealed partial class BlobSweeper(
 
         // Do not list a disk pool while one of its disks is offline. The listing would read all the other disks and then fail.
         var isIncomplete = pool?.Status.Disks.Any(disk => disk.State is DiskState.Active or DiskState.Failed && !disk.Status.IsOnline) == true;
-        return due.Count == 0 || isIncomplete ? 0 : await SweepBootsAsync(due, now, cancellationToken);
+        return due.Count == 0 || isIncomplete ? 0 : await SweepBootsAsync(due, pass, cancellationToken);
     }
 
-    private async ValueTask<int> SweepBootsAsync(Dictionary<uint, UnsweptBoot> due, TimeBounds now, CancellationToken cancellationToken)
+    private async ValueTask<int> SweepBootsAsync(Dictionary<uint, UnsweptBoot> due, QuarantinePass pass, CancellationToken cancellationToken)
     {
-        var (seen, deleted, quarantined) = (0, 0, 0);
+        var seen = 0;
 
         // A disk pool stores each blob as pieces called shards. A shard is surplus if the blob's metadata does not list it, and deleting
         // the blob can leave that shard behind. Orphans are tracked per boot (one run of a server). If a boot's blobs have surplus shards,
         // treat the boot as having orphans, so that a later pass checks its blobs again.
         var unlisted = due.Where(entry => entry.Value.QuarantinedAt is null).Select(entry => entry.Key).ToHashSet();
-        var bootsWithOrphans = pool is null ? [] : await PoolListing.FindBootsWithSurplusAsync(pool.Context, unlisted, cancellationToken);
+        pass.KeepBoots(pool is null ? [] : await PoolListing.FindBootsWithSurplusAsync(pool.Context, unlisted, cancellationToken));
         var listing = pool is null ? storage.ListAsync(cancellationToken) : PoolListing.ListAsync(pool.Context, due.Keys.ToHashSet(), cancellationToken);
         await foreach (var orphans in new OrphanScanner(metadata, storage, Current, ownership, time).ScanAsync(listing, IsDue, cancellationToken))
         {
             if (orphans.Count > 0 && !await ownership.VerifyAsync(cancellationToken))
             {
-                return deleted;
+                return pass.Deleted;
             }
 
-            foreach (var (blob, writer) in orphans.Where(orphan => orphan.Writer is not null))
-            {
-                if (IsExpired(writer!, now) && await TryDeleteAsync(blob, cancellationToken))
-                {
-                    deleted++;
-                }
-                else
-                {
-                    quarantined++;
-                    bootsWithOrphans.Add(blob.Id.Boot);
-                }
-            }
-
+            await pass.DeleteExpiredAsync(orphans.Where(orphan => orphan.Writer is not null), blob => TryDeleteAsync(blob, cancellationToken));
             await Task.Yield();
         }
 
         foreach (var (number, ended) in due)
         {
-            if (bootsWithOrphans.Contains(number))
+            if (pass.HasOrphans(number))
             {
                 await ended.QuarantineAsync(metadata, (await metadata.CheckTimeAsync(time.GetUtcNow(), cancellationToken)).Latest, cancellationToken);
             }
@@ -128,8 +117,8 @@ internal sealed partial class BlobSweeper(
             }
         }
 
-        Log.Swept(logger, seen > 0 ? LogLevel.Information : LogLevel.Debug, seen, quarantined, deleted);
-        return deleted;
+        Log.Swept(logger, seen > 0 ? LogLevel.Information : LogLevel.Debug, seen, pass.Kept, pass.Deleted);
+        return pass.Deleted;
 
         bool IsDue(BlobId id)
         {
@@ -138,9 +127,6 @@ internal sealed partial class BlobSweeper(
             return due.ContainsKey(id.Boot);
         }
     }
-
-    private bool IsExpired(UnsweptBoot ended, TimeBounds now)
-        => settings.Quarantine == TimeSpan.Zero || now.Earliest - ended.QuarantinedAt >= settings.Quarantine;
 
     private async ValueTask<bool> TryDeleteAsync(StoredBlob blob, CancellationToken cancellationToken)
     {

@@ -42,8 +42,8 @@ internal sealed class TierSweeper(
         }
 
         var ended = await ListEndedAsync(tier, cancellationToken);
-        var now = await metadata.CheckTimeAsync(time.GetUtcNow(), cancellationToken);
-        var due = ended.Where(entry => entry.Value.QuarantinedAt is null || IsExpired(entry.Value, now)).ToDictionary();
+        var pass = new QuarantinePass(settings, await metadata.CheckTimeAsync(time.GetUtcNow(), cancellationToken));
+        var due = pass.SelectDue(ended);
         var oldest = (await BootHistory.ReadAsync(metadata, Current, cancellationToken)).Running.Min();
         if (due.Count > 0 || _cleanedBelow.GetValueOrDefault(tier) != oldest)
         {
@@ -57,22 +57,25 @@ internal sealed class TierSweeper(
             return 0;
         }
 
-        var (deleted, withOrphans) = await DeleteExpiredAsync(tier, due, now, cancellationToken);
+        await DeleteExpiredAsync(tier, due, pass, cancellationToken);
         var writers = new TierWriters(metadata, tier.Name, time);
         foreach (var (number, writer) in due)
         {
-            await (withOrphans.Contains(number)
-                ? writers.QuarantineAsync(writer, (await metadata.CheckTimeAsync(time.GetUtcNow(), cancellationToken)).Latest, cancellationToken)
-                : writers.RemoveAsync(writer, cancellationToken));
+            if (pass.HasOrphans(number))
+            {
+                await writers.QuarantineAsync(writer, (await metadata.CheckTimeAsync(time.GetUtcNow(), cancellationToken)).Latest, cancellationToken);
+            }
+            else
+            {
+                await writers.RemoveAsync(writer, cancellationToken);
+            }
         }
 
-        return deleted;
+        return pass.Deleted;
     }
 
-    private async ValueTask<(int Deleted, HashSet<uint> WithOrphans)> DeleteExpiredAsync(
-        StorageTier tier, Dictionary<uint, UnsweptBoot> due, TimeBounds now, CancellationToken cancellationToken)
+    private async ValueTask DeleteExpiredAsync(StorageTier tier, Dictionary<uint, UnsweptBoot> due, QuarantinePass pass, CancellationToken cancellationToken)
     {
-        var (deleted, withOrphans) = (0, new HashSet<uint>());
         await foreach (var orphans in ScanAsync(tier, IsDue, cancellationToken))
         {
             if (orphans.Count > 0)
@@ -80,20 +83,8 @@ internal sealed class TierSweeper(
                 await tier.VerifyOwnershipAsync(cancellationToken);
             }
 
-            foreach (var (blob, writer) in orphans)
-            {
-                if (writer is not null && IsExpired(writer, now) && await TryDeleteAsync(tier, blob, cancellationToken))
-                {
-                    deleted++;
-                }
-                else
-                {
-                    withOrphans.Add(blob.Id.Boot);
-                }
-            }
+            await pass.DeleteExpiredAsync(orphans, blob => TryDeleteAsync(tier, blob, cancellationToken));
         }
-
-        return (deleted, withOrphans);
 
         bool IsDue(BlobId id)
         {
@@ -115,9 +106,6 @@ internal sealed class TierSweeper(
             return false;
         }
     }
-
-    private bool IsExpired(UnsweptBoot writer, TimeBounds now)
-        => settings.Quarantine == TimeSpan.Zero || now.Earliest - writer.QuarantinedAt >= settings.Quarantine;
 
     // A server registers before it writes, so reading the rows first never takes a new server for a stopped one.
     private async ValueTask<Dictionary<uint, UnsweptBoot>> ListEndedAsync(StorageTier tier, CancellationToken cancellationToken)
