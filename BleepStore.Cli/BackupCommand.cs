@@ -51,7 +51,7 @@ internal static class BackupCommand
             var work = new BackupRunner(store.Metadata, store.Storage, new ReaderRegistry(), FindRootKey(options, environment), TimeProvider.System)
             {
                 Location = BackupLocations.LocationOf(options),
-                Ownership = store.Ownership,
+                Clones = store.Ownership.Clones,
                 Tiers = store.Tiers,
             };
             return await RunAsync("backup", report, BackUpAsync, signals.Stop);

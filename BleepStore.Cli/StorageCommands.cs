@@ -81,6 +81,12 @@ internal sealed class StorageCommands(CommandBuilder cli)
         if (!parsed.GetValue(_offline))
         {
             using var client = new AdminClient(options, url);
+            if (hasTier)
+            {
+                // The server first watches the tier for a running owner.
+                client.DisableTimeout();
+            }
+
             var query = hasTier ? $"?force={Flag(parsed, _force)}{TierQuery(parsed, '&')}" : "";
             return await cli.PrintAsync(await client.SendAsync("POST", "/admin/storage/claim" + query, body: null, cancellationToken));
         }

@@ -39,6 +39,11 @@ internal sealed record TierOptions(TierDefinition Definition, StorageOptions Sto
                 settings.RejectNear($"{key}.{field}", reason);
             }
 
+            if (SharesBucket(tier.Storage, options.Storage))
+            {
+                settings.Warn($"{key}.backend", "puts the tier in the store's own bucket, so both share one quota and are lost together.");
+            }
+
             tiers.Add(tier);
         }
 
@@ -79,6 +84,14 @@ internal sealed record TierOptions(TierDefinition Definition, StorageOptions Sto
         StorageBackend.Aws => first.Location == second.Location && first.Aws.EndpointUrl == second.Aws.EndpointUrl,
         StorageBackend.Azure => first.Azure == second.Azure,
         _ => first.Location == second.Location && first.Gcp.EndpointUrl == second.Gcp.EndpointUrl,
+    };
+
+    private static bool SharesBucket(StorageOptions first, StorageOptions second) => first.Backend == second.Backend && first.Backend switch
+    {
+        StorageBackend.Aws => first.Aws.Bucket == second.Aws.Bucket && first.Aws.EndpointUrl == second.Aws.EndpointUrl,
+        StorageBackend.Azure => first.Azure with { Prefix = "" } == second.Azure with { Prefix = "" },
+        StorageBackend.Gcp => first.Gcp.Bucket == second.Gcp.Bucket && first.Gcp.EndpointUrl == second.Gcp.EndpointUrl,
+        _ => false,
     };
 
     private static bool Contains(string directory, string path)

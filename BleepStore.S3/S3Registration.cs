@@ -21,6 +21,7 @@ using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.AccessLogs;
 using BleepStore.S3.Rules.Acl;
+using BleepStore.S3.Rules.Clones;
 using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Rules.Cors;
 using BleepStore.S3.Rules.Encryption;
@@ -69,6 +70,7 @@ internal static class S3Registration
         services.AddSingleton<Rules.Tiering.TransitionTargets>();
         services.AddSingleton<ReplicationChanges>();
         services.TryAddSingleton(new ReplicationHome("memory"));
+        services.TryAddSingleton(provider => ActivatorUtilities.CreateInstance<CloneGuard>(provider, new Func<string?>(static () => null)));
         services.AddSingleton<BucketQuotas>();
         services.AddSingleton<QuotaGuard>();
         services.TryAddSingleton(new DefaultOrigins(settings.CorsDefaultOrigins));

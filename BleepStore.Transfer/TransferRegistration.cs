@@ -1,8 +1,8 @@
 using BleepStore.Common;
-using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Rules.Clones;
 using BleepStore.S3.Rules.Replication;
 using BleepStore.ServiceDefaults;
 using BleepStore.Storage;
@@ -40,7 +40,7 @@ internal static class TransferRegistration
             Location = settings.Location,
             Tiers = provider.GetRequiredService<StorageTiers>(),
             Jobs = provider.GetRequiredService<JobRunner>(),
-            Ownership = provider.GetRequiredService<StorageOwnership>(),
+            Clones = provider.GetRequiredService<CloneGuard>(),
             Writes = settings.IsWritable ? provider.GetRequiredService<WriteQueue>() : null,
         });
         services.AddSingleton(settings.OpenTarget);

@@ -9,13 +9,14 @@ using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Pipeline.Audit;
+using BleepStore.S3.Rules.Clones;
 using BleepStore.S3.Rules.Replication;
 
 namespace BleepStore.Admin.Routes;
 
 /// <summary>The routes behind <c>config apply</c> and <c>config export</c>.</summary>
 internal sealed class DeclarationRoutes(
-    IMetadataStore metadata, RootKey rootKey, BleepStoreOptions options, RootAccount root, RemoteTargets targets, ReplicationHome home,
+    IMetadataStore metadata, RootKey rootKey, BleepStoreOptions options, RootAccount root, RemoteTargets targets, CloneGuard clones,
     ReplicationChanges changes, AuditLog audit, NodeBoot boot, TimeProvider time) : IAdminRoutes
 {
     public const string ApplyPath = "/admin/config/apply";
@@ -98,7 +99,7 @@ internal sealed class DeclarationRoutes(
         }
 
         var mode = new ApplyMode(options, sent.FileHash is { } hash && hash == DeclarationFile.FindHash(options.ConfigurationFile), prunes);
-        var scope = new DeclarationScope(metadata, rootKey, ConfigurationLoader.ReplaceDeclared(options, values), root.Id, home, time, mode);
+        var scope = new DeclarationScope(metadata, rootKey, ConfigurationLoader.ReplaceDeclared(options, values), root.Id, clones, time, mode);
         var applier = new DeclarationApplier(scope)
         {
             OnChanged = change => Audit(request.Audit, change),

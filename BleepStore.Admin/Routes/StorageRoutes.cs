@@ -54,8 +54,7 @@ internal sealed class StorageRoutes(
         await Task.WhenAll(store.Tiers.All.Select(tier => tier.CheckAsync(cancellationToken)));
         return AdminResponse.Ok(OwnershipView.Of(options, ownership, kept) with
         {
-            Tiers = store.Tiers.IsEmpty ? null
-                : [.. store.Tiers.All.Select(tier => new TierOwnershipView(tier.Name, tier.Location, tier.IsOwned, tier.Problem))],
+            Tiers = store.Tiers.IsEmpty ? null : [.. store.Tiers.All.Select(TierOwnershipView.Of)],
         });
     }
 
@@ -158,7 +157,14 @@ internal sealed record OwnershipView(string Metadata, string Storage, bool Owned
 }
 
 /// <summary>A tier in the response of <c>/admin/storage</c>.</summary>
-internal sealed record TierOwnershipView(string Name, string Location, bool Owned, string? Problem);
+internal sealed record TierOwnershipView(string Name, string Location, bool Owned, string? Problem)
+{
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Warning { get; init; }
+
+    public static TierOwnershipView Of(StorageTier tier)
+        => new(tier.Name, tier.Location, tier.IsOwned, tier.Problem) { Warning = (tier.Guard as TierOwnership)?.Warning };
+}
 
 /// <summary>One blob in an <c>/admin/orphans</c> response.</summary>
 internal sealed record OrphanLine(string Type, string Blob, long Bytes, string State, DateTimeOffset? DeleteAfter);

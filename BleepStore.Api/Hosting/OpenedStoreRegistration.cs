@@ -74,8 +74,7 @@ internal static class OpenedStoreRegistration
         }
 
         services.AddSingleton(store.Boot);
-        services.AddSingleton(store.Ownership);
-        services.AddSingleton(StoreHome.Of(store.Ownership.Settings.Database));
+        AddOwnership(services, store);
         services.AddSingleton(options.Deletion);
         services.AddSingleton(new ReadOnlyMode(options.Server.IsReadOnly));
         services.AddSingleton(store.RootKey);
@@ -100,6 +99,13 @@ internal static class OpenedStoreRegistration
             options.Storage.MinFree,
             environment.Time));
         return services;
+    }
+
+    private static void AddOwnership(IServiceCollection services, OpenedStore store)
+    {
+        services.AddSingleton(store.Ownership);
+        services.AddSingleton(store.Ownership.Clones);
+        services.AddSingleton(store.Ownership.Clones.Home);
     }
 
     private static void AddDeferredDeclaration(IServiceCollection services, OpenedStore store)

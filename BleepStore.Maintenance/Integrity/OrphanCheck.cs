@@ -17,9 +17,15 @@ internal sealed class OrphanCheck(FsckScope scope)
         {
             try
             {
-                // In a tier that another copy of the store owns, every new blob would look unreferenced.
                 scope.Run.Begin($"blobs in tier {tier.Name}");
                 await tier.CheckAsync(cancellationToken);
+                if (tier is { IsOwned: false, IsReadable: true })
+                {
+                    // Every blob that the owner has added since the copy would look unreferenced.
+                    scope.Run.AddLimitation($"Unreferenced blobs in tier {tier.Name} are not reported, because this metadata does not own the tier");
+                    continue;
+                }
+
                 await CheckAsync(tier.IsOwned ? tier : throw new StorageUnavailableException(tier.Problem ?? ""), expected: 0, cancellationToken);
             }
             catch (StorageUnavailableException e)

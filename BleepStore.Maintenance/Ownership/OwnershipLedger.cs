@@ -23,7 +23,10 @@ internal sealed class OwnershipLedger(IMetadataStore metadata, TimeProvider time
 {
     public const string Property = "ownership";
 
-    private readonly string _property = tier is null ? Property : $"tiers/{tier}/{Property}";
+    /// <summary>The prefix of the tiers' properties.</summary>
+    public const string TierRoot = "tiers/";
+
+    private readonly string _property = tier is null ? Property : $"{TierRoot}{tier}/{Property}";
 
     public async ValueTask<Dictionary<string, LedgerSlot>> ReadAsync(CancellationToken cancellationToken)
         => Parse(await metadata.FindPropertyAsync(_property, cancellationToken));

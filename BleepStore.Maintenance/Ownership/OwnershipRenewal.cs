@@ -98,7 +98,7 @@ internal sealed partial class OwnershipRenewal(
         var isShared = ownership.Settings is not { IsRemote: false, ReplicaOf: null };
         var interval = isShared ? GetSharedInterval(pool?.Context.DiskSet.Nodes.Length ?? 1, _renewalDuration) : TimeSpan.Zero;
         var renew = HasChanges ? age >= interval : ownership.Settings.IsRemote && age >= IdleRemoteInterval;
-        if (!renew && time.GetElapsedTime(_checkedAt) < CheckInterval)
+        if (!renew && time.GetElapsedTime(_checkedAt) < (ownership.Turns.IsPending ? SharedInterval : CheckInterval))
         {
             LogChange();
             if (_isFailing)
@@ -127,7 +127,7 @@ internal sealed partial class OwnershipRenewal(
     {
         if (!renew)
         {
-            await ownership.VerifyAsync(cancellationToken);
+            await ownership.FinishRenewalAsync(cancellationToken);
             return;
         }
 

@@ -1,3 +1,4 @@
+using BleepStore.S3.Rules.Replication;
 using BleepStore.Storage.FileSystem;
 
 namespace BleepStore.Maintenance.Ownership;
@@ -30,6 +31,9 @@ internal sealed record OwnershipSettings(DatabaseIdentity Database, string Stora
     /// </summary>
     public bool HasUnknownBoots { get; init; }
 
+    /// <summary>Tells the database from its copies, including those that have the same <see cref="Database"/>.</summary>
+    public ReplicationHome Home { get; init; } = new("memory");
+
     public bool IsReadOnly { get; init; }
 
     /// <summary>The name of the tier, or null for primary storage.</summary>
@@ -48,7 +52,9 @@ internal sealed record OwnershipSettings(DatabaseIdentity Database, string Stora
 
         if (!Accepts(marker.Token, accepted))
         {
-            return !IsOlder(marker.Token, accepted) ? "The metadata is older than the storage, or is a copy of the database that owns the storage."
+            // A provider's ledger can still hold older tokens whose writes have failed.
+            return !IsOlder(marker.Token, IsRemote ? [.. accepted.TakeLast(1)] : accepted)
+                ? "The metadata is older than the storage, or is a copy of the database that owns the storage."
                 : marker.Token == OwnershipToken.None ? "The storage has no owner.json file: it may be unmounted or an incomplete copy."
                 : "The storage has an outdated ownership token. Either the storage is an older copy, or another database has claimed it.";
         }

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
+using BleepStore.S3.Rules.Clones;
 using BleepStore.Storage;
 
 namespace BleepStore.Maintenance.Ownership;
@@ -22,11 +23,19 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
     private readonly OwnershipLedger _ledger = new(metadata, time, settings.Tier);
     private readonly SemaphoreSlim _gate = new(1);
     private volatile string? _mismatch;
+    private CloneGuard? _clones;
 
     public OwnershipSettings Settings => settings;
 
     /// <summary>The copies of the metadata on the storage, or null if it cannot have any.</summary>
     public IMetadataHistory? History { get; init; }
+
+    /// <summary>Decides whether the store is the original. Meaningful only for primary storage.</summary>
+    public CloneGuard Clones => LazyInitializer.EnsureInitialized(
+        ref _clones, () => new CloneGuard(metadata, settings.Home, () => Mismatch, time) { SharesStorage = settings.IsRemote });
+
+    /// <summary>The state of the renewals as of the last check.</summary>
+    public RenewalTurns Turns { get; } = new(time);
 
     public bool IsTracked => file is not null;
 
@@ -72,10 +81,29 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
 
     /// <summary>
     /// Replaces the token, which makes every existing copy of the metadata stale. If the metadata does not own the storage, keeps the
-    /// token and returns false.
+    /// token and returns false. At a provider, a renewal that fails or must wait for its turn is left to <see cref="FinishRenewalAsync"/>.
     /// </summary>
     public ValueTask<bool> RenewAsync(CancellationToken cancellationToken) => ExclusivelyAsync(
-        async () => await CheckAsync(cancellationToken) is { } marker && await AdvanceAsync(marker, cancellationToken), cancellationToken);
+        async () =>
+        {
+            if (await CheckAsync(cancellationToken) is not { } marker)
+            {
+                return false;
+            }
+
+            if (settings.IsRemote)
+            {
+                Turns.Request();
+            }
+
+            return await AdvanceInTurnAsync(marker, cancellationToken);
+        },
+        cancellationToken);
+
+    /// <summary>Like <see cref="VerifyAsync"/>, but also retries a pending renewal, unless another server has made it unnecessary.</summary>
+    public ValueTask<bool> FinishRenewalAsync(CancellationToken cancellationToken) => ExclusivelyAsync(
+        async () => await CheckAsync(cancellationToken) is { } marker && (!Turns.IsPending || await AdvanceInTurnAsync(marker, cancellationToken)),
+        cancellationToken);
 
     /// <summary>Makes this metadata the owner on an operator's request. Returns false if another database took over in the meantime.</summary>
     public ValueTask<bool> ClaimAsync(CancellationToken cancellationToken) => ExclusivelyAsync(
@@ -108,7 +136,7 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
                     slots[marker.Slot] = new LedgerSlot([marker.Token]);
                 },
                 cancellationToken);
-            await AdvanceAsync(marker, cancellationToken);
+            await AdvanceAsync(marker, expected: null, cancellationToken);
             return await CheckAsync(cancellationToken) is not null;
         },
         cancellationToken);
@@ -140,6 +168,7 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
         }
 
         Marker = marker;
+        Turns.Observe(marker.Token, TokensOf(slots, marker).LastOrDefault());
         mismatch ??= History?.IsNewer == true ? "The metadata is older than its log." : null;
         _mismatch = mismatch ?? slots
             .Where(slot => slot.Key != marker.Slot && slot.Value.Conflict is not null)
@@ -155,8 +184,27 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
         OwnershipToken? ConflictIn(Dictionary<string, LedgerSlot> ledger) => settings.Accepts(marker.Token, TokensOf(ledger, marker)) ? null : marker.Token;
     }
 
-    // The ledger accepts both the old and the new token while the owner file is replaced, so a crash at any point causes no mismatch.
-    private async ValueTask<bool> AdvanceAsync(OwnerMarker marker, CancellationToken cancellationToken)
+    private async ValueTask<bool> AdvanceInTurnAsync(OwnerMarker marker, CancellationToken cancellationToken)
+    {
+        // An owner file that is missing or names a previous database cannot wait.
+        var takesTurns = settings.IsRemote && metadata.IsShared && marker.Token != OwnershipToken.None && marker.Database == settings.Database
+            && (await metadata.ListServersAsync(cancellationToken)).Servers.Length > 1;
+        if (!takesTurns)
+        {
+            return await AdvanceAsync(marker, expected: null, cancellationToken);
+        }
+
+        if (Turns.IsFree)
+        {
+            await AdvanceAsync(marker, Turns.Newest, cancellationToken);
+        }
+
+        return true;
+    }
+
+    /// <summary>Replaces the token. The ledger accepts both tokens in the meantime, so a crash at any point causes no mismatch.</summary>
+    /// <param name="expected">If set, nothing happens unless this is still the ledger's newest token.</param>
+    private async ValueTask<bool> AdvanceAsync(OwnerMarker marker, OwnershipToken? expected, CancellationToken cancellationToken)
     {
         var next = OwnershipToken.None;
         await _ledger.UpdateAsync(
@@ -164,10 +212,11 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
             {
                 // Check the token again, because the database may have been rolled back since the last check.
                 var tokens = TokensOf(slots, marker);
-                next = settings.Accepts(marker.Token, tokens) ? OwnershipToken.Create(tokens[^1].Generation + 1) : OwnershipToken.None;
-                if (next != OwnershipToken.None)
+                var mayAdvance = settings.Accepts(marker.Token, tokens) && (expected is null || expected == tokens[^1]);
+                next = mayAdvance ? OwnershipToken.Create(tokens[^1].Generation + 1) : OwnershipToken.None;
+                if (mayAdvance)
                 {
-                    var kept = tokens.Where((token, index) => token == marker.Token || index >= tokens.Length - TokenHistory);
+                    var kept = tokens.Where(token => token == marker.Token || token.Generation >= next.Generation - TokenHistory);
                     slots[marker.Slot] = new LedgerSlot([.. kept, next]);
                 }
             },
@@ -177,11 +226,18 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
             return false;
         }
 
-        await file!.WriteAsync(new OwnerMarker(marker.Slot, next, settings.Database, settings.Storage).ToBytes(), cancellationToken);
+        Turns.Observe(marker.Token, next);
+        var renewed = new OwnerMarker(marker.Slot, next, settings.Database, settings.Storage);
+        await file!.WriteAsync(renewed.ToBytes(), cancellationToken);
+        Marker = renewed;
+        Turns.Observe(next, next);
         await _ledger.UpdateAsync(
-            slots => slots[marker.Slot] = new LedgerSlot([.. TokensOf(slots, marker).Where(token => settings.IsRemote ? token.Generation > 0 : token == next)]),
-            cancellationToken);
+            slots => slots[marker.Slot] = new LedgerSlot([.. TokensOf(slots, marker).Where(token => token == next || MayReturn(token))]), cancellationToken);
         return true;
+
+        // A write that timed out can still reach a provider. Each token is sent once, so one that was seen there and replaced cannot return.
+        // A tier drops that token, which reveals an outdated copy of its bucket.
+        bool MayReturn(OwnershipToken token) => settings.IsRemote && token.Generation > 0 && (settings.Tier is null || token != marker.Token);
     }
 
     private OwnershipToken[] TokensOf(Dictionary<string, LedgerSlot> slots, OwnerMarker marker)

@@ -41,6 +41,7 @@ internal sealed partial class TierMonitor(StorageTiers tiers, TierSweeper sweepe
     private IEnumerable<Job> CreateJobs(StorageTier tier)
     {
         var (skipped, hadProblem) = (IdleIntervalsPerCheck, false);
+        var hasWarned = false;
         yield return Job.Every("tier_check", CheckInterval, CheckAsync) with { StallLimit = TimeSpan.FromMinutes(5) };
         if (!tier.Guard.IsReadOnly)
         {
@@ -54,7 +55,7 @@ internal sealed partial class TierMonitor(StorageTiers tiers, TierSweeper sweepe
 
         async Task CheckAsync(CancellationToken cancellationToken)
         {
-            if (++skipped >= IdleIntervalsPerCheck || tier.Problem is not null || tier.Guard is TierOwnership { HasWrites: true })
+            if (++skipped >= IdleIntervalsPerCheck || tier.Problem is not null || tier.Guard is TierOwnership { WantsRenewal: true })
             {
                 skipped = 0;
                 await tier.CheckAsync(cancellationToken);
@@ -75,6 +76,11 @@ internal sealed partial class TierMonitor(StorageTiers tiers, TierSweeper sweepe
             }
 
             hadProblem = problem is not null;
+            if (!hasWarned && tier.Guard is TierOwnership { Warning: { } warning })
+            {
+                hasWarned = true;
+                Log.Misplaced(logger, tier.Name, warning);
+            }
         }
     }
 
@@ -85,5 +91,8 @@ internal sealed partial class TierMonitor(StorageTiers tiers, TierSweeper sweepe
 
         [LoggerMessage(7001, LogLevel.Information, "Tier {Tier} is usable again")]
         public static partial void Available(ILogger logger, string tier);
+
+        [LoggerMessage(7009, LogLevel.Warning, "Tier {Tier} is misconfigured. {Reason}")]
+        public static partial void Misplaced(ILogger logger, string tier, string reason);
     }
 }

@@ -16,31 +16,25 @@ namespace BleepStore.Maintenance.Tiering;
 internal sealed class TierOwnership(TierDefinition tier, TierConnector connect, IMetadataStore metadata, StorageOwnership primary, TimeProvider time)
     : ITierGuard
 {
-    private static readonly TimeSpan RenewalAfterWrites = TimeSpan.FromSeconds(5);
-
-    // An exact copy of the metadata passes as the owner until the next renewal.
-    private static readonly TimeSpan IdleRenewal = TimeSpan.FromMinutes(1);
-
-    // A running owner renews its token several times within this period.
-    private static readonly TimeSpan OwnerSilence = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan WatchInterval = TimeSpan.FromSeconds(5);
 
     private readonly SemaphoreSlim _gate = new(1);
     private readonly TierWriters _writers = new(metadata, tier.Name, time);
     private volatile Connection? _connection;
     private volatile IObjectStorage? _storage;
-    private volatile bool _hasWrites;
     private volatile uint _recordedBoot;
-    private (OwnershipToken? Token, long Since)? _renewal;
-    private (OwnershipToken? Token, long? ChangedAt) _foreign;
 
     public IObjectStorage? Storage => _storage;
 
     public bool IsReadOnly => primary.Settings.IsReadOnly;
 
-    /// <summary>True if blobs were written since the token was last replaced.</summary>
-    public bool HasWrites => _hasWrites;
+    /// <summary>True if the token must be replaced within seconds, such as after a write.</summary>
+    public bool WantsRenewal => !IsReadOnly && _connection?.Renewal.IsWanted == true;
 
-    private bool HasRunningOwner => _foreign.ChangedAt is { } changedAt && time.GetElapsedTime(changedAt) < OwnerSilence;
+    public OwnerWatch Watch { get; } = new(time);
+
+    /// <summary>A mistake in the tier's setup that does not prevent its use, or null.</summary>
+    public string? Warning => _connection?.Warning;
 
     private string ClaimCommand => $"bleepstore storage claim --tier {tier.Name}";
 
@@ -52,17 +46,20 @@ internal sealed class TierOwnership(TierDefinition tier, TierConnector connect, 
         await _gate.WaitAsync(cancellationToken);
         try
         {
-            if ((await FindLocationProblemAsync(acceptsEmpty: false, cancellationToken) ?? FindMismatch()) is { } problem)
+            if (await FindLocationProblemAsync(isClaim: false, acceptsEmpty: false, cancellationToken) is { } problem)
             {
                 return new TierVerdict(problem, IsOwned: false);
             }
 
-            if (!IsReadOnly)
+            var connection = _connection!;
+            if (!IsReadOnly && FindMismatch() is null)
             {
-                await RenewIfDueAsync(_connection!, cancellationToken);
+                await connection.Renewal.RunAsync(metadata.StoreId, cancellationToken);
             }
 
-            return FindMismatch() is { } mismatch ? new TierVerdict(mismatch, IsOwned: false) : await CompareServersAsync(cancellationToken);
+            return FindMismatch() is { } mismatch
+                ? new TierVerdict(mismatch, IsOwned: false) { IsForeign = true }
+                : await DescribeOwnedAsync(connection, cancellationToken);
         }
         finally
         {
@@ -70,49 +67,35 @@ internal sealed class TierOwnership(TierDefinition tier, TierConnector connect, 
         }
     }
 
-    /// <summary>Makes this metadata the tier's owner on an operator's request. Returns the reason if that is impossible.</summary>
+    /// <summary>
+    /// Makes this metadata the tier's owner on an operator's request. Returns the reason if that is impossible. Takes up to
+    /// <see cref="OwnerWatch.Period"/> if the tier has another owner.
+    /// </summary>
     /// <param name="acceptsEmpty">True to accept a location without an owner file, even if the metadata references blobs in the tier.</param>
     public async ValueTask<string?> ClaimAsync(bool acceptsEmpty, CancellationToken cancellationToken)
     {
-        await _gate.WaitAsync(cancellationToken);
-        try
+        while (true)
         {
-            if (!await primary.VerifyAsync(cancellationToken))
+            await _gate.WaitAsync(cancellationToken);
+            try
             {
-                return "This metadata does not own the primary storage. Run 'bleepstore storage status'.";
-            }
-
-            if (await FindLocationProblemAsync(acceptsEmpty, cancellationToken) is { } problem)
-            {
-                return problem;
-            }
-
-            if (HasRunningOwner)
-            {
-                return $"Another copy of the store has used {tier.Location} within five minutes, and a claim would let this one delete its data. "
-                    + "See docs/reference/tiering.md#leave-a-shared-tier.";
-            }
-
-            // Another copy of the metadata may reference blobs that these boots wrote.
-            var connection = _connection!;
-            if (connection.Ownership.Cause is not null)
-            {
-                foreach (var writer in (await _writers.ListAsync(cancellationToken)).Values)
+                if (await FindClaimProblemAsync(acceptsEmpty, cancellationToken) is { } problem)
                 {
-                    await _writers.RemoveAsync(writer, cancellationToken);
+                    return problem;
                 }
 
-                _recordedBoot = 0;
+                // A running owner would hold the lock of a directory.
+                if (!Watch.IsUndecided || !_connection!.Ownership.Settings.IsRemote)
+                {
+                    return await TakeOverAsync(_connection!, cancellationToken) ? null : "Another database has claimed the tier in the meantime.";
+                }
+            }
+            finally
+            {
+                _gate.Release();
             }
 
-            await connection.Location.PrepareAsync(metadata.StoreId, cancellationToken);
-            return await connection.Ownership.ClaimAsync(cancellationToken) && await connection.Ownership.RenewAsync(cancellationToken)
-                ? null
-                : "Another database has claimed the tier in the meantime.";
-        }
-        finally
-        {
-            _gate.Release();
+            await Task.Delay(WatchInterval, time, cancellationToken);
         }
     }
 
@@ -130,19 +113,56 @@ internal sealed class TierOwnership(TierDefinition tier, TierConnector connect, 
             _recordedBoot = blob.Boot;
         }
 
-        _hasWrites = true;
+        connection.Renewal.OnWrite();
     }
 
     public ValueTask DisposeAsync() => DisconnectAsync();
 
+    private async ValueTask<string?> FindClaimProblemAsync(bool acceptsEmpty, CancellationToken cancellationToken)
+    {
+        if (!await primary.VerifyAsync(cancellationToken))
+        {
+            return "This metadata does not own the primary storage. Run 'bleepstore storage status'.";
+        }
+
+        if (await FindLocationProblemAsync(isClaim: true, acceptsEmpty, cancellationToken) is { } problem)
+        {
+            return problem;
+        }
+
+        return Watch.HasRunningOwner
+            ? $"Another copy of the store has used {tier.Location} within five minutes, and a claim would let this one delete its data. "
+                + "See docs/reference/tiering.md#leave-a-shared-tier."
+            : null;
+    }
+
+    private async ValueTask<bool> TakeOverAsync(Connection connection, CancellationToken cancellationToken)
+    {
+        await connection.Location.PrepareAsync(metadata.StoreId, cancellationToken);
+        connection.Renewal.OnClaimed();
+        if (connection.Ownership.Cause is null)
+        {
+            return await connection.Ownership.RenewAsync(cancellationToken);
+        }
+
+        // Another copy of the metadata may reference blobs that these boots wrote.
+        foreach (var writer in (await _writers.ListAsync(cancellationToken)).Values)
+        {
+            await _writers.RemoveAsync(writer, cancellationToken);
+        }
+
+        _recordedBoot = 0;
+        return await connection.Ownership.ClaimAsync(cancellationToken);
+    }
+
     /// <summary>Connects and reads the owner file. Returns null if the location is this tier's, or may become it.</summary>
-    private async ValueTask<string?> FindLocationProblemAsync(bool acceptsEmpty, CancellationToken cancellationToken)
+    private async ValueTask<string?> FindLocationProblemAsync(bool isClaim, bool acceptsEmpty, CancellationToken cancellationToken)
     {
         var connection = _connection ??= await ConnectAsync(acceptsEmpty || !await HoldsBlobsAsync(cancellationToken), cancellationToken);
         var problem = connection is null ? Missing
             : connection.Location.StoreId is { } other && other != metadata.StoreId
                 ? $"{tier.Location} belongs to another store ({other}). Give the tier an empty location."
-            : await ReadOwnerAsync(connection.Ownership, acceptsEmpty, cancellationToken);
+            : await ReadOwnerAsync(connection.Ownership, isClaim, acceptsEmpty, cancellationToken);
         if (problem is null)
         {
             _storage = connection!.Location.Storage;
@@ -155,7 +175,7 @@ internal sealed class TierOwnership(TierDefinition tier, TierConnector connect, 
         return problem;
     }
 
-    private async ValueTask<string?> ReadOwnerAsync(StorageOwnership ownership, bool acceptsEmpty, CancellationToken cancellationToken)
+    private async ValueTask<string?> ReadOwnerAsync(StorageOwnership ownership, bool isClaim, bool acceptsEmpty, CancellationToken cancellationToken)
     {
         var isOwned = await ownership.VerifyAsync(cancellationToken);
         if (ownership.Marker!.Slot != ownership.Settings.Slot)
@@ -165,7 +185,7 @@ internal sealed class TierOwnership(TierDefinition tier, TierConnector connect, 
         }
 
         var token = ownership.Marker.Token;
-        _foreign = isOwned ? default : (token, _foreign.Token is null || _foreign.Token == token ? _foreign.ChangedAt : time.GetTimestamp());
+        Watch.Observe(isOwned || token == OwnershipToken.None ? null : token);
         if (token != OwnershipToken.None || acceptsEmpty)
         {
             return null;
@@ -174,6 +194,13 @@ internal sealed class TierOwnership(TierDefinition tier, TierConnector connect, 
         if (await HoldsBlobsAsync(cancellationToken))
         {
             return Missing;
+        }
+
+        // A copy may have received the original's configuration before the original has.
+        if (!isClaim && !IsReadOnly && primary.IsTracked && primary.Mismatch is null && !await primary.Clones.IsOriginalAsync(cancellationToken))
+        {
+            return $"The metadata was restored, copied or moved, so it does not take the empty location {tier.Location} by itself. "
+                + $"If no other copy of the store is configured to use that location, run '{ClaimCommand}'.";
         }
 
         // An empty tier may get a new location, unless another server could still write to the old one.
@@ -187,35 +214,26 @@ internal sealed class TierOwnership(TierDefinition tier, TierConnector connect, 
 
     private string? FindMismatch()
         => primary.Mismatch is not null ? "This metadata does not own the primary storage, so the tier is only read. Run 'bleepstore storage status'."
+            : primary.Clones.IsUnrecordedCopy ? "The metadata was copied or moved, so the tier is only read. Make the metadata writable, and restart."
             : _connection!.Ownership.Cause is { } cause
                 ? $"{cause} The tier is only read. If no other copy of the store needs the data in {tier.Location}, run '{ClaimCommand}'. "
                     + "Otherwise, see docs/reference/tiering.md#leave-a-shared-tier."
             : null;
 
-    private async ValueTask RenewIfDueAsync(Connection connection, CancellationToken cancellationToken)
+    private async ValueTask<TierVerdict> DescribeOwnedAsync(Connection connection, CancellationToken cancellationToken)
     {
-        await connection.Location.PrepareAsync(metadata.StoreId, cancellationToken);
-        var (token, hadWrites) = (connection.Ownership.Marker!.Token, _hasWrites);
-        if (_renewal is { } last && token != OwnershipToken.None)
+        if (!connection.IsInspected)
         {
-            // A renewal by another server counts too, but not for this server's writes.
-            _renewal = last.Token is null ? (token, last.Since) : last.Token == token || hadWrites ? last : (token, time.GetTimestamp());
-            if (time.GetElapsedTime(_renewal.Value.Since) < (hadWrites ? RenewalAfterWrites : IdleRenewal))
-            {
-                return;
-            }
+            connection.Warning = await OwnBucket.FindWarningAsync(metadata, tier.Location, connection.Ownership.Marker!.ToBytes(), cancellationToken);
+            connection.IsInspected = true;
         }
 
-        try
+        var verdict = await CompareServersAsync(cancellationToken) with { IsUnrenewed = connection.Renewal.IsBehind };
+        return connection.Renewal.Rejection is not { } error ? verdict : verdict with
         {
-            (_hasWrites, _renewal) = (false, null);
-            await connection.Ownership.RenewAsync(cancellationToken);
-            _renewal = (null, time.GetTimestamp());
-        }
-        catch (Exception e) when (e is StorageFullException or MetadataFullException && token != OwnershipToken.None)
-        {
-            // The previous token stays valid, and deletions must be able to free space.
-        }
+            Problem = $"The tier rejects writes, but deleted objects still leave it. {error.Message}",
+            IsFull = error is StorageFullException,
+        };
     }
 
     private async ValueTask<TierVerdict> CompareServersAsync(CancellationToken cancellationToken)
@@ -253,15 +271,23 @@ internal sealed class TierOwnership(TierDefinition tier, TierConnector connect, 
             IsReadOnly = IsReadOnly,
             Predecessor = primary.Settings.Predecessor,
         };
-        return new Connection(location, new StorageOwnership(metadata, location.OwnerFile, settings, time));
+        var ownership = new StorageOwnership(metadata, location.OwnerFile, settings, time);
+        return new Connection(location, ownership, new TierRenewal(location, ownership, time));
     }
 
     private async ValueTask DisconnectAsync()
     {
         var connection = _connection;
-        (_storage, _connection, _renewal, _foreign) = (null, null, null, default);
+        _storage = null;
+        _connection = null;
+        Watch.Observe(token: null);
         await (connection?.Location.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
-    private sealed record Connection(ITierLocation Location, StorageOwnership Ownership);
+    private sealed record Connection(ITierLocation Location, StorageOwnership Ownership, TierRenewal Renewal)
+    {
+        public bool IsInspected { get; set; }
+
+        public string? Warning { get; set; }
+    }
 }

@@ -195,7 +195,7 @@ internal sealed partial class TierRecall(
             });
 
         bool AffectsAll(Exception error) => error is StorageFullException or MetadataFullException
-            || (error is StorageUnavailableException && (settings.Source.Problem ?? settings.Target?.Problem) is not null);
+            || (error is StorageUnavailableException && (!settings.Source.IsReadable || settings.Target?.Problem is not null));
     }
 
     private async Task AbortUploadsAsync(RecallState state, CancellationToken cancellationToken)

@@ -119,7 +119,7 @@ internal sealed class VersionMover(
     {
         foreach (var name in steps.SelectMany(step => step.Segments).Select(segment => segment.Tier).OfType<string>().Distinct(StringComparer.Ordinal))
         {
-            if (tiers.Require(name).Problem is { } problem)
+            if (tiers.Require(name) is { IsOwned: false, Problem: var problem })
             {
                 throw new StorageUnavailableException($"Tier {name} is unavailable. {problem}");
             }

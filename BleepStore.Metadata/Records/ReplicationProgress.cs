@@ -49,7 +49,7 @@ internal sealed record DestinationNote(string Text, string Key);
 /// <param name="Home">Identifies the database in which replication was started. In a copy of that database, replication is paused.</param>
 internal sealed record ReplicationProgress(string Bucket, string Home)
 {
-    /// <summary>A store property that exists from a restore until the operator first resumes replication. Declared destinations then start paused.</summary>
+    /// <summary>The property that marks a restored or copied store until replication is first resumed. New destinations then start paused.</summary>
     public const string RestoredProperty = "restored";
 
     public const int MaxReasons = 8;

@@ -87,8 +87,10 @@ internal sealed class StoragePairing(BleepStoreOptions options, IMetadataStore m
         var storage = pool?.Name ?? (options.Storage.Backend == StorageBackend.Local ? CanonicalPath.Of(options.Storage.LocalRoot)
             : options.Storage.Directory is null ? options.Storage.Location
             : CanonicalPath.Of(options.Storage.Location));
-        var settings = new OwnershipSettings(await IdentifyAsync(options.Metadata, cancellationToken), storage)
+        var database = await IdentifyAsync(options.Metadata, cancellationToken);
+        var settings = new OwnershipSettings(database, storage)
         {
+            Home = StoreHome.Of(database),
             IsRemote = isRemote,
             IsReadOnly = IsReadOnly,
             ReplicaOf = isRemote ? null : options.Cluster?.Self.Id,

@@ -4,7 +4,7 @@ using BleepStore.S3.Rules.Replication;
 
 namespace BleepStore.Provisioning.Store;
 
-/// <summary>Tells a metadata database from its copies, so that a copy does not replicate to the original's destinations.</summary>
+/// <summary>Tells a metadata database from its copies, so that a copy changes nothing that belongs to the original.</summary>
 internal static class StoreHome
 {
     // These file systems keep inode numbers across mounts. Others may not, and would pause replication at every start.
@@ -16,6 +16,25 @@ internal static class StoreHome
     /// </summary>
     public static ReplicationHome Of(DatabaseIdentity database)
         => new(database.Path is not { } path ? database.Id ?? "memory" : $"{database.Id} {path} {IdentifyDirectory(Path.GetDirectoryName(path)!)}");
+
+    /// <summary>Records that the database was rebuilt in this directory from the store's own disks. A copy of the record is not valid.</summary>
+    public static void RecordRecovery(string databasePath) => DurableFile.Write(RecoveryFileOf(databasePath), DescribeDirectory(databasePath));
+
+    /// <summary>Returns true if the database's directory is an earlier home under another name, or has replaced a lost one.</summary>
+    public static bool IsSuccessor(string earlierHome, string databasePath)
+    {
+        if (IdentifyDirectory(Path.GetDirectoryName(databasePath)!) is { } identity && earlierHome.EndsWith(" " + identity, StringComparison.Ordinal))
+        {
+            return true;
+        }
+
+        var recovery = RecoveryFileOf(databasePath);
+        return File.Exists(recovery) && File.ReadAllText(recovery) == DescribeDirectory(databasePath);
+    }
+
+    private static string RecoveryFileOf(string databasePath) => Path.Join(Path.GetDirectoryName(databasePath), "recovered.id");
+
+    private static string DescribeDirectory(string databasePath) => $"{databasePath} {IdentifyDirectory(Path.GetDirectoryName(databasePath)!)}\n";
 
     private static string? IdentifyDirectory(string directory)
     {

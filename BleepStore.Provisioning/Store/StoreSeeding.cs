@@ -17,8 +17,8 @@ internal sealed partial class StoreSeeding(DeclarationScope scope, uint boot, Ho
         OpenedStore store, BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
     {
         var root = await RootAccount.ResolveAsync(store.Metadata, options.Auth.AccessKey, cancellationToken);
-        var home = StoreHome.Of(store.Ownership.Settings.Database);
-        return new StoreSeeding(new DeclarationScope(store.Metadata, store.RootKey, options, root.Id, home, environment.Time), store.Boot.Boot, environment);
+        var scope = new DeclarationScope(store.Metadata, store.RootKey, options, root.Id, store.Ownership.Clones, environment.Time);
+        return new StoreSeeding(scope, store.Boot.Boot, environment);
     }
 
     /// <summary>Returns true if a server whose configuration has replaced this one is running.</summary>

@@ -57,6 +57,10 @@ internal sealed class StoreStartup(BleepStoreOptions options, HostEnvironmentVal
             // The disk is too full to renew the token that ties the storage to this metadata.
             // The previous token stays valid, and the server must start so that clients can free space.
         }
+        catch (StorageUnavailableException e) when (!e.IsPermanent && store.Ownership.Turns.IsPending)
+        {
+            // The provider may limit the rate of writes. The ownership_renewal job tries again.
+        }
     }
 
     /// <summary>Pauses all deletions if this node has left a <see cref="ClaimRequest"/>.</summary>
@@ -115,6 +119,7 @@ internal sealed class StoreStartup(BleepStoreOptions options, HostEnvironmentVal
         await ProtectMetadataAsync(store, cancellationToken);
         await FinishClusterConversionAsync();
         await FinishKeyRotationAsync(store, cancellationToken);
+        await new CloneDetection(metadata, ownership, options.Metadata.HoldsCluster, environment.Time).RunAsync(cancellationToken);
         store = await SeedAsync(store, cancellationToken);
         store.Protection?.RequireLog();
         await RenewOwnershipUnlessConvertingAsync(store, cancellationToken);

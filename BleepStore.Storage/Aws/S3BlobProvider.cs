@@ -185,7 +185,7 @@ internal sealed class S3BlobProvider(IAmazonS3 client, string bucket, string pre
         "NoSuchBucket" => FaultKind.Rejected,
         "InvalidObjectState" => FaultKind.Archived,
         "SlowDown" or "Throttling" or "ThrottlingException" or "RequestLimitExceeded" or "TooManyRequests" => FaultKind.Throttled,
-        "InsufficientStorage" or "QuotaExceeded" or "XMinioStorageFull" or "EntityTooLarge" => FaultKind.Full,
+        "InsufficientStorage" or "QuotaExceeded" or "XMinioStorageFull" or "XMinioAdminBucketQuotaExceeded" or "EntityTooLarge" => FaultKind.Full,
         // These errors can succeed on a retry. They indicate data corrupted or lost in transit, a conflict with another request, or clock
         // skew. The SDK corrects clock skew by using the time in the error response.
         "BadDigest" or "XAmzContentSHA256Mismatch" or "IncompleteBody" or "RequestTimeout" or "RequestTimeTooSkewed" or "ConditionalRequestConflict"

@@ -13,7 +13,9 @@ internal sealed class ProviderOwnerFile(IBlobProvider provider, ProviderRetryPol
         using var part = Part.Of(content);
         var target = new NewObject(IOwnerFile.Name, MustBeNew: false);
         var previous = _lastVersion;
-        _lastVersion = await calls.RunAsync(token => provider.PutAsync(target, part, token), cancellationToken, part);
+
+        // A retry could overwrite the newer token of another server. The caller tries again with a new token instead.
+        _lastVersion = await calls.RunAsync(token => provider.PutAsync(target, part, token), cancellationToken, part, attempts: 1);
         if (!isVersioned || previous.Length == 0 || previous == _lastVersion)
         {
             return;

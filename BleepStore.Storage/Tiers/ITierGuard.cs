@@ -7,6 +7,15 @@ internal sealed record TierVerdict(string? Problem, bool IsOwned)
 {
     public static readonly TierVerdict Usable = new(Problem: null, IsOwned: true);
 
+    /// <summary>True if the tier is at its location and responds, but belongs to another copy of the store or is an outdated copy.</summary>
+    public bool IsForeign { get; init; }
+
+    /// <summary>True if the latest renewal of the ownership token has not reached the tier. See <see cref="DeletionAllowance"/>.</summary>
+    public bool IsUnrenewed { get; init; }
+
+    /// <summary>True if the <see cref="Problem"/> is a lack of space.</summary>
+    public bool IsFull { get; init; }
+
     /// <summary>True while another server of the store lacks the tier.</summary>
     public bool IsMissingOnPeer { get; init; }
 

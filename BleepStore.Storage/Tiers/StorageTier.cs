@@ -23,6 +23,7 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
     private Task _running = Task.CompletedTask;
     private Task? _waiting;
     private volatile TierVerdict _verdict = Unchecked;
+    private volatile DeletionAllowance? _allowance;
     private bool _isDisposed;
 
     public TierDefinition Definition => definition;
@@ -46,6 +47,9 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
 
     /// <summary>True if the latest check proved that the location belongs to this metadata.</summary>
     public bool IsOwned => _verdict.IsOwned;
+
+    /// <summary>True if the latest check found the tier at its location, whoever owns it. A failed read then concerns only that blob.</summary>
+    public bool IsReadable => _verdict is { IsOwned: true } or { IsForeign: true };
 
     /// <summary>True while another server of the store lacks the tier, such as during the rolling restart that adds it.</summary>
     public bool IsMissingOnPeer => _verdict.IsMissingOnPeer;
@@ -147,6 +151,11 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
     public async ValueTask DeleteAsync(StoredBlob blob, CancellationToken cancellationToken)
     {
         await CheckOnceAsync(cancellationToken);
+        if (_allowance is { } allowance && !guard.IsReadOnly)
+        {
+            await allowance.TakeAsync(() => IsOwned && _allowance == allowance, CheckAsync, cancellationToken);
+        }
+
         var storage = RequireChangeable(IsOwned);
         try
         {
@@ -165,7 +174,12 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
             yield return blob with { Backend = Backend };
         }
 
-        await ConfirmAbsenceAsync(cancellationToken);
+        // An unmounted disk looks empty.
+        await CheckAsync(cancellationToken);
+        if (!IsOwned)
+        {
+            throw Unavailable();
+        }
     }
 
     public async ValueTask RemoveUnfinishedAsync(uint node, uint boot, CancellationToken cancellationToken)
@@ -248,11 +262,13 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
 
         try
         {
-            _verdict = await guard.CheckAsync(_closing.Token);
+            var verdict = await guard.CheckAsync(_closing.Token);
+            _allowance = verdict.IsUnrenewed ? _allowance ?? new DeletionAllowance(time) : null;
+            _verdict = verdict;
         }
         catch (Exception e)
         {
-            _verdict = _verdict with { Problem = e.Message, IsOwned = false, IsUnreachable = true };
+            _verdict = _verdict with { Problem = e.Message, IsOwned = false, IsForeign = false, IsFull = false, IsUnreachable = true };
         }
     }
 
@@ -273,6 +289,11 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
     private async ValueTask<IObjectStorage> PrepareWriteAsync(BlobId blob, CancellationToken cancellationToken)
     {
         await CheckOnceAsync(cancellationToken);
+        if (_verdict is { IsFull: true } full)
+        {
+            throw new StorageFullException($"Tier {Name} is full. {full.Problem}");
+        }
+
         var storage = RequireChangeable(Problem is null);
         await guard.PrepareWriteAsync(blob, cancellationToken);
         return storage;
@@ -282,6 +303,12 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
     private async ValueTask ConfirmAbsenceAsync(CancellationToken cancellationToken)
     {
         await CheckAsync(cancellationToken);
+        if (_verdict.IsForeign)
+        {
+            throw new StorageUnavailableException(
+                $"The data is missing from tier {Name}, which this metadata does not own. Its owner may have deleted it, or the location is outdated.");
+        }
+
         if (!IsOwned)
         {
             throw Unavailable();
@@ -298,7 +325,7 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
     // One failed blob proves no outage, so a check decides.
     private StorageUnavailableException OnFailed(Exception error)
     {
-        _ = Problem is null ? StartCheckAsync() : null;
+        _ = IsReadable ? StartCheckAsync() : null;
         return error as StorageUnavailableException ?? new($"Tier {Name} is unavailable. {error.Message}", isThrottled: false, error);
     }
 }

@@ -37,7 +37,7 @@ internal sealed class StorageTiers(ImmutableArray<StorageTier> all)
         }
 
         await tier.CheckAsync(cancellationToken);
-        return !tier.IsOwned;
+        return !tier.IsReadable;
     }
 
     /// <summary>Returns a tier that a blob refers to. A server that was started before the tier held data can lack it.</summary>

@@ -213,7 +213,7 @@ public sealed class DeclaredBucketTests(TestServerFixture fixture) : IClassFixtu
     private async Task SeedAsync(BleepStoreOptions options)
     {
         var rootKey = fixture.Server.Services.GetRequiredService<RootKey>();
-        var scope = new DeclarationScope(Metadata, rootKey, options, fixture.Server.AccessKey, new("home"), TimeProvider.System);
+        var scope = new DeclarationScope(Metadata, rootKey, options, fixture.Server.AccessKey, new(Metadata, new("home"), () => null, TimeProvider.System), TimeProvider.System);
         var report = await new DeclarationApplier(scope).ApplyAsync(Token);
         lock (_warnings)
         {

@@ -38,6 +38,13 @@ public sealed class TierOptionsTests
     public void A_mistake_names_its_cause(string tier, string expected)
         => Should.Throw<ConfigurationException>(() => Load($"storage: {{local: {{root_dir: objects}}, tiers: [{Cold}, {tier}]}}")).Message.ShouldContain(expected);
 
+    [Theory]
+    [InlineData("archive", 1)]
+    [InlineData("other", 0)]
+    public void A_tier_in_the_bucket_of_primary_storage_gets_a_warning(string bucket, int warnings)
+        => Load($"storage: {{backend: aws, aws: {{bucket: {bucket}, prefix: hot/}}, tiers: [{Cold}]}}")
+            .KeyWarnings.Count(warning => warning.Contains("own bucket", StringComparison.Ordinal)).ShouldBe(warnings);
+
     [Fact]
     public void Metadata_in_memory_cannot_have_a_tier()
         => Should.Throw<ConfigurationException>(() => Load($"{{metadata: {{engine: memory}}, storage: {{backend: memory, tiers: [{Cold}]}}}}"))

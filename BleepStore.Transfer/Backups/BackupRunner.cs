@@ -1,11 +1,11 @@
 using System.Security.Cryptography;
 using BleepStore.Common;
 using BleepStore.Maintenance.Integrity;
-using BleepStore.Maintenance.Ownership;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Shared;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Rules.Clones;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.Storage;
 using BleepStore.Storage.Tiers;
@@ -31,10 +31,10 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
     public string Location { get; init; } = "";
 
     /// <summary>
-    /// Detects whether this store's metadata is outdated or was cloned from another store. In either case, the backup settings were
-    /// probably copied from the original store, so this store must not prune the target or run scheduled backups.
+    /// Detects whether this store is a copy, whose backup settings probably came from the original. A copy gets a timeline of its own.
+    /// Metadata that does not own its storage must not prune the target or run scheduled backups.
     /// </summary>
-    public StorageOwnership? Ownership { get; init; }
+    public CloneGuard? Clones { get; init; }
 
     /// <summary>
     /// The server's write queue. Null if the store is open read-only. A backup of a read-only store saves no <see cref="BackupReceipt"/>.
@@ -57,7 +57,7 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
     /// <exception cref="BackupTargetException">The target cannot be used, or a tier with data to copy is unavailable.</exception>
     public async Task<SnapshotManifest> RunAsync(IBackupTarget target, BackupSettings settings, CheckRun progress, CancellationToken cancellationToken)
     {
-        if ((settings.IsScheduled || settings.Keep is not null) && Ownership?.Mismatch is { } mismatch)
+        if ((settings.IsScheduled || settings.Keep is not null) && Clones?.Mismatch is { } mismatch)
         {
             throw new BackupTargetException($"Scheduled backups and --keep are disabled until storage ownership is confirmed. {mismatch}");
         }
@@ -127,7 +127,16 @@ internal sealed class BackupRunner(IMetadataStore metadata, IObjectStorage stora
     // The configured location cannot always distinguish an external database from a copy of that database. Therefore, also include the
     // identity that the database itself reports.
     private async Task<string> GetLocationAsync(CancellationToken cancellationToken)
-        => metadata is SharedMetadataStore shared && await shared.ReadIdentityAsync(cancellationToken) is { } database ? $"{Location}, {database}" : Location;
+    {
+        var database = metadata is SharedMetadataStore shared ? await shared.ReadIdentityAsync(cancellationToken) : null;
+        if (database is not null)
+        {
+            return $"{Location}, {database}";
+        }
+
+        // A data directory that was copied to another host can have the original's paths.
+        return Clones is not null && await Clones.FindCopyIdAsync(cancellationToken) is { } copy ? $"{Location}, copy {copy}" : Location;
+    }
 
     private static async Task PruneAsync(
         PackCatalog catalog, BackupLock targetLock, RetentionPolicy policy, CheckRun progress, CancellationToken cancellationToken)

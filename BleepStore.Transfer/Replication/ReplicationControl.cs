@@ -1,12 +1,13 @@
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Clones;
 using BleepStore.S3.Rules.Replication;
 
 namespace BleepStore.Transfer.Replication;
 
 /// <summary>Pauses, resumes and backfills a destination. The state is stored, so it survives restarts and applies to every server.</summary>
-internal sealed class ReplicationControl(IMetadataStore metadata, ReplicationHome home, ReplicationChanges changes, TimeProvider time)
+internal sealed class ReplicationControl(IMetadataStore metadata, CloneGuard clones, ReplicationChanges changes, TimeProvider time)
 {
     public Task PauseAsync(BucketRecord bucket, ReplicationDestination destination, CancellationToken cancellationToken)
         => UpdateAsync(bucket, destination, progress => progress with { IsPaused = true }, cancellationToken);
@@ -17,6 +18,7 @@ internal sealed class ReplicationControl(IMetadataStore metadata, ReplicationHom
     /// </summary>
     public async Task ResumeAsync(BucketRecord bucket, ReplicationDestination destination, CancellationToken cancellationToken)
     {
+        var home = clones.Home;
         await UpdateAsync(
             bucket,
             destination,
@@ -28,11 +30,7 @@ internal sealed class ReplicationControl(IMetadataStore metadata, ReplicationHom
                 Generation = progress.Generation + 1,
             },
             cancellationToken);
-        if (await metadata.FindPropertyAsync(ReplicationProgress.RestoredProperty, cancellationToken) is { } mark)
-        {
-            await metadata.ExecuteAsync(
-                new UpdateProperty { Time = time.GetUtcNow(), Name = ReplicationProgress.RestoredProperty, Expected = mark, Value = null }, cancellationToken);
-        }
+        await clones.ConfirmAsync(cancellationToken);
     }
 
     /// <summary>Queues every version that a rule selects and that was never queued, or that changed while no rule covered it.</summary>

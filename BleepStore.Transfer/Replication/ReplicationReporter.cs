@@ -4,6 +4,7 @@ using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Clones;
 using BleepStore.S3.Rules.Replication;
 using BleepStore.Transfer.Replication.Destinations;
 
@@ -17,11 +18,13 @@ namespace BleepStore.Transfer.Replication;
 /// <c>Reason</c>. The count of a long backlog, or of many differences, can be older than all other fields.
 /// </remarks>
 internal sealed class ReplicationReporter(
-    IMetadataStore metadata, BacklogCounter counter, DifferenceCounter differences, RemoteTargets targets, RemoteBucketOwners owners, ReplicationHome home,
+    IMetadataStore metadata, BacklogCounter counter, DifferenceCounter differences, RemoteTargets targets, RemoteBucketOwners owners, CloneGuard clones,
     ReadOnlyMode readOnly, TimeProvider time)
 {
     private const string Restored = "The metadata was restored, copied or moved. Make sure that no other store replicates this bucket to the "
         + "destination, and then run 'bleepstore replication resume'.";
+
+    private const string Displaced = "Another copy of the store has taken over the storage. Run 'bleepstore storage status'.";
 
     private const string Disabled = "Every rule for this destination is disabled, so new changes are not replicated. After you enable a rule, "
         + "run 'bleepstore replication backfill' to send the changes that were made in the meantime.";
@@ -127,8 +130,9 @@ internal sealed class ReplicationReporter(
     private DestinationStatus Describe(
         BucketRecord bucket, ReplicationDestination destination, ReplicationProgress progress, Backlog backlog, string? blindSpot)
     {
-        var (isRestored, isAhead) = (progress.Home != home.Value, backlog.Newest - time.GetUtcNow() > MaxClockLead);
+        var (isRestored, isAhead) = (progress.Home != clones.Home.Value, backlog.Newest - time.GetUtcNow() > MaxClockLead);
         var (state, reason) = isRestored ? ("paused", Restored)
+            : clones.IsDisplaced() ? ("paused", Displaced)
             : progress.IsPaused ? ("paused", "An operator paused replication. Run 'bleepstore replication resume' to continue.")
             : progress.Outage is { } outage ? ("outage", outage)
             : backlog.Failures is [var first, ..] ? ("failing", first.Failure)

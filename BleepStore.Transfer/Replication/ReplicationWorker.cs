@@ -1,8 +1,8 @@
 using BleepStore.Common;
-using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Presence;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Clones;
 using BleepStore.S3.Rules.Replication;
 
 namespace BleepStore.Transfer.Replication;
@@ -12,7 +12,7 @@ namespace BleepStore.Transfer.Replication;
 /// query at startup. Polling uses the system's timers, because only retries and rechecks depend on the server's clock.
 /// </summary>
 internal sealed class ReplicationWorker(
-    ReplicationContext context, Heartbeat heartbeat, ReaderRegistry readers, ReplicationChanges changes, ReplicationHome home, StorageOwnership ownership)
+    ReplicationContext context, Heartbeat heartbeat, ReaderRegistry readers, ReplicationChanges changes, CloneGuard clones)
     : BackgroundService
 {
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
@@ -22,7 +22,7 @@ internal sealed class ReplicationWorker(
     private readonly Dictionary<ReplicationQueue, Running> _runners = [];
     private readonly RemovedDestinations _removed = new(context);
     private bool _hasLeftovers;
-    private bool _isOutdatedCopy = ownership.Mismatch is not null;
+    private bool _isOutdatedCopy = clones.Mismatch is not null;
 
     private IMetadataStore Metadata => context.Metadata;
 
@@ -118,14 +118,14 @@ internal sealed class ReplicationWorker(
         {
             hasDestinations = true;
             var progress = stored;
-            if (_isOutdatedCopy && progress.Home == home.Value)
+            if (_isOutdatedCopy && progress.Home == clones.Home.Value)
             {
                 // The metadata is older than the storage, so it was restored in place.
                 await context.UpdateAsync(progress.Bucket, queue, current => current with { Home = "" }, cancellationToken);
                 progress = progress with { Home = "" };
             }
 
-            if (progress.IsRemoved || progress.IsPaused || progress.Home != home.Value)
+            if (progress.IsRemoved || progress.IsPaused || progress.Home != clones.Home.Value || clones.IsDisplaced())
             {
                 await StopAsync(queue);
             }

@@ -5,7 +5,7 @@ using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Authentication.Signatures;
-using BleepStore.S3.Rules.Replication;
+using BleepStore.S3.Rules.Clones;
 
 namespace BleepStore.Provisioning.Store.Declarations;
 
@@ -25,7 +25,7 @@ internal sealed record ApplyMode(BleepStoreOptions Server, bool IsServerFile, bo
 /// <summary>A declaration and the store to which it is applied.</summary>
 /// <param name="apply">Null for the server's own configuration.</param>
 internal sealed class DeclarationScope(
-    IMetadataStore metadata, RootKey rootKey, BleepStoreOptions options, string rootId, ReplicationHome home, TimeProvider time, ApplyMode? apply = null)
+    IMetadataStore metadata, RootKey rootKey, BleepStoreOptions options, string rootId, CloneGuard clones, TimeProvider time, ApplyMode? apply = null)
 {
     private readonly HashSet<string> _accounts = options.Auth.DeclaredAccounts;
     private readonly HashSet<string> _configuredKeys = [.. (apply?.Server.Auth.Users ?? []).Select(user => user.AccessKey)];
@@ -42,7 +42,7 @@ internal sealed class DeclarationScope(
 
     public string RootId => rootId;
 
-    public ReplicationHome Home => home;
+    public CloneGuard Clones => clones;
 
     public TimeProvider Time => time;
 

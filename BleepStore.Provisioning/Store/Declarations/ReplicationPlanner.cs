@@ -48,16 +48,13 @@ internal sealed class ReplicationPlanner(DeclarationScope scope, DeclarationPlan
     public async Task<bool> SetRulesAsync(BucketRecord bucket, ReplicationPlan? rules, CancellationToken cancellationToken)
     {
         await new RemoteBucketOwners(scope.Metadata, Targets, scope.Time).KeepAsync(bucket, cancellationToken);
-
-        // A test restore often runs with the original's configuration, which can name destinations that are newer than the backup.
-        var isRestored = await scope.Metadata.FindPropertyAsync(ReplicationProgress.RestoredProperty, cancellationToken) is not null;
         var command = new SetBucketReplication
         {
             Time = scope.Time.GetUtcNow(),
             Bucket = bucket.Name,
             BucketId = bucket.BucketId,
             Plan = rules,
-            Home = isRestored ? "" : scope.Home.Value,
+            Home = await scope.Clones.GetNewDestinationHomeAsync(cancellationToken),
             IsSameArn = ReplicaArn.AreSame,
         };
         return (await scope.Metadata.ExecuteAsync(command, cancellationToken)).IsDone;

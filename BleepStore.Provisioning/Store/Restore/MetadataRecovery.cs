@@ -162,6 +162,7 @@ internal sealed class MetadataRecovery(BleepStoreOptions options, HostEnvironmen
                 new KnownDisks(DiskFiles.Format, info.StoreId, [.. disks.Locate([.. known ?? info.Disks])]).Write(new PhysicalFileSystem(), list);
             }
 
+            StoreHome.RecordRecovery(CanonicalPath.Of(options.Metadata.Location));
             DurableFile.Move(RestoredFile, _database, overwrite: true);
             return result;
         }

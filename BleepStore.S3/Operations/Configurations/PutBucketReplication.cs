@@ -5,6 +5,7 @@ using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations.Objects;
 using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Clones;
 using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Rules.Replication;
 using BleepStore.S3.Wire.Protocol;
@@ -14,7 +15,7 @@ namespace BleepStore.S3.Operations.Configurations;
 
 /// <summary>PutBucketReplication: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketReplication.html</summary>
 internal sealed class PutBucketReplication(
-    IMetadataStore metadata, RuleAuthors authors, RemoteBucketOwners owners, ReplicationHome home, ReplicationChanges changes, TimeProvider time,
+    IMetadataStore metadata, RuleAuthors authors, RemoteBucketOwners owners, CloneGuard clones, ReplicationChanges changes, TimeProvider time,
     IDestinationValidator? validator = null) : IS3Operation
 {
     private static readonly S3Error VersioningRequired
@@ -64,7 +65,7 @@ internal sealed class PutBucketReplication(
                 Bucket = request.Bucket.Name,
                 BucketId = request.Bucket.BucketId,
                 Plan = plan,
-                Home = home.Value,
+                Home = await clones.GetNewDestinationHomeAsync(cancellationToken),
                 IsSameArn = ReplicaArn.AreSame,
             },
             cancellationToken);

@@ -1,4 +1,5 @@
 using System.Net;
+using BleepStore.Maintenance.Tiering;
 using BleepStore.Tests.Support.Servers;
 
 namespace BleepStore.Tests.EndToEnd.Tiers;
@@ -51,6 +52,7 @@ public sealed class TierBackupTests
         (await ListAsync()).ShouldBe(before);
 
         // The original's blobs have the same IDs as the restored ones.
+        ((TierOwnership)sameTier.Tier.Guard).Watch.Period = TimeSpan.Zero;
         await sameTier.Store.RunSuccessfullyAsync("storage", "claim", "--tier", "cold");
         (await sameTier.Store.RunSuccessfullyAsync("fsck", "--online", "--tiers")).ShouldContain("no damage found, 4 orphaned blobs");
 

@@ -4,14 +4,15 @@ using Amazon.S3.Model;
 using BleepStore.Storage;
 using BleepStore.Tests.Faults.Crash;
 using BleepStore.Tests.Faults.Replication;
+using BleepStore.Tests.Storage.Gateways;
 using BleepStore.Tests.Support.Servers;
 using static BleepStore.Tests.Maintenance.Tiering.TransitionRules;
 
 namespace BleepStore.Tests.Faults.Tiering;
 
 /// <summary>
-/// Races transitions and recalls against clients, a drain, backups, replication and kills, on a disk pool with a local and an S3 tier. A seed
-/// repeats the operations and the order of the actions, but not their timing.
+/// Races transitions and recalls against clients, a drain, backups, replication, kills, a full tier and a clone, on a disk pool with a
+/// local and an S3 tier. A seed repeats the operations and the order of the actions, but not their timing.
 /// </summary>
 public sealed class TierRaceTests : IAsyncDisposable
 {
@@ -47,7 +48,8 @@ public sealed class TierRaceTests : IAsyncDisposable
     {
         TestContext.Current.TestOutputHelper?.WriteLine($"Seed {seed}");
         await using var provider = await TestServer.StartAsync(options => options.Set("server.buckets.0", Archive));
-        await StartAsync(provider);
+        await using var quota = await QuotaProxy.StartAsync(provider.Endpoint);
+        await StartAsync(provider, quota.Endpoint);
         var random = new Random(seed);
         TierWriter[] writers =
         [
@@ -60,7 +62,8 @@ public sealed class TierRaceTests : IAsyncDisposable
             await UntilAsync(ListsAsync("GLACIER_IR"));
             for (var round = 0; round < rounds; round++)
             {
-                Func<Task>[] actions = [KillAsync, BackUpAsync, RecallAsync, KillDuringRecallAsync, round == 0 ? DrainAsync : KillAsync];
+                Func<Task>[] actions =
+                    [KillAsync, BackUpAsync, RecallAsync, KillDuringRecallAsync, round == 0 ? DrainAsync : KillAsync, () => FillAsync(provider, quota), CloneAsync];
                 random.Shuffle(actions);
                 foreach (var action in actions)
                 {
@@ -89,12 +92,12 @@ public sealed class TierRaceTests : IAsyncDisposable
         await _site.RunAsync("fsck", "--deep");
     }
 
-    private async Task StartAsync(TestServer provider)
+    private async Task StartAsync(TestServer provider, Uri endpoint)
     {
         (string Key, string Value)[] cold =
         [
             ("name", "cold"), ("classes.0", "GLACIER_IR"), ("backend", "aws"), ("aws.bucket", Archive), ("aws.region", provider.Region),
-            ("aws.endpoint_url", provider.Endpoint.ToString()), ("aws.use_path_style", "true"),
+            ("aws.endpoint_url", endpoint.ToString()), ("aws.use_path_style", "true"),
             ("aws.access_key_id", provider.AccessKey), ("aws.secret_access_key", provider.SecretKey),
         ];
         foreach (var (key, value) in cold)
@@ -113,7 +116,11 @@ public sealed class TierRaceTests : IAsyncDisposable
 
     private async Task UndoTieringAsync(TestServer provider)
     {
-        await _site.RunAsync("replication", "status", "--wait", "--timeout", "100s");
+        // The option --wait would also wait a minute for the rechecks that follow a kill.
+        await TestTimeout.UntilAsync(
+            async () => (await _site.TryRunAsync("replication", "status")).Output.Split('\n')
+                .Any(line => line.Contains("Backlog", StringComparison.Ordinal) && line.Contains(" 0 changes", StringComparison.Ordinal)),
+            "replication to catch up");
         await _site.RunAsync("replication", "verify", CrashClient.Bucket, "--read-data");
         await _site.SetRulesAsync();
         foreach (var tier in new[] { "cold", "warm" })
@@ -122,13 +129,15 @@ public sealed class TierRaceTests : IAsyncDisposable
             await _site.RunAsync("orphans", "purge", "--tier", tier);
         }
 
-        var left = await provider.Client.ListObjectsV2Async(new ListObjectsV2Request { BucketName = Archive }, Token);
-        left.S3Objects.Select(found => found.Key).Where(name => BlobId.TryParse(name, out _)).ShouldBeEmpty();
+        (await CountBlobsAsync(provider)).ShouldBe(0);
         _site.CountLargeBlobs("warm").ShouldBe(0);
         await _site.RunAsync("disk", "drain", _site.PathOf("disk-d"), "--wait", "--timeout", "100s");
         SetDisks("abc");
         await _site.RestartWithoutTiersAsync();
     }
+
+    private static async Task<int> CountBlobsAsync(TestServer provider)
+        => (await provider.Client.ListObjectsV2Async(new ListObjectsV2Request { BucketName = Archive }, Token)).S3Objects.Count(found => BlobId.TryParse(found.Key, out _));
 
     private void SetDisks(string names) => _site.Settings["storage.disks"] = string.Join(',', names.Select(name => _site.PathOf("disk-" + name)));
 
@@ -164,19 +173,55 @@ public sealed class TierRaceTests : IAsyncDisposable
         => Encoding.UTF8.GetString((await _site.Bucket.Client.SendAsync("GET", $"/{CrashClient.Bucket}?versions", [], Token)).Body)
             .Contains(storageClass, StringComparison.Ordinal);
 
-    private async Task KillAsync()
+    private Task KillAsync() => KillAsync(whileStopped: () => Task.CompletedTask);
+
+    private async Task KillAsync(Func<Task> whileStopped)
     {
         var restarted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _running = restarted.Task;
         try
         {
             await _site.Server.KillAsync(Token);
+            await whileStopped();
             await _site.StartAsync();
         }
         finally
         {
             restarted.SetResult();
         }
+    }
+
+    // The server restarts on a tier that rejects every write, and must still free space there.
+    private async Task FillAsync(TestServer provider, QuotaProxy quota)
+    {
+        await UntilAsync(async () => await CountBlobsAsync(provider) >= 3);
+        await _site.SetRulesAsync();
+        quota.Fill(excess: 2);
+        await KillAsync();
+        await _site.RunAsync("tier", "recall", "cold");
+        await _site.RunAsync("orphans", "purge", "--tier", "cold");
+        await UntilAsync(async () => !quota.IsFull || await CountBlobsAsync(provider) == 0);
+        quota.Fill(excess: 0);
+        await _site.SetRulesAsync(Rules);
+    }
+
+    // The clone starts first, while its token is still the current one. Its recall turns every blob in the shared tier into garbage.
+    private async Task CloneAsync()
+    {
+        await UntilAsync(ListsAsync("GLACIER_IR"));
+        await using var clone = new TieredSite();
+        await KillAsync(async () =>
+        {
+            clone.CopyFrom(_site);
+            await clone.StartAsync();
+            (await clone.TryRunAsync("storage", "status")).Output.ShouldContain("only read");
+        });
+        await _site.RunAsync("storage", "status");
+        await clone.SetRulesAsync();
+        (await clone.TryRunAsync("tier", "recall", "cold")).Output.ShouldNotContain("The recall stopped");
+        await WaitForStepsAsync();
+        (await clone.TryRunAsync("storage", "claim", "--tier", "cold", "--force")).Output.ShouldContain("within five minutes");
+        (await clone.TryRunAsync("orphans", "purge", "--tier", "cold", "--include-foreign")).Output.ShouldContain("Cannot purge");
     }
 
     private async Task BackUpAsync()

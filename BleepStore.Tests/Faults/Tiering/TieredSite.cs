@@ -3,6 +3,7 @@ using BleepStore.Api.CommandLine;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Tests.Faults.Crash;
 using BleepStore.Tests.Faults.Replication;
+using BleepStore.Tests.Maintenance.Ownership;
 using BleepStore.Tests.Maintenance.Tiering;
 using BleepStore.Tests.Support.Processes;
 
@@ -52,6 +53,20 @@ internal sealed class TieredSite : IAsyncDisposable
 
     /// <summary>Counts the blobs that have a file of their own in a directory.</summary>
     public int CountLargeBlobs(string name) => Directory.GetDirectories(PathOf(name), "??").Sum(folder => Directory.GetFiles(folder).Length);
+
+    /// <summary>Copies the directories and the storage settings of a stopped site. A tier at a provider is then shared.</summary>
+    public void CopyFrom(TieredSite original)
+    {
+        foreach (var directory in Directory.GetDirectories(original._home.Path).Where(path => Path.GetFileName(path) is not ("run" or "backups")))
+        {
+            TestDeployment.CopyDirectory(directory, PathOf(Path.GetFileName(directory)));
+        }
+
+        foreach (var (key, value) in original.Settings.Where(setting => !setting.Key.StartsWith("server.", StringComparison.Ordinal)))
+        {
+            Settings[key] = value.Replace(original._home.Path, _home.Path, StringComparison.Ordinal);
+        }
+    }
 
     /// <summary>Starts the server without waiting for it.</summary>
     /// <param name="crashAt">The step at which it kills itself, with the number of the hit.</param>

@@ -45,6 +45,13 @@ internal sealed class UnconditionalS3Proxy : IAsyncDisposable
             return;
         }
 
+        await ForwardAsync(_upstream, context, body);
+    }
+
+    /// <summary>Sends a request, whose body has been read, to the upstream server and returns its response.</summary>
+    public static async Task ForwardAsync(HttpClient upstream, HttpContext context, MemoryStream body)
+    {
+        var (request, token) = (context.Request, context.RequestAborted);
         using var forwarded = new HttpRequestMessage(new HttpMethod(request.Method), context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget);
         forwarded.Content = new ByteArrayContent(body.GetBuffer(), 0, (int)body.Length);
         foreach (var (name, value) in request.Headers)
@@ -53,7 +60,7 @@ internal sealed class UnconditionalS3Proxy : IAsyncDisposable
                 forwarded.Content.Headers.TryAddWithoutValidation(name, value.ToString());
         }
 
-        using var response = await _upstream.SendAsync(forwarded, token);
+        using var response = await upstream.SendAsync(forwarded, token);
         context.Response.StatusCode = (int)response.StatusCode;
         foreach (var (name, value) in response.Headers.NonValidated.Concat(response.Content.Headers.NonValidated).Where(header => header.Key != "Transfer-Encoding"))
             context.Response.Headers[name] = value.ToString();

@@ -1,0 +1,67 @@
+using BleepStore.Maintenance.Ownership;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Listing;
+using BleepStore.Provisioning.Store.Conversion;
+using BleepStore.S3.Rules.Clones;
+using BleepStore.Transfer.Migration;
+using BleepStore.Transfer.Replication;
+
+namespace BleepStore.Provisioning.Store;
+
+/// <summary>The startup step that gives the <see cref="CloneGuard"/> its evidence, and takes a copy's ownership tokens for the tiers away.</summary>
+/// <param name="holdsCluster">True for a database cluster, which may have been converted from a Raft cluster.</param>
+internal sealed class CloneDetection(IMetadataStore metadata, StorageOwnership ownership, bool holdsCluster, TimeProvider time)
+{
+    /// <summary>Call it before the ownership token is renewed, and before declarations are applied or tiers are checked.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await ownership.Clones.RecordStartAsync(
+                previous => IsCopyAsync(previous, cancellationToken), previous => DisownTiersAsync(previous, cancellationToken), cancellationToken);
+        }
+        catch (IOException e) when (e is MetadataFullException || !metadata.IsShared)
+        {
+            // The server must start so that its disks can be repaired. A copy changes nothing outside the store until a later start.
+        }
+    }
+
+    private async ValueTask<bool> IsCopyAsync(string? previous, CancellationToken cancellationToken)
+    {
+        if (previous is not null)
+        {
+            return !holdsCluster || previous != StoreHome.Of(DatabaseConversion.Raft).Value;
+        }
+
+        // New and imported databases have no recorded home, and neither have those of release 0.3.0 and earlier.
+        var homes = await metadata.EnumerateProgressAsync(cancellationToken)
+            .Where(entry => !entry.Progress.IsRemoved).Select(entry => entry.Progress.Home).ToHashSetAsync(StringComparer.Ordinal, cancellationToken);
+        if (homes.Count > 0)
+        {
+            return !homes.Contains(ownership.Clones.Home.Value);
+        }
+
+        var hasOtherPath = ownership.Marker?.Database.Path is { } written && ownership.Settings.Database.Path is { } opened && written != opened;
+        return hasOtherPath || ImportState.Parse(await metadata.FindPropertyAsync(UpdateImportState.Property, cancellationToken)).Baseline is not null;
+    }
+
+    // An owner file tells an external database from its copies. But a data directory that was copied to another host has a valid token, and
+    // cannot see the original. A directory that was only renamed, or rebuilt from the pool's disks, keeps its tiers.
+    private async ValueTask DisownTiersAsync(string? previous, CancellationToken cancellationToken)
+    {
+        if (previous is null || ownership.Settings.Database.Path is not { } path || StoreHome.IsSuccessor(previous, path))
+        {
+            return;
+        }
+
+        await foreach (var (name, value) in metadata.EnumeratePropertiesAsync(OwnershipLedger.TierRoot, after: null, cancellationToken))
+        {
+            if (name.EndsWith("/" + OwnershipLedger.Property, StringComparison.Ordinal))
+            {
+                var removal = new UpdateProperty { Time = time.GetUtcNow(), Name = OwnershipLedger.TierRoot + name, Expected = value, Value = null };
+                await metadata.ExecuteAsync(removal, cancellationToken);
+            }
+        }
+    }
+}
