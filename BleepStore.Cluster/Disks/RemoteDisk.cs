@@ -41,11 +41,20 @@ internal sealed class RemoteDisk(DiskId id, PeerLink link, DiskStatus status) : 
 
         // A streamed write may wait for its client, and a repair for other work, so neither may hold a place in the window.
         var window = body.HasEnded && !isRepair ? _window : null;
-        await (window?.EnterAsync(cancellationToken) ?? ValueTask.CompletedTask);
+        if (window is not null)
+        {
+            var queued = content as IQueuedContent;
+            queued?.OnQueued(window);
+            await window.EnterAsync(cancellationToken);
+            queued?.OnDequeued();
+        }
+
         try
         {
             var path = $"{DiskProtocol.Root}/{id}/{shard}{(isRepair ? "?repair" : "")}";
-            return GetResult(await call.SendAsync(HttpMethod.Put, path, body, PeerCall.StallTimeout, cancellationToken), shard);
+            var locator = GetResult(await call.SendAsync(HttpMethod.Put, path, body, PeerCall.StallTimeout, cancellationToken), shard);
+            window?.OnStored();
+            return locator;
         }
         catch (StorageUnavailableException) when (body.SourceError is { } error)
         {

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using BleepStore.Storage.Pool.Disks;
 
 namespace BleepStore.Cluster.Disks;
 
@@ -8,7 +9,7 @@ namespace BleepStore.Cluster.Disks;
 /// connections at once. Thread-safe.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore never allocates a wait handle.")]
-internal sealed class WriteWindow
+internal sealed class WriteWindow : IWriteQueue
 {
     public const int InitialSize = 16;
 
@@ -17,6 +18,9 @@ internal sealed class WriteWindow
 
     private readonly SemaphoreSlim _free = new(InitialSize);
     private long _waits;
+    private long _storedWrites;
+
+    public long StoredWrites => Interlocked.Read(ref _storedWrites);
 
     /// <summary>Waits until a write may start. The caller must then call <see cref="Exit"/>.</summary>
     public async ValueTask EnterAsync(CancellationToken cancellationToken)
@@ -29,6 +33,9 @@ internal sealed class WriteWindow
             _free.Release();
         }
     }
+
+    /// <summary>Records that the disk has stored a write. Call it before <see cref="Exit"/>.</summary>
+    public void OnStored() => Interlocked.Increment(ref _storedWrites);
 
     public void Exit() => _free.Release();
 }

@@ -9,7 +9,7 @@ namespace BleepStore.Storage.Pool.Streaming;
 /// the shard's data from a ring buffer, which <see cref="ShardWriter"/> fills. Positions are offsets in the shard.
 /// </summary>
 /// <param name="progress">Signaled when the upload reaches <see cref="Goal"/> or ends.</param>
-internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup progress, TimeProvider time) : ReadOnlyStream
+internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup progress, TimeProvider time) : ReadOnlyStream, IQueuedContent
 {
     /// <summary>A special position that means that the shard has been stored durably.</summary>
     public const long Stored = long.MaxValue;
@@ -25,6 +25,9 @@ internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup
     private long _reached;
     private long _goal = Stored;
     private string? _locator;
+    private IWriteQueue? _queue;
+    private long _queueProgress;
+    private long _queueAdvancedAt = long.MinValue;
     private volatile Exception? _failure;
 
     public IDisk Disk => disk;
@@ -54,6 +57,37 @@ internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup
     /// stripe that is still in the ring.
     /// </summary>
     public long TimeOf(long position) => position == Stored ? _storedAt : _stripeReadAt[ring.PlaceOf(position - 1)];
+
+    /// <summary>
+    /// Returns the timestamp from which the upload's lag counts: when the other targets arrived, or when its queue was last seen to advance. The
+    /// queue of a stalled disk does not advance, so its writes do not wait for each other's timeouts.
+    /// </summary>
+    public long FindLagStart(long othersArrivedAt)
+    {
+        lock (_lock)
+        {
+            ObserveQueue();
+            return Math.Max(othersArrivedAt, _queueAdvancedAt);
+        }
+    }
+
+    public void OnQueued(IWriteQueue queue)
+    {
+        lock (_lock)
+        {
+            _queue = queue;
+            _queueProgress = queue.StoredWrites;
+        }
+    }
+
+    public void OnDequeued()
+    {
+        lock (_lock)
+        {
+            ObserveQueue();
+            _queue = null;
+        }
+    }
 
     public void Start(BlobId shard, long? length, bool isRepair, bool mayBlock)
         => Completion = mayBlock ? WriteAsync(shard, length, isRepair) : Task.Run(() => WriteAsync(shard, length, isRepair), CancellationToken.None);
@@ -91,6 +125,15 @@ internal sealed class ShardUpload(IDisk disk, int index, StripeRing ring, Wakeup
         }
 
         return count;
+    }
+
+    private void ObserveQueue()
+    {
+        if (_queue?.StoredWrites is { } stored && stored != _queueProgress)
+        {
+            _queueProgress = stored;
+            _queueAdvancedAt = time.GetTimestamp();
+        }
     }
 
     private bool TryRead(Span<byte> buffer, out int total)

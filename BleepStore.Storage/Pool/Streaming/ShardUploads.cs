@@ -163,7 +163,7 @@ internal sealed class ShardUploads : IAsyncDisposable
 
         foreach (var upload in _uploads)
         {
-            if (!isAhead[upload.Index] && upload.Reached < goal)
+            if (!isAhead[upload.Index] && upload.Reached < goal && _time.GetElapsedTime(upload.FindLagStart(arrival)) >= limit)
             {
                 upload.Drop(new StorageUnavailableException($"Disk {upload.Disk.Id} fell behind the other disks during a write."));
             }

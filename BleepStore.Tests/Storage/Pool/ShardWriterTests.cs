@@ -140,6 +140,38 @@ public sealed class ShardWriterTests
         (await writing).Failures.ShouldBeEmpty();
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_write_in_a_local_queue_is_dropped_only_if_the_queue_stands_still(bool advances)
+    {
+        var rig = new ShardRig(1, 1, 100);
+        var distant = new CountingDisk { Gate = new TaskCompletionSource(), IsQueued = true };
+        rig.Targets[0] = distant;
+        rig.MakeRemote(1);
+        var writing = rig.WriteAsync();
+
+        // The writer reads the queue's progress once for each tick that finds a target late.
+        for (var tick = 0; tick < 5 && advances; tick++)
+        {
+            var reads = distant.QueueReads;
+            distant.StoreAnother();
+            rig.Time.Advance(TimeSpan.FromSeconds(1.2));
+            await TestTimeout.UntilAsync(() => distant.QueueReads > reads || writing.IsCompleted);
+        }
+
+        if (advances)
+        {
+            distant.Gate.SetResult();
+        }
+        else
+        {
+            rig.Time.Advance(TimeSpan.FromSeconds(1.2));
+        }
+
+        (await writing).Slots[0].IsMissing.ShouldBe(!advances);
+    }
+
     [Fact]
     public async Task A_slow_client_drops_no_target()
     {
@@ -200,8 +232,26 @@ public sealed class ShardWriterTests
     };
 
     /// <summary>Counts the bytes of one write, and ignores cancellation.</summary>
-    private sealed class CountingDisk : IDisk
+    private sealed class CountingDisk : IDisk, IWriteQueue
     {
+        private long _storedWrites;
+        private int _queueReads;
+
+        /// <summary>True if the write waits for the <see cref="Gate"/> in a queue.</summary>
+        public bool IsQueued { get; init; }
+
+        public int QueueReads => Volatile.Read(ref _queueReads);
+
+        public long StoredWrites
+        {
+            get
+            {
+                var stored = Interlocked.Read(ref _storedWrites);
+                Interlocked.Increment(ref _queueReads);
+                return stored;
+            }
+        }
+
         public DiskId Id => new(99);
 
         public DiskStatus Status => new("", "");
@@ -223,8 +273,15 @@ public sealed class ShardWriterTests
 
         public IAsyncEnumerable<Shard> ListAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
 
+        public void StoreAnother() => Interlocked.Increment(ref _storedWrites);
+
         private async Task<string> CountAsync(Stream content)
         {
+            if (IsQueued)
+            {
+                ((IQueuedContent)content).OnQueued(this);
+            }
+
             await (Gate?.Task ?? Task.CompletedTask);
             var buffer = new byte[Frame];
             while (await content.ReadAsync(buffer, CancellationToken.None) is > 0 and var count)
