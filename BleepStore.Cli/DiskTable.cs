@@ -16,15 +16,19 @@ internal static class DiskTable
     {
         var hasZones = Array.Exists(view.Disks, disk => disk.Zone is not null);
         var hasErrors = Array.Exists(view.Disks, disk => disk.ReadErrors is not null);
+        var hasLinks = Array.Exists(view.Disks, disk => disk.ReservedBytes > 0);
         string[][] rows =
         [
             [
-                "ID", "STATE", "SIZE", "AVAILABLE", .. hasErrors ? ["READ", "WRITE", "CKSUM"] : Array.Empty<string>(),
+                "ID", "STATE", "SIZE", "AVAILABLE",
+                .. hasLinks ? ["RESERVED"] : Array.Empty<string>(),
+                .. hasErrors ? ["READ", "WRITE", "CKSUM"] : Array.Empty<string>(),
                 .. hasZones ? ["ZONE"] : Array.Empty<string>(), "PATH",
             ],
             .. view.Disks.Select(string[] (disk) =>
             [
                 disk.Id ?? "-", StateOf(disk), Size(disk.CapacityBytes), Size(disk.AvailableBytes),
+                .. hasLinks ? [Size(disk.ReservedBytes)] : Array.Empty<string>(),
                 .. hasErrors ? [Number(disk.ReadErrors), Number(disk.WriteErrors), Number(disk.ChecksumErrors)] : Array.Empty<string>(),
                 .. hasZones ? [disk.Zone ?? "-"] : Array.Empty<string>(), disk.Location,
             ]),

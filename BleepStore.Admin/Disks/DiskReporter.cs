@@ -137,6 +137,7 @@ internal sealed class DiskReporter(OpenedStore store, BleepStoreOptions options,
     {
         ReadOnly = status is { IsOnline: true, IsWritable: false },
         Full = status.IsFull,
+        ReservedBytes = id is not null && status.IsOnline ? status.Reserves.LinkBytes : null,
         ReadErrors = id is null ? null : status.Errors.Read,
         WriteErrors = id is null ? null : status.Errors.Write,
         ChecksumErrors = id is null ? null : status.Errors.Checksum,

@@ -36,7 +36,7 @@ internal sealed record DisksView(
 /// <param name="Node">Null outside a cluster.</param>
 /// <param name="State"><c>active</c>, <c>draining</c>, <c>drained</c>, <c>failed</c> or <c>unusable</c>.</param>
 /// <param name="Problem">The reason why the disk is offline or read-only, or null.</param>
-/// <param name="AvailableBytes">The free space. In a pool, it excludes <c>storage.min_free</c>.</param>
+/// <param name="AvailableBytes">The free space. In a pool, it excludes <c>storage.min_free</c> and <see cref="ReservedBytes"/>.</param>
 /// <param name="SafeToRemove">True if the disk is drained and the latest metadata snapshot, if any, refers to no data on it.</param>
 internal sealed record DiskView(
     string? Id,
@@ -51,6 +51,9 @@ internal sealed record DiskView(
     long? AvailableBytes,
     bool SafeToRemove)
 {
+    /// <summary>The space that is reserved for the linked copies on the disk's device. Null if the entry is not an online disk of a pool.</summary>
+    public long? ReservedBytes { get; init; }
+
     /// <summary>True if the disk serves reads but rejects writes. <see cref="Problem"/> gives the reason.</summary>
     public bool ReadOnly { get; init; }
 

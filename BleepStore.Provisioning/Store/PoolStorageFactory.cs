@@ -49,7 +49,14 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
             return null;
         }
 
-        var disks = await LocalDiskSet.OpenAsync(request.Environment.ConfigureDisks(settings), cancellationToken);
+        var configured = request.Environment.ConfigureDisks(settings);
+        if (settings.IsFirstStart && !request.AcceptsEmptyStorage)
+        {
+            var catalog = new MetadataPoolCatalog(request.Metadata, request.Environment.Time);
+            await PoolConversion.RequireSpaceAsync(configured, catalog, request.Options.Storage.Pool, cancellationToken);
+        }
+
+        var disks = await LocalDiskSet.OpenAsync(configured, cancellationToken);
         if (request.AcceptsEmptyStorage && await ReadMapAsync(request, cancellationToken) is { } map)
         {
             await AdoptAsync(disks, map, request, cancellationToken);
@@ -110,13 +117,9 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
             CheckFirstStart(request, settings, locations, hasLegacyBlobs: backends.Contains(LocalObjectStorage.BackendName));
         }
 
-        if (options.Cluster is null && !request.AcceptsEmptyStorage && backends.Contains(Placement.BackendName))
+        if (options.Cluster is null && !request.AcceptsEmptyStorage)
         {
-            await DiskMatch.RequireKnownAsync(settings, metadata, map, isExternal: !options.Metadata.IsOnDisk, cancellationToken);
-        }
-        else if (options.Cluster is null && !request.AcceptsEmptyStorage && map is null && backends.Contains(LocalObjectStorage.BackendName))
-        {
-            DiskMatch.RequireSingleDirectory(settings, locations.SingleDirectory);
+            await RequireOwnDisksAsync(request, settings, map, backends, cancellationToken);
         }
 
         return settings;
@@ -153,6 +156,19 @@ internal sealed class PoolStorageFactory(LocalDiskSet disks, string storeId, Poo
 
     private static async Task<PoolMap?> ReadMapAsync(Request request, CancellationToken cancellationToken)
         => await new MetadataPoolCatalog(request.Metadata, request.Environment.Time).ReadMapAsync(cancellationToken) is { } text ? PoolMap.Parse(text) : null;
+
+    private static async Task RequireOwnDisksAsync(
+        Request request, LocalDiskSettings settings, PoolMap? map, IReadOnlyCollection<string> backends, CancellationToken cancellationToken)
+    {
+        if (backends.Contains(Placement.BackendName, StringComparer.Ordinal))
+        {
+            await DiskMatch.RequireKnownAsync(settings, request.Metadata, map, isExternal: !request.Options.Metadata.IsOnDisk, cancellationToken);
+        }
+        else if (map is null && backends.Contains(LocalObjectStorage.BackendName, StringComparer.Ordinal))
+        {
+            DiskMatch.RequireSingleDirectory(settings, new DiskLocations(request.Options).SingleDirectory);
+        }
+    }
 
     // A server rejects disks of which the metadata knows none, so a forced claim must record them.
     private static async Task AdoptAsync(LocalDiskSet disks, PoolMap map, Request request, CancellationToken cancellationToken)

@@ -56,6 +56,13 @@ internal static class BlobLayout
 
     public static long HeaderOffset(long length) => length + ((Frames(length) + Pages(length)) * EntrySize);
 
+    /// <summary>Returns the space that a file takes up, which is a whole number of file system blocks.</summary>
+    public static long InBlocks(long fileLength)
+    {
+        const int FileSystemBlockSize = 4096;
+        return (fileLength + FileSystemBlockSize - 1) / FileSystemBlockSize * FileSystemBlockSize;
+    }
+
     public static long StoredLength(long length) => HeaderOffset(length) + HeaderSize;
 
     /// <summary>

@@ -33,7 +33,7 @@ internal sealed class SharedFiles(IFileSystem fileSystem, BlobDirectories direct
                 return false;
             }
 
-            Interlocked.Add(ref tally.Bytes, fileSystem.Identify(path)?.Length ?? 0);
+            Interlocked.Add(ref tally.Bytes, BlobLayout.InBlocks(fileSystem.Identify(path)?.Length ?? 0));
             return true;
         }
     }
@@ -55,7 +55,8 @@ internal sealed class SharedFiles(IFileSystem fileSystem, BlobDirectories direct
 
             // Count names, not the file's links, which include those of a backup that was made with 'cp -l'.
             var files = blobs.Where(blob => tags.Contains(blob.Id.LinkTag)).Select(blob => Identify(blob.Id)).OfType<FileIdentity>();
-            Volatile.Write(ref tally.Bytes, files.GroupBy(static file => file.Inode).Sum(static names => names.Skip(1).Sum(static file => file.Length)));
+            var links = files.GroupBy(static file => file.Inode).SelectMany(static names => names.Skip(1));
+            Volatile.Write(ref tally.Bytes, links.Sum(static file => BlobLayout.InBlocks(file.Length)));
             return blobs;
         }
     }
@@ -75,7 +76,7 @@ internal sealed class SharedFiles(IFileSystem fileSystem, BlobDirectories direct
         var tally = TallyOf(id);
         lock (tally.Lock)
         {
-            var saved = tally.Bytes > 0 && Identify(id) is { Links: > 1 } file ? Math.Min(file.Length, tally.Bytes) : 0;
+            var saved = tally.Bytes > 0 && Identify(id) is { Links: > 1 } file ? Math.Min(BlobLayout.InBlocks(file.Length), tally.Bytes) : 0;
             unlink(directories.PathOf(id));
             Interlocked.Add(ref tally.Bytes, -saved);
         }

@@ -8,17 +8,32 @@ namespace BleepStore.Storage.Pool.Disks;
 /// Collects the shards of one disk that share a corrupt file. A repair replaces only its own shard, so the others need repairs of their own.
 /// Thread-safe.
 /// </summary>
-internal sealed class DamagedLinks
+internal sealed class DamagedLinks(TimeProvider time)
 {
-    // Each of those repairs finds the corruption again. For a file with more links than this, only the first one lists them.
-    private const int ManyLinks = 16;
+    // Every read and repair of these shards finds the corruption again, and a listing reads a whole directory.
+    private static readonly TimeSpan ListingLifetime = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentQueue<Shard> _shards = new();
-    private readonly ConcurrentDictionary<(ushort Tag, ulong Inode), bool> _listed = new();
+    private readonly ConcurrentDictionary<(ushort Tag, ulong Inode), Listing> _listings = new();
 
-    /// <summary>Adds the links to a corrupt shard.</summary>
-    public ValueTask AddAsync(DiskSession session, Shard corrupt, CancellationToken cancellationToken)
-        => corrupt.Locator.Length > 0 ? ValueTask.CompletedTask : session.RunAsync(() => Add(session.Storage.Shared, corrupt), cancellationToken);
+    /// <summary>
+    /// Adds the links to a shard that a read has found corrupt. Call it before that read ends, because the shard can be deleted afterward, and
+    /// then no longer leads to its links. Blocks the calling thread.
+    /// </summary>
+    public void Add(SharedFiles files, Shard corrupt)
+    {
+        try
+        {
+            if (corrupt.Locator.Length == 0 && files.Identify(corrupt.Id) is { Links: > 1 } file)
+            {
+                AddUnlessListed(files, corrupt, file.Inode, file.Links);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The read must still report the corruption. The shard's repair lists the links again.
+        }
+    }
 
     /// <summary>Removes and returns the collected shards.</summary>
     public List<Shard> Take()
@@ -32,21 +47,26 @@ internal sealed class DamagedLinks
         return taken;
     }
 
-    private void Add(SharedFiles files, Shard corrupt)
+    private void AddUnlessListed(SharedFiles files, Shard corrupt, ulong inode, long links)
     {
-        if (_listed.Count >= DamageReports.MaxPending)
-        {
-            _listed.Clear();
-        }
-
-        if (files.Identify(corrupt.Id) is { Links: > ManyLinks } file && !_listed.TryAdd((corrupt.Id.LinkTag, file.Inode), value: true))
+        var key = (corrupt.Id.LinkTag, inode);
+        if (_listings.TryGetValue(key, out var last) && links > last.RepeatAtLinks && time.GetElapsedTime(last.At) < ListingLifetime)
         {
             return;
         }
 
-        foreach (var id in files.ListLinks(corrupt.Id).Take(DamageReports.MaxPending - _shards.Count))
+        if (_listings.Count >= DamageReports.MaxPending)
         {
-            _shards.Enqueue(corrupt with { Id = id });
+            _listings.Clear();
         }
+
+        var others = files.ListLinks(corrupt.Id);
+        var added = others.Take(DamageReports.MaxPending - _shards.Count).ToList();
+        added.ForEach(id => _shards.Enqueue(corrupt with { Id = id }));
+
+        // If some links did not fit, list them again when half of the added ones have been repaired.
+        _listings[key] = new Listing(time.GetTimestamp(), RepeatAtLinks: added.Count < others.Count ? links - (added.Count / 2) : 0);
     }
+
+    private readonly record struct Listing(long At, long RepeatAtLinks);
 }

@@ -11,14 +11,13 @@ namespace BleepStore.Storage.Pool.Disks;
 [SuppressMessage("Design", "CA1001", Justification = "WriteAsync releases the file and the buffer.")]
 internal sealed class DiskFileWrite(DiskSession session, BlobId id, long? length, ICrashPoints crashPoints)
 {
-    private const int BlockSize = 4096;
-
     private static readonly TimeSpan CleanupTimeout = TimeSpan.FromSeconds(1);
 
     private readonly string _temporary = session.NextTemporaryPath();
     private Task _work = Task.CompletedTask;
     private IStorageFile? _file;
     private BlobWriter? _writer;
+    private SpaceClaim _claim;
     private long _admitted;
     private long _settled;
     private bool _isPublished;
@@ -27,6 +26,11 @@ internal sealed class DiskFileWrite(DiskSession session, BlobId id, long? length
     {
         try
         {
+            if (mayReplace)
+            {
+                await RunAsync(ChooseRepairClaim, cancellationToken);
+            }
+
             await AdmitAsync(length ?? 0, cancellationToken);
             ReleaseUnsentSpace();
             await RunAsync(Create, cancellationToken);
@@ -55,12 +59,20 @@ internal sealed class DiskFileWrite(DiskSession session, BlobId id, long? length
 
     private ValueTask RunAsync(Action calls, CancellationToken cancellationToken) => session.WaitAsync(_work = session.StartAsync(calls), cancellationToken);
 
+    // A truncated file frees less space than its replacement takes.
+    private void ChooseRepairClaim() => _claim = session.Storage.Shared.Identify(id) switch
+    {
+        { Links: > 1 } => SpaceClaim.Separation,
+        { } file when file.Length >= BlobLayout.StoredLength(length ?? 0) => SpaceClaim.Replacement,
+        _ => SpaceClaim.Rebuild,
+    };
+
     private async ValueTask AdmitAsync(long dataLength, CancellationToken cancellationToken)
     {
-        var needed = (BlobLayout.StoredLength(dataLength) + BlockSize - 1) / BlockSize * BlockSize;
+        var needed = BlobLayout.InBlocks(BlobLayout.StoredLength(dataLength));
         if (needed > _admitted)
         {
-            await session.AdmitAsync(needed - _admitted, cancellationToken);
+            await session.AdmitAsync(needed - _admitted, _claim, cancellationToken);
             _admitted = needed;
         }
     }

@@ -14,6 +14,7 @@ internal sealed class DiskReadStream : ReadOnlyStream
 
     private readonly DiskSession _session;
     private readonly StoredBlob _shard;
+    private readonly DamagedLinks _damagedLinks;
     private readonly long _end;
     private readonly byte[] _buffer;
     private BlobReadStream? _file;
@@ -26,8 +27,9 @@ internal sealed class DiskReadStream : ReadOnlyStream
     private bool _isFilling;
     private bool _isDisposed;
 
-    private DiskReadStream(DiskSession session, StoredBlob shard, long offset, long length)
+    private DiskReadStream(DiskSession session, StoredBlob shard, long offset, long length, DamagedLinks damagedLinks)
     {
+        _damagedLinks = damagedLinks;
         (_session, _shard, _position, _end) = (session, shard, offset, offset + length);
         _buffer = ArrayPool<byte>.Shared.Rent((int)Math.Min(length, BufferSize));
     }
@@ -37,10 +39,10 @@ internal sealed class DiskReadStream : ReadOnlyStream
     /// not hold the shard.
     /// </summary>
     public static async ValueTask<DiskReadStream?> OpenAsync(
-        DiskSession session, StoredBlob shard, long offset, long length, CancellationToken cancellationToken)
+        DiskSession session, StoredBlob shard, long offset, long length, DamagedLinks damagedLinks, CancellationToken cancellationToken)
     {
 #pragma warning disable CA2000 // The caller disposes the stream, or this method does if it cannot be opened.
-        var stream = new DiskReadStream(session, shard, offset, length);
+        var stream = new DiskReadStream(session, shard, offset, length, damagedLinks);
 #pragma warning restore CA2000
         var isOpen = false;
         try
@@ -168,6 +170,7 @@ internal sealed class DiskReadStream : ReadOnlyStream
                 _session.Health.Errors.AddChecksum(_shard.Id);
             }
 
+            _damagedLinks.Add(_session.Storage.Shared, new Shard(_shard.Id, _shard.Locator, _shard.Length));
             _corruption = e as BlobCorruptException ?? new BlobCorruptException(_shard.Id, $"it cannot be read from {_session.Root.Path}: {e.Message}");
         }
     }

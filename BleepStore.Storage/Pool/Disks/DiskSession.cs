@@ -68,6 +68,9 @@ internal sealed class DiskSession
     /// <summary>The space that shards may still use. A file system that has run out of inodes or quota has none, whatever it reports.</summary>
     public long AvailableBytes => _isOutOfSpace || Health.WriteProblem is not null ? 0 : Space.AvailableBytes;
 
+    public DiskReserves Reserves
+        => _isOutOfSpace || Health.WriteProblem is not null ? Space.Reserves with { RebuildBytes = 0, RewriteBytes = 0 } : Space.Reserves;
+
     private bool MayWrite => _settings.Access == DiskAccess.Serve && Health.WriteProblem is null;
 
     /// <summary>Locks the disk of a directory, opens it and runs crash recovery. Blocks the calling thread.</summary>
@@ -147,9 +150,9 @@ internal sealed class DiskSession
 
     /// <summary>Reserves space for a write of the given size. Pass the size to <see cref="DiskSpaceBudget.Settle"/> afterward.</summary>
     /// <exception cref="StorageFullException">The write would leave less than the minimum free space.</exception>
-    public async ValueTask AdmitAsync(long bytes, CancellationToken cancellationToken)
+    public async ValueTask AdmitAsync(long bytes, SpaceClaim claim, CancellationToken cancellationToken)
     {
-        if (Space.TryAdmit(bytes))
+        if (Space.TryAdmit(bytes, claim))
         {
             return;
         }
@@ -157,7 +160,7 @@ internal sealed class DiskSession
         // The free space estimate may be too low, because it still counts earlier writes that failed or whose files were deleted. Measure
         // again before rejecting this write.
         await RunAsync(Measure, cancellationToken);
-        if (!Space.TryAdmit(bytes))
+        if (!Space.TryAdmit(bytes, claim))
         {
             throw new StorageFullException($"Disk {Root.Path} is full: the write would leave less free space than storage.min_free.");
         }
@@ -279,9 +282,8 @@ internal sealed class DiskSession
     {
         TotalBytes = Files.Watch(() => Volume.GetTotalBytes(Root.Path));
 
-        // A rebuild or move writes each link as a file of its own, so the space that links save is not available. The constructor measures
-        // before it sets Storage.
-        Space.Measure(() => Files.FreeBytes(Root.Path) - Space.RecordShared(Root.Path, Storage?.Shared.SavedBytes ?? 0), TotalBytes);
+        // The constructor measures before it sets Storage.
+        Space.Measure(() => Files.FreeBytes(Root.Path), () => Space.RecordShared(Root.Path, Storage?.Shared.SavedBytes ?? 0), TotalBytes);
     }
 
     private void TestWrite()

@@ -11,6 +11,12 @@ internal enum ShardState
     Missing,
 }
 
+/// <summary>The parts of a disk's free space that new data cannot use.</summary>
+/// <param name="LinkBytes">The space that the linked copies on the device would need as separate files. It can exceed the free space.</param>
+/// <param name="RebuildBytes">How far the rebuild of a lost shard may exceed the available space.</param>
+/// <param name="RewriteBytes">How far the replacement of a corrupt file may exceed the available space, at most.</param>
+internal readonly record struct DiskReserves(long LinkBytes, long RebuildBytes, long RewriteBytes);
+
 /// <summary>The latest known state of a disk.</summary>
 /// <param name="Node">The ID of the cluster node, or empty outside a cluster.</param>
 /// <param name="Path">The disk's directory on its node.</param>
@@ -40,8 +46,11 @@ internal sealed record DiskStatus(string Node, string Path)
 
     public long TotalBytes { get; init; }
 
-    /// <summary>The space that shards may still use, excluding the reserve set by <c>storage.min_free</c>.</summary>
+    /// <summary>The space that shards may still use, excluding the <see cref="Reserves"/>.</summary>
     public long AvailableBytes { get; init; }
+
+    /// <summary>The free space beyond <see cref="AvailableBytes"/>. A node of release 0.3 reports none.</summary>
+    public DiskReserves Reserves { get; init; }
 
     /// <summary>
     /// True if the node used this directory with the single-directory backend (<c>local</c>) before it switched to a pool of disks. The
@@ -86,7 +95,10 @@ internal interface IDisk
     /// Durably stores a shard and returns its <see cref="Shard.Locator"/>. If reading the content fails, nothing is stored.
     /// </summary>
     /// <param name="length">The shard's length, or null if unknown.</param>
-    /// <param name="isRepair">True if the shard may already exist. An existing file is then replaced after the new one is synced.</param>
+    /// <param name="isRepair">
+    /// True if the shard may already exist. An existing file is then replaced after the new one is synced.
+    /// A repair may also use the <see cref="DiskStatus.Reserves"/>.
+    /// </param>
     /// <exception cref="StorageFullException">The shard would use the reserved space.</exception>
     ValueTask<string> WriteAsync(BlobId shard, Stream content, long? length, bool isRepair, CancellationToken cancellationToken);
 
@@ -140,7 +152,7 @@ internal interface ILocalDisk : IDisk
     /// <summary>Lists the other shards that share a shard's file, and therefore any corruption in it.</summary>
     ValueTask<IReadOnlyList<Shard>> ListLinksAsync(Shard shard, CancellationToken cancellationToken) => ValueTask.FromResult<IReadOnlyList<Shard>>([]);
 
-    /// <summary>Returns the shards that share their file with a shard that <see cref="IDisk.VerifyAsync"/> has found corrupt since the last call.</summary>
+    /// <summary>Returns the shards that share their file with a shard that a read or verification has found corrupt since the last call.</summary>
     IReadOnlyList<Shard> TakeDamagedLinks() => [];
 }
 

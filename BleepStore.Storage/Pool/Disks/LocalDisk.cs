@@ -12,7 +12,7 @@ namespace BleepStore.Storage.Pool.Disks;
 internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : ILocalDisk
 {
     private readonly ConcurrentDictionary<BlobId, ShardLock> _locks = new();
-    private readonly DamagedLinks _damagedLinks = new();
+    private readonly DamagedLinks _damagedLinks = new(settings.Time);
     private volatile State _state = new(known, Replaces: default, Session: null, "The disk has not responded yet.");
 
     public DiskId Id { get; } = known.Id;
@@ -34,6 +34,7 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
                 Errors = Errors.Counts,
                 TotalBytes = session?.TotalBytes ?? 0,
                 AvailableBytes = problem is null ? session!.AvailableBytes : 0,
+                Reserves = problem is null ? session!.Reserves : default,
                 HasLegacyBlobs = place.HasLegacyBlobs,
                 Replaces = replaces,
                 Generation = session?.Generation.Value ?? 0,
@@ -119,7 +120,7 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
         ArgumentOutOfRangeException.ThrowIfNegative(length);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(length, shard.Length - offset);
         cancellationToken.ThrowIfCancellationRequested();
-        return await DiskReadStream.OpenAsync(GetSession(), ToBlob(shard), offset, length, cancellationToken);
+        return await DiskReadStream.OpenAsync(GetSession(), ToBlob(shard), offset, length, _damagedLinks, cancellationToken);
     }
 
     public async ValueTask<ShardState> VerifyAsync(Shard shard, CancellationToken cancellationToken)
@@ -133,7 +134,7 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
                 await CloseUnlinkedPackAsync(session, shard, cancellationToken);
             }
 
-            await using var content = await DiskReadStream.OpenAsync(session, ToBlob(shard), 0, shard.Length, cancellationToken);
+            await using var content = await DiskReadStream.OpenAsync(session, ToBlob(shard), 0, shard.Length, _damagedLinks, cancellationToken);
             if (content is null)
             {
                 return ShardState.Missing;
@@ -144,7 +145,6 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
         }
         catch (BlobCorruptException)
         {
-            await _damagedLinks.AddAsync(session, shard, cancellationToken);
             return ShardState.Corrupt;
         }
     }
@@ -152,8 +152,8 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
     public async ValueTask<bool> TryLinkAsync(Shard source, BlobId link, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        var (session, size, isLinked) = (GetClaimedSession(), BlobLayout.StoredLength(source.Length), false);
-        await session.AdmitAsync(size, cancellationToken);
+        var (session, size, isLinked) = (GetClaimedSession(), BlobLayout.InBlocks(BlobLayout.StoredLength(source.Length)), false);
+        await session.AdmitAsync(size, SpaceClaim.Write, cancellationToken);
         try
         {
             // A canceled wait would let the caller's deletion overtake the link.
@@ -288,7 +288,7 @@ internal sealed class LocalDisk(KnownDisk known, LocalDiskSettings settings) : I
         DiskSession session, BlobId shard, Stream content, long length, bool isRepair, CancellationToken cancellationToken)
     {
         var (packs, size) = (session.Storage.Packs, PackLayout.EntryLength(length));
-        await session.AdmitAsync(size, cancellationToken);
+        await session.AdmitAsync(size, isRepair ? SpaceClaim.Rebuild : SpaceClaim.Write, cancellationToken);
         try
         {
             if (await packs.TryBufferAsync(shard, content, length, cancellationToken) is not { } append)

@@ -124,12 +124,15 @@ internal sealed class LocalDiskSet : IDiskSet
         void Measure(DiskDirectory directory, DiskId replaces)
         {
             var total = Volume.GetTotalBytes(directory.Path);
+            var reserve = DiskSpaceBudget.ReserveOf(total, _settings.MinFree);
+            var free = directory.FileSystem.FreeBytes(directory.Path);
             status = new DiskStatus(_settings.Node, directory.Path)
             {
                 Zone = _settings.Zone,
                 Device = DiskDevice.Of(directory.Content.RealPath),
                 TotalBytes = total,
-                AvailableBytes = Math.Max(0, directory.FileSystem.FreeBytes(directory.Path) - DiskSpaceBudget.ReserveOf(total, _settings.MinFree)),
+                AvailableBytes = Math.Max(0, free - reserve),
+                Reserves = new DiskReserves(LinkBytes: 0, free > reserve ? DiskSpaceBudget.RebuildShareOf(reserve) : 0, RewriteBytes: 0),
                 Replaces = replaces,
             };
         }

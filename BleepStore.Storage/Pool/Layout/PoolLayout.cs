@@ -11,8 +11,6 @@ namespace BleepStore.Storage.Pool.Layout;
 /// </summary>
 internal sealed class PoolLayout
 {
-    private const int BlockSize = 4096;
-
     private readonly Dictionary<DiskId, IDisk> _disks = [];
     private readonly Dictionary<DiskId, Member> _members = [];
     private readonly Member[] _candidates;
@@ -87,7 +85,7 @@ internal sealed class PoolLayout
         => CountPlaceable(isOnline: true) + _disks.Values.Count(disk => disk.Status.IsOnline && _members.GetValueOrDefault(disk.Id)?.Entry.IsMember != true);
 
     /// <summary>Returns the free space that a disk needs for one shard of a blob.</summary>
-    public static long SpaceFor(ErasureCode code, long length) => (BlobLayout.StoredLength(code.ShardLength(length)) + BlockSize - 1) / BlockSize * BlockSize;
+    public static long SpaceFor(ErasureCode code, long length) => BlobLayout.InBlocks(BlobLayout.StoredLength(code.ShardLength(length)));
 
     public IDisk? Find(DiskId id) => _disks.GetValueOrDefault(id);
 
@@ -201,7 +199,9 @@ internal sealed class PoolLayout
     /// <param name="shardLength">The free space that a disk needs.</param>
     /// <param name="seed">Determines the random choice. See <see cref="PoolContext.SeedFor"/>.</param>
     /// <param name="excluded">Disks that must not be chosen.</param>
-    public IDisk?[] ChooseTargets(Spread spread, ReadOnlySpan<DiskId> keepers, long shardLength, ulong seed, ICollection<DiskId>? excluded = null)
+    /// <param name="usesReserves">True to count <see cref="DiskReserves.RebuildBytes"/> as free space.</param>
+    public IDisk?[] ChooseTargets(
+        Spread spread, ReadOnlySpan<DiskId> keepers, long shardLength, ulong seed, ICollection<DiskId>? excluded = null, bool usesReserves = false)
     {
         var targets = new IDisk?[spread.Code.Width];
         var chosen = new List<Position>(targets.Length);
@@ -237,7 +237,8 @@ internal sealed class PoolLayout
         return targets;
 
         double KeyOf(Member member)
-            => member.Disk!.Status is { IsWritable: true } status && status.AvailableBytes >= shardLength && excluded?.Contains(member.Entry.Id) != true
+            => member.Disk!.Status is { IsWritable: true } status && excluded?.Contains(member.Entry.Id) != true
+                && status.AvailableBytes + (usesReserves ? status.Reserves.RebuildBytes : 0) >= shardLength
                 ? -Math.Log(Draw(seed, member.Entry.Id)) / Math.Max(1, status.AvailableBytes)
                 : double.PositiveInfinity;
     }

@@ -35,13 +35,14 @@ internal sealed class PoolPlanner(PoolContext pool)
         if (!SurveyScope.IsLimited(before.Map, map.Succeed(before.Map, before.Nodes), before.Nodes)
             || (await pool.Catalog.ListBlobsAsync(after: null, SmallStoreBlobs, cancellationToken)).Cursor is null)
         {
-            return await PredictAsync(before, map, added, new Input(pool.ListBlobsAsync(cancellationToken), Weight: 1, IsSample: false), cancellationToken);
+            var all = new PlanInput(pool.ListBlobsAsync(cancellationToken), Weight: 1, IsSample: false);
+            return await PredictAsync(before, map, added, all, cancellationToken);
         }
 
         var disks = map.InactiveDisks();
         var blobs = pool.ListBlobsOnAsync(disks, cancellationToken)
             .Concat(pool.ListRepairsAsync(cancellationToken).Where(blob => !IndexScans.IsOn(blob, disks)));
-        var forecast = await PredictAsync(before, map, added, new Input(blobs, Weight: 1, IsSample: false), cancellationToken);
+        var forecast = await PredictAsync(before, map, added, new PlanInput(blobs, Weight: 1, IsSample: false), cancellationToken);
         var used = Math.Max(forecast.Plan.UsedBytes, await pool.Catalog.EstimateBytesAsync(cancellationToken));
         return forecast with { Plan = forecast.Plan with { UsedBytes = used } };
     }
@@ -53,10 +54,8 @@ internal sealed class PoolPlanner(PoolContext pool)
     public async ValueTask<Forecast> EstimateAsync(
         PoolLayout before, PoolMap map, (DiskId Id, DiskStatus Status)[] added, CancellationToken cancellationToken)
     {
-        var sample = await pool.ListBlobsAsync(cancellationToken).Take(pool.Options.PlanSampleSize).ToListAsync(cancellationToken);
-        var isSample = sample.Count == pool.Options.PlanSampleSize;
-        var weight = isSample ? (double)await pool.Catalog.EstimateBytesAsync(cancellationToken) / Math.Max(1, sample.Sum(blob => blob.Length)) : 1;
-        return await PredictAsync(before, map, added, new Input(sample.ToAsyncEnumerable(), Math.Max(1, weight), isSample), cancellationToken);
+        var sample = await PlanInput.SampleAsync(pool.Catalog, pool.Options.PlanSampleSize, cancellationToken);
+        return await PredictAsync(before, map, added, sample, cancellationToken);
     }
 
     private static string Count(BlobTally tally) => string.Create(CultureInfo.InvariantCulture, $"{tally.Blobs:N0} blob{(tally.Blobs == 1 ? "" : "s")}");
@@ -84,12 +83,15 @@ internal sealed class PoolPlanner(PoolContext pool)
     }
 
     private static async ValueTask<Forecast> PredictAsync(
-        PoolLayout before, PoolMap map, (DiskId Id, DiskStatus Status)[] added, Input input, CancellationToken cancellationToken)
+        PoolLayout before, PoolMap map, (DiskId Id, DiskStatus Status)[] added, PlanInput input, CancellationToken cancellationToken)
     {
         map = map.Succeed(before.Map, before.Nodes);
         var online = before.Disks.Select(disk => (disk.Id, disk.Status)).Concat(added).Where(disk => disk.Status.IsOnline)
             .Select(disk => (disk.Id, Status: input.Shrink(disk.Status))).ToList();
-        var simulation = new PoolSimulation(map, online, before.Nodes);
+
+        // A drive of the same size can hold all shards of the disk that it replaces, however full that disk was.
+        var replacements = added.Where(disk => !disk.Status.Replaces.IsNone).Select(disk => disk.Id).ToHashSet();
+        var simulation = new PoolSimulation(map, online, before.Nodes, replacements);
         await simulation.RunAsync(input.Blobs, cancellationToken);
 
         var after = simulation.Layout;
@@ -128,16 +130,5 @@ internal sealed class PoolPlanner(PoolContext pool)
             after.Nodes);
         await simulation.RunAsync(blobs, cancellationToken);
         return simulation.Stuck.Blobs == 0 || !after.SilentNodes.IsEmpty;
-    }
-
-    /// <summary>The blobs to simulate. Each stands for <paramref name="Weight"/> blobs of the store.</summary>
-    private sealed record Input(IAsyncEnumerable<StoredBlob> Blobs, double Weight, bool IsSample)
-    {
-        public long Scale(long value) => (long)Math.Round(value * Weight);
-
-        public BlobTally Scale(BlobTally tally) => new(Scale(tally.Blobs), Scale(tally.Bytes));
-
-        public DiskStatus Shrink(DiskStatus disk)
-            => disk with { TotalBytes = (long)(disk.TotalBytes / Weight), AvailableBytes = (long)(disk.AvailableBytes / Weight) };
     }
 }

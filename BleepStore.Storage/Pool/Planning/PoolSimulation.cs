@@ -24,13 +24,16 @@ internal sealed class PoolSimulation
     private BlobTally _abandoned;
 
     /// <summary>Starts from the given state of the disks.</summary>
-    public PoolSimulation(PoolMap map, IEnumerable<(DiskId Id, DiskStatus Status)> disks, ImmutableArray<string> nodes)
+    /// <param name="withoutMargin">The disks whose free space the plan may use completely.</param>
+    public PoolSimulation(
+        PoolMap map, IEnumerable<(DiskId Id, DiskStatus Status)> disks, ImmutableArray<string> nodes, IReadOnlySet<DiskId>? withoutMargin = null)
     {
         _disks = [.. disks.Select(disk => new SimulatedDisk(disk.Id, disk.Status))];
         foreach (var device in _disks.Where(disk => disk.Status.IsWritable).GroupBy(disk => DeviceFill.KeyOf(disk.Status)).Select(group => group.ToList()))
         {
             device.ForEach(disk => disk.Siblings = device);
-            _margins.Add((device[0], device[0].Status.AvailableBytes / 100 * MarginPercent));
+            var percent = device.Exists(disk => withoutMargin?.Contains(disk.Id) == true) ? 0 : MarginPercent;
+            _margins.Add((device[0], device[0].Status.AvailableBytes / 100 * percent));
             device[0].Allocate(_margins[^1].Bytes);
         }
 

@@ -67,9 +67,9 @@ internal sealed class BlobRepairer(PoolContext pool)
 
     /// <summary>
     /// Reads the selected shards. Returns an updated placement, with <see cref="Slot.IsSuspect"/> set for corrupt or absent shards and
-    /// cleared for intact ones. Also returns the disks that could not be reached.
+    /// cleared for intact ones. Also returns the disks that could not be reached, and those whose shard is corrupt.
     /// </summary>
-    public static async ValueTask<(Placement Placement, HashSet<DiskId> Unreachable)> VerifyAsync(
+    public static async ValueTask<(Placement Placement, HashSet<DiskId> Unreachable, HashSet<DiskId> Corrupt)> VerifyAsync(
         PoolLayout layout, StoredBlob blob, Placement placement, Func<Slot, bool> isSelected, CancellationToken cancellationToken)
     {
         var states = await Task.WhenAll(placement.Slots.Select(async (slot, index)
@@ -79,7 +79,8 @@ internal sealed class BlobRepairer(PoolContext pool)
         var slots = placement.Slots.Select((slot, index) => states[index] is { } state ? slot with { IsSuspect = state != ShardState.Intact } : slot);
         return (
             placement with { Slots = [.. slots] },
-            [.. placement.Slots.Where((slot, index) => !slot.IsMissing && isSelected(slot) && states[index] is null).Select(slot => slot.Disk)]);
+            [.. placement.Slots.Where((slot, index) => !slot.IsMissing && isSelected(slot) && states[index] is null).Select(slot => slot.Disk)],
+            [.. placement.Slots.Where((_, index) => states[index] == ShardState.Corrupt).Select(slot => slot.Disk)]);
     }
 
     /// <summary>Reads a shard. Returns null if its disk is offline.</summary>
@@ -106,15 +107,15 @@ internal sealed class BlobRepairer(PoolContext pool)
 
         var layout = pool.Layout;
         var before = layout.PlacementOf(blob);
-        var (source, _) = await VerifyAsync(layout, blob, before, slot => slot.IsSuspect, cancellationToken);
+        var (source, _, corrupt) = await VerifyAsync(layout, blob, before, slot => slot.IsSuspect, cancellationToken);
 
         // If the plan would discard a readable shard, first verify the blob's shards by reading them in full, and then plan again.
-        var (plan, areKeepersIntact) = (RepairPlan.Create(layout, source, blob.Length, seed), false);
+        var (plan, areKeepersIntact) = (RepairPlan.Create(layout, source, blob.Length, seed, corrupt), false);
         if (plan.Existing.Index().Any(slot => !slot.Item.IsMissing && plan.Keepers.ElementAtOrDefault(slot.Index).IsNone
             && (slot.Index >= plan.Code.Width || (slot.Item.IsConfirmed && layout.IsOnline(slot.Item.Disk)))))
         {
-            (source, var unreachable) = await VerifyAsync(layout, blob, source, slot => slot.IsConfirmed, cancellationToken);
-            plan = RepairPlan.Create(layout, source, blob.Length, seed);
+            (source, var unreachable, _) = await VerifyAsync(layout, blob, source, slot => slot.IsConfirmed, cancellationToken);
+            plan = RepairPlan.Create(layout, source, blob.Length, seed, corrupt);
             areKeepersIntact = !plan.Keepers.Any(unreachable.Contains);
         }
 

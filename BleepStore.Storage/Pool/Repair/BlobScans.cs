@@ -14,12 +14,16 @@ internal static class BlobScans
     public const int PageSize = 512;
 
     /// <summary>Lists all blobs that are in use.</summary>
-    public static async IAsyncEnumerable<StoredBlob> ListBlobsAsync(this PoolContext pool, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public static IAsyncEnumerable<StoredBlob> ListBlobsAsync(this PoolContext pool, CancellationToken cancellationToken)
+        => pool.Catalog.ListAllBlobsAsync(cancellationToken);
+
+    /// <inheritdoc cref="ListBlobsAsync"/>
+    public static async IAsyncEnumerable<StoredBlob> ListAllBlobsAsync(this IPoolCatalog catalog, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         BlobId? cursor = null;
         do
         {
-            (var page, cursor) = await pool.Catalog.ListBlobsAsync(cursor, PageSize, cancellationToken);
+            (var page, cursor) = await catalog.ListBlobsAsync(cursor, PageSize, cancellationToken);
             JobState.Current?.ReportProgress();
             foreach (var blob in page)
             {

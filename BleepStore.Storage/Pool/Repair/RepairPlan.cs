@@ -31,7 +31,8 @@ internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existin
     /// full disks prevent the repair or conversion, the plan uses the widest code with full parity that can be placed. Otherwise, the plan
     /// keeps the blob's current code.
     /// </summary>
-    public static RepairPlan Create(PoolLayout layout, Placement placement, long length, ulong seed)
+    /// <param name="corrupt">The disks on which the blob's shard exists but is corrupt.</param>
+    public static RepairPlan Create(PoolLayout layout, Placement placement, long length, ulong seed, IReadOnlySet<DiskId>? corrupt = null)
     {
         var (domains, wanted) = (layout.Domains, layout.Code.For(length));
         var regular = For(domains.SpreadOf(layout.Accepts(placement.Code, length) ? placement.Code : wanted));
@@ -52,7 +53,12 @@ internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existin
             var code = spread.Code;
             var existing = code.Data != placement.DataShards ? [] : code.Data == 1 ? SortReplicas(layout, spread, placement.Slots) : placement.Slots;
             var keepers = layout.FindKeepers(spread, [.. existing.Take(code.Width)]);
-            return new RepairPlan(code, existing, keepers, layout.ChooseTargets(spread, keepers, PoolLayout.SpaceFor(code, length), seed));
+            var space = PoolLayout.SpaceFor(code, length);
+            var plan = new RepairPlan(code, existing, keepers, layout.ChooseTargets(spread, keepers, space, seed));
+
+            // Only lost redundancy justifies using the reserves. A move or conversion waits for free space.
+            var restoresShards = code.Data == placement.DataShards && layout.MarginOf(placement) < code.Parity;
+            return plan.IsComplete || !restoresShards ? plan : plan.UseReserves(layout, spread, space, seed, corrupt);
         }
     }
 
@@ -90,6 +96,27 @@ internal sealed record RepairPlan(ErasureCode Code, ImmutableArray<Slot> Existin
         return [.. slots];
 
         bool IsWritten(int index) => index < written.Length && !written[index].IsMissing;
+    }
+
+    /// <summary>Plans again for full disks: rewrites the corrupt files in place, and chooses disks for the other lost shards.</summary>
+    private RepairPlan UseReserves(PoolLayout layout, Spread spread, long shardBytes, ulong seed, IReadOnlySet<DiskId>? corrupt)
+    {
+        var slots = Existing.Take(Code.Width).Select(slot => CanRewrite(slot) ? slot with { IsSuspect = false } : slot);
+        var holders = layout.FindKeepers(spread, [.. slots]);
+        var targets = layout.ChooseTargets(spread, holders, shardBytes, seed, usesReserves: true);
+        for (var index = 0; index < holders.Length; index++)
+        {
+            if (!holders[index].IsNone && Existing[index].IsSuspect)
+            {
+                targets[index] = layout.Find(holders[index]);
+                holders[index] = default;
+            }
+        }
+
+        return this with { Keepers = holders, Targets = targets };
+
+        bool CanRewrite(Slot slot) => slot.Locator.Length == 0 && corrupt?.Contains(slot.Disk) == true
+            && layout.Find(slot.Disk)?.Status is { IsWritable: true } status && status.AvailableBytes + status.Reserves.RewriteBytes >= shardBytes;
     }
 
     // Replicas are interchangeable, so the ones that can stay take the first slots.

@@ -92,7 +92,7 @@ internal sealed class ShardReleaser(PoolContext pool, DamageReports damage, Func
 
     private async ValueTask<bool> IsIntactAsync(StoredBlob blob, Placement placement, CancellationToken cancellationToken)
     {
-        var (verified, unreachable) = await BlobRepairer.VerifyAsync(pool.Layout, blob, placement, static _ => true, cancellationToken);
+        var (verified, unreachable, _) = await BlobRepairer.VerifyAsync(pool.Layout, blob, placement, static _ => true, cancellationToken);
         foreach (var (index, slot) in verified.Slots.Index().Where(slot => slot.Item.IsSuspect))
         {
             damage.Add(slot.Disk, placement.ShardAt(index, blob.Id, blob.Length));

@@ -32,6 +32,9 @@ internal sealed class PoolWriter(PoolContext pool)
         return ToBlob(id, pool.Layout.Stamp(placement, write.Length), write.Length);
     }
 
+    /// <summary>Returns true if the disks have a place for a new blob. Performs no I/O.</summary>
+    public static bool CanWrite(PoolLayout layout, long length) => FindPlan(layout, length, seed: 0, excluded: null) is not null;
+
     public static StoredBlob ToBlob(BlobId id, Placement placement, long length)
         => new(id, Placement.BackendName, placement.ToString(), length, placement.Slots.Length * BlobLayout.StoredLength(placement.Code.ShardLength(length)));
 

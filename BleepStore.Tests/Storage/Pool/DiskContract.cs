@@ -1,4 +1,5 @@
 using BleepStore.Storage;
+using BleepStore.Storage.Local;
 using BleepStore.Storage.Pool;
 using BleepStore.Storage.Pool.Coding;
 using BleepStore.Storage.Pool.Disks;
@@ -214,7 +215,7 @@ public abstract class DiskContract : IAsyncLifetime
     {
         const long Free = 1_500_000;
         var source = await WriteAsync(Separate);
-        var (size, first, second) = (new FileInfo(FileOf(source)).Length, LinkOf(source), LinkOf(source));
+        var (size, first, second) = (BlobLayout.InBlocks(new FileInfo(FileOf(source)).Length), LinkOf(source), LinkOf(source));
         Rig.FilesOf("d").FreeSpace = () => Free;
         await Rig.ProbeUntilAsync(() => Rig["d"].Status.AvailableBytes == Free);
 
@@ -227,6 +228,24 @@ public abstract class DiskContract : IAsyncLifetime
         await Rig.ProbeUntilAsync(() => Rig["d"].Status.AvailableBytes == Free - size);
         await Disk.WriteAsync(first.Id, new TestSource(Separate), Separate, isRepair: true, Token);
         await Rig.ProbeUntilAsync(() => Rig["d"].Status.AvailableBytes == Free);
+    }
+
+    [Fact]
+    public async Task A_read_that_finds_corruption_reports_the_links_even_if_its_shard_is_deleted_next()
+    {
+        var source = await WriteAsync(Separate);
+        var link = LinkOf(source);
+        (await Disk.TryLinkAsync(source, link.Id, Token)).ShouldBeTrue();
+        using (var file = File.OpenHandle(FileOf(source), FileMode.Open, FileAccess.Write))
+        {
+            await RandomAccess.WriteAsync(file, "damage"u8.ToArray(), 8 * Frame, Token);
+        }
+
+        await Should.ThrowAsync<BlobCorruptException>(() => ReadAsync(source, 0, Separate));
+        await Should.ThrowAsync<BlobCorruptException>(() => ReadAsync(source, 0, Separate));
+        await Disk.DeleteAsync(source, Token);
+
+        Rig["d"].TakeDamagedLinks().ShouldBe([link]);
     }
 
     /// <summary>Returns the disk under test, which must store its shards on the disk of <see cref="Rig"/>.</summary>

@@ -109,6 +109,21 @@ public sealed class PoolPlanTests : RandomPoolTest
     }
 
     [Fact]
+    public async Task A_full_pool_accepts_a_replacement_of_the_same_size()
+    {
+        await StartAsync("...", "2+1");
+        await FillAsync(40, small: Large);
+        var size = 40 * PoolLayout.SpaceFor(new ErasureCode(2, 1), Large);
+        Disks.ForEach(disk => disk.Capacity = disk.UsedBytes);
+        SetOnline(Disks[0], isOnline: false);
+        var drive = new DiskStatus("", "/mnt/d1") { TotalBytes = size, AvailableBytes = size, Replaces = Disks[0].Id };
+
+        var plan = await Pool.Admin.PlanNewDiskAsync(drive, isForced: false, Cancellation);
+
+        (plan.Moves.Blobs, plan.Warnings.Length).ShouldBe((40, 0));
+    }
+
+    [Fact]
     public async Task A_replacement_in_a_large_store_is_accepted_from_a_sample_but_rejected_only_after_a_full_plan()
     {
         PlanSampleSize = 100;
