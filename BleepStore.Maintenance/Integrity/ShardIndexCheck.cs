@@ -12,16 +12,6 @@ internal sealed class ShardIndexCheck(FsckScope scope)
 {
     private readonly MetadataPoolCatalog _catalog = new(scope.Metadata, scope.Time);
 
-    /// <summary>Returns true if the index lacks a shard, and no concurrent change explains that.</summary>
-    public static async ValueTask<bool> IsMissingAsync(IPoolCatalog catalog, StoredBlob blob, DiskId disk, Shard shard, CancellationToken cancellationToken)
-    {
-        var (index, before) = (catalog.Index, new BlobRange(blob.Id.Value, blob.Id.Value).Before);
-        return (await index.ReadCoverageAsync(cancellationToken)).Contains(blob.Id)
-            && !(await index.ListLooseAsync(before, limit: 1, cancellationToken)).Any(row => row.Id == blob.Id && row.Disks.Contains(disk))
-            && !(await index.ReadPageAsync(disk, IndexPage.NumberOf(blob.Id), cancellationToken)).Contains(shard)
-            && (await catalog.FindBlobsAsync([blob.Id], cancellationToken)).Contains(blob);
-    }
-
     public async ValueTask RunAsync(CancellationToken cancellationToken)
     {
         if (scope.Storage.Name != Placement.BackendName || (await _catalog.Index.ReadCoverageAsync(cancellationToken)).Sealed is not { Count: > 0 } ranges)
@@ -41,7 +31,7 @@ internal sealed class ShardIndexCheck(FsckScope scope)
                     pages[disk] = page = await _catalog.Index.ReadPageAsync(disk, IndexPage.NumberOf(blob.Id), cancellationToken);
                 }
 
-                if (!page.Contains(shard) && await IsMissingAsync(_catalog, blob, disk, shard, cancellationToken))
+                if (!page.Contains(shard) && await _catalog.IsUnindexedAsync(blob, disk, shard, cancellationToken))
                 {
                     await ReportAsync(disk, shard, cancellationToken);
                     missed.Add(blob);

@@ -50,6 +50,18 @@ internal sealed class MetadataIndexCatalog(IMetadataStore metadata, TimeProvider
         async ValueTask<bool> HasOldServerAsync() => await ServerFeatures.FindOldServerAsync(metadata, FeatureLevel, cancellationToken) is not null;
     }
 
+    public async ValueTask DiscardAsync(CancellationToken cancellationToken)
+    {
+        ReadConsistency.IsLocal = false;
+        for (var isDone = false; !isDone && await metadata.FindPropertyAsync(PoolIndexRows.Term, cancellationToken) is { } stored;)
+        {
+            var term = PoolIndexRows.DecodeTerm(stored);
+            var next = PoolIndexRows.Encode(term.Next(term.LatestBoot));
+            isDone = await metadata.ExecuteAsync(
+                new UpdateProperty { Time = time.GetUtcNow(), Name = PoolIndexRows.Term, Expected = stored, Value = next }, cancellationToken);
+        }
+    }
+
     public async ValueTask<List<BlobRange>> ListEndedSeriesAsync(uint ownBoot, IndexCoverage coverage, CancellationToken cancellationToken)
     {
         // Read the boots first, so that a server that starts in between does not appear to have stopped.

@@ -97,17 +97,30 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
 
     /// <summary>
     /// Marks a draining disk as drained once no blob needs it and no write to it can be committed. If a drained disk is permanently
-    /// gone, removes it from the pool map. Reads the whole repair queue.
+    /// gone, removes it from the pool map. First audits the rebuild of an offline disk that no queued blob needs.
+    /// Reads the whole repair queue.
     /// </summary>
     public async ValueTask CompleteDrainsAsync(CancellationToken cancellationToken)
     {
         var layout = pool.Layout;
-        if (!layout.Map.IsSurveyed || layout.Map.Disks.All(entry => entry.IsMember))
+        var unaudited = RebuildAudit.ListUnaudited(layout).ToList();
+        if (!layout.Map.IsSurveyed || (unaudited.Count == 0 && layout.Map.Disks.All(entry => entry.IsMember)))
         {
             return;
         }
 
         var needed = await ListNeededAsync(layout, cancellationToken);
+        if (unaudited.Exists(entry => !needed.Contains(entry.Id)))
+        {
+            await new RebuildAudit(pool).RunAsync(layout, cancellationToken);
+            if (pool.Layout.Map.Epoch != layout.Map.Epoch)
+            {
+                return;
+            }
+
+            layout = pool.Layout;
+        }
+
         var finished = layout.Map.Disks
             .Where(entry => entry.State == DiskState.Draining && !needed.Contains(entry.Id) && (entry.IsSealed || DrainWaits.IsIdle(pool, layout, entry)))
             .ToList();
@@ -130,7 +143,7 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
         foreach (var entry in layout.Map.Disks.Where(entry => !entry.IsMember))
         {
             var state = needed.Contains(entry.Id) || entry is { State: DiskState.Draining, IsSealed: false } ? DiskState.Draining : DiskState.Drained;
-            if (state == DiskState.Drained && entry.State != state && await HoldsMissedShardsAsync(layout, entry, cancellationToken))
+            if (state == DiskState.Drained && entry.State != state && await MayHoldMissedShardsAsync(layout, entry, cancellationToken))
             {
                 continue;
             }
@@ -162,12 +175,18 @@ internal sealed partial class DiskSupervisor(PoolContext pool)
     private IEnumerable<DiskEntry> ListOverdue(PoolLayout layout)
         => layout.Map.Disks.Where(entry => entry.State == DiskState.Active && !layout.IsOnline(entry.Id) && OfflineFor(entry.Id) >= pool.Options.FailAfter);
 
-    // A limited survey relies on the shard index. The disk's own listing proves that the index has left out none of its shards.
-    private async ValueTask<bool> HoldsMissedShardsAsync(PoolLayout layout, DiskEntry entry, CancellationToken cancellationToken)
+    // A limited survey relies on the shard index. The disk's own listing proves that the index has left out none of its shards. An
+    // offline disk needs the audit instead.
+    private async ValueTask<bool> MayHoldMissedShardsAsync(PoolLayout layout, DiskEntry entry, CancellationToken cancellationToken)
     {
-        if (!layout.Map.IsSurveyLimited || layout.Find(entry.Id) is not { Status.IsOnline: true } disk)
+        if (!layout.Map.IsSurveyLimited)
         {
             return false;
+        }
+
+        if (layout.Find(entry.Id) is not { Status.IsOnline: true } disk)
+        {
+            return layout.Map.AuditedEpoch != layout.Map.Epoch;
         }
 
         var isNeeded = false;

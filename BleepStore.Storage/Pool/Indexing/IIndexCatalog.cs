@@ -20,6 +20,9 @@ internal interface IIndexCatalog
     /// <summary>Returns the term in which IDs can be sealed, or null while a server of an earlier release is running.</summary>
     ValueTask<uint?> BeginAsync(CancellationToken cancellationToken);
 
+    /// <summary>Voids the seals, so that the blobs are scanned until the index has been built again.</summary>
+    ValueTask DiscardAsync(CancellationToken cancellationToken);
+
     /// <summary>Lists the series of IDs that no running server is generating, and that are not sealed yet. Each is sealed from its start.</summary>
     /// <param name="ownBoot">This server's boot, which the metadata of a single node does not list as running.</param>
     ValueTask<List<BlobRange>> ListEndedSeriesAsync(uint ownBoot, IndexCoverage coverage, CancellationToken cancellationToken);

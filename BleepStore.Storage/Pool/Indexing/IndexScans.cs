@@ -51,6 +51,17 @@ internal static class IndexScans
         }
     }
 
+    /// <summary>Returns true if the index lacks a shard, and no concurrent change explains that.</summary>
+    public static async ValueTask<bool> IsUnindexedAsync(
+        this IPoolCatalog catalog, StoredBlob blob, DiskId disk, Shard shard, CancellationToken cancellationToken)
+    {
+        var (index, before) = (catalog.Index, new BlobRange(blob.Id.Value, blob.Id.Value).Before);
+        return (await index.ReadCoverageAsync(cancellationToken)).Contains(blob.Id)
+            && !(await index.ListLooseAsync(before, limit: 1, cancellationToken)).Any(row => row.Id == blob.Id && row.Disks.Contains(disk))
+            && !(await index.ReadPageAsync(disk, IndexPage.NumberOf(blob.Id), cancellationToken)).Contains(shard)
+            && (await catalog.FindBlobsAsync([blob.Id], cancellationToken)).Contains(blob);
+    }
+
     /// <summary>Returns true if a blob's locator names one of the disks, or if the blob predates the pool and could be on any disk.</summary>
     public static bool IsOn(StoredBlob blob, IReadOnlySet<DiskId> disks)
         => blob.Backend != Placement.BackendName || IndexPage.ShardsOf(blob).Any(place => disks.Contains(place.Disk));

@@ -118,6 +118,10 @@ internal sealed partial record PoolMap(int Format, long Epoch, ImmutableArray<Di
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsSurveyLimited { get; init; }
 
+    /// <summary>The latest epoch whose limited survey was checked against the disks' listings (see <see cref="RebuildAudit"/>).</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long AuditedEpoch { get; init; }
+
     [JsonIgnore]
     public bool IsSurveyed => SurveyedEpoch == Epoch;
 

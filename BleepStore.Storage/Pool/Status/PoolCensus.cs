@@ -47,7 +47,8 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
                 Lost = queued.Lost,
                 Stranded = new StrandedBlobs(queued.Unreadable.Blobs, [.. queued.Holders.Select(disk => disk.ToString()).Order(StringComparer.Ordinal)]),
                 Queued = queued.All,
-                IsSurveying = queued.SurveyedEpoch != layout.Map.Epoch || (isOutage && offline is null),
+                IsSurveying = queued.SurveyedEpoch != layout.Map.Epoch || (isOutage && offline is null)
+                    || (queued.All.Blobs == 0 && RebuildAudit.ListUnaudited(layout).Any()),
                 IsChecking = isChecking,
                 CurrentTolerance = FindCurrentTolerance(layout, queued),
                 RepairedShards = repairer.ShardsWritten,
@@ -248,7 +249,7 @@ internal sealed class PoolCensus(PoolContext pool, DiskSupervisor supervisor, Bl
             }
             else if (entry.IsMember && disk.Status.IsFull)
             {
-                yield return $"Disk {entry} is full.";
+                yield return $"Disk {entry} is full." + (disk.Status.Reserves.LinkBytes > 0 ? " Part of its space is reserved for linked copies." : "");
             }
             else if (entry.State == DiskState.Draining && !disk.Status.IsOnline)
             {

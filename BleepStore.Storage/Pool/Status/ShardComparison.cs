@@ -3,19 +3,25 @@ using System.Runtime.CompilerServices;
 using BleepStore.Storage.Pool.Disks;
 using BleepStore.Storage.Pool.Indexing;
 using BleepStore.Storage.Pool.Repair;
+using Microsoft.Extensions.Logging;
 
 namespace BleepStore.Storage.Pool.Status;
 
 /// <summary>
 /// Compares the listings of some disks with the metadata once, and queues the shards that they lack for repair. Where the shard index
 /// agrees with a listing, no blob is looked up. Where it differs in either direction, the locators decide, and the index is corrected.
+/// An index that has lost an entry can also have lost those of missing shards, so it is then discarded, and all blobs are compared.
 /// </summary>
-internal sealed class ShardComparison(PoolObjectStorage pool)
+internal sealed partial class ShardComparison(PoolObjectStorage pool)
 {
+    // Most entries that a page lacks have a loose row, and each test takes several queries.
+    private const int TestedEntriesPerPage = 4;
+
     private readonly PoolContext _context = pool.Context;
     private readonly IIndexCatalog _index = pool.Context.Catalog.Index;
     private readonly Func<BlobId, CancellationToken, ValueTask<bool>> _isGarbage = pool.Context.Catalog.CreateGarbageTest();
     private readonly ConcurrentDictionary<(DiskId Disk, BlobId Shard), bool> _unrecorded = new();
+    private volatile bool _hasLostEntries;
 
     /// <summary>Returns the number of lost shards on a disk that a read-only server has found.</summary>
     public long CountUnrecorded(DiskId disk) => _unrecorded.Keys.Count(shard => shard.Disk == disk);
@@ -34,9 +40,15 @@ internal sealed class ShardComparison(PoolObjectStorage pool)
                 {
                     var blobs = await _context.Catalog.FindBlobsAsync(differing.Order(), token);
                     await CheckAsync(blobs.ToAsyncEnumerable(), only, token);
+                    await DiscardIndexIfIncompleteAsync(page, blobs, token);
                     await TryCorrectAsync(page, page.Replace(differing, blobs), token);
                 }
             });
+        }
+
+        if (_hasLostEntries)
+        {
+            await CheckAsync(_context.ListBlobsAsync(cancellationToken), listings, cancellationToken);
         }
     }
 
@@ -138,6 +150,25 @@ internal sealed class ShardComparison(PoolObjectStorage pool)
         }
     }
 
+    // This precedes the page's correction, which removes the evidence.
+    private async ValueTask DiscardIndexIfIncompleteAsync(IndexPage page, IEnumerable<StoredBlob> blobs, CancellationToken cancellationToken)
+    {
+        var absent = blobs.SelectMany(static blob => IndexPage.ShardsOf(blob), static (blob, place) => (Blob: blob, place.Disk, place.Shard))
+            .Where(place => place.Disk == page.Disk && !page.Contains(place.Shard));
+        foreach (var (blob, disk, shard) in absent.Take(TestedEntriesPerPage))
+        {
+            if (!_hasLostEntries && await _context.Catalog.IsUnindexedAsync(blob, disk, shard, cancellationToken))
+            {
+                _hasLostEntries = true;
+                LogLostEntry(_context.Logger, disk, blob.Id);
+                if (!_context.Options.IsReadOnly)
+                {
+                    await _index.DiscardAsync(cancellationToken);
+                }
+            }
+        }
+    }
+
     private async ValueTask TryCorrectAsync(IndexPage before, IndexPage after, CancellationToken cancellationToken)
     {
         try
@@ -153,4 +184,7 @@ internal sealed class ShardComparison(PoolObjectStorage pool)
             JobState.Current?.ReportFailure($"Failed to update the shard index of disk {before.Disk}: {e.Message}");
         }
     }
+
+    [LoggerMessage(7161, LogLevel.Warning, "The shard index of disk {Disk} lacks blob {Blob}; checking all blobs. A writable server builds the index again")]
+    private static partial void LogLostEntry(ILogger logger, DiskId disk, BlobId blob);
 }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Pool;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
@@ -232,7 +231,7 @@ public abstract class PoolTest : StoreTest<MemoryEngine>
             foreach (var (id, shard) in placement.ListShards(blob.Id, blob.Length))
             {
                 (await Disks.Single(disk => disk.Id == id).VerifyAsync(shard, Cancellation)).ShouldBe(ShardState.Intact, blob.Locator);
-                (await ShardIndexCheck.IsMissingAsync(Catalog, blob, id, shard, Cancellation)).ShouldBeFalse(blob.Locator);
+                (await Catalog.IsUnindexedAsync(blob, id, shard, Cancellation)).ShouldBeFalse(blob.Locator);
                 expected.Add((id, shard.Id));
             }
         }

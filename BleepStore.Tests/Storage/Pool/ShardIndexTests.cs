@@ -103,6 +103,9 @@ public sealed class ShardIndexTests : PoolTest
         await DeleteAsync("k1");
 
         await Pool.Inventory.RecheckAsync(Cancellation);
+        Clock.Advance(TimeSpan.FromMinutes(1));
+        await IndexAsync();
+        await Pool.Inventory.RecheckAsync(Cancellation);
 
         foreach (var disk in Disks)
         {

@@ -1,5 +1,4 @@
 using System.Buffers;
-using BleepStore.Maintenance.Integrity;
 using BleepStore.Maintenance.Pool;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
@@ -145,7 +144,7 @@ internal sealed class DurabilityOracle(ClusterSimulation run, InstantRows rows, 
             foreach (var (disk, shard) in Placement.Parse(blob.Id, blob.Locator).ListShards(blob.Id, blob.Length))
             {
                 if (!(await _catalog.Index.ReadPageAsync(disk, IndexPage.NumberOf(blob.Id), CancellationToken.None)).Contains(shard)
-                    && await ShardIndexCheck.IsMissingAsync(_catalog, blob, disk, shard, CancellationToken.None))
+                    && await _catalog.IsUnindexedAsync(blob, disk, shard, CancellationToken.None))
                 {
                     Report(Guarantee.TrueStatus, $"The index of disk {disk} lacks a shard", blob);
                 }
