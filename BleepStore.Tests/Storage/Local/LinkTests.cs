@@ -138,7 +138,7 @@ public sealed class LinkTests
 
         await store.RestartAsync();
 
-        Recount(store).ShouldBe(2 * shared.StoredLength);
+        Recount(store).ShouldBe(2 * BlobLayout.InBlocks(shared.StoredLength));
     }
 
     [Fact]
