@@ -5,10 +5,13 @@ using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations;
+using BleepStore.S3.Operations.Access;
 using BleepStore.S3.Operations.Buckets;
 using BleepStore.S3.Operations.Configurations;
 using BleepStore.S3.Operations.Service;
 using BleepStore.S3.Requests;
+using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Rules.Policies.Minio;
 using BleepStore.S3.Rules.Tiering;
 using BleepStore.S3.Wire.Protocol;
 
@@ -65,6 +68,11 @@ internal sealed class ConsolePermissions(
             WriteArray(json, "tier_classes", classes.ListTierClasses(request.Incoming.Dialect.IsMinio));
         }
 
+        if (record is not null && prefix is null && request.Incoming.Dialect.IsMinio && allowed.Contains(nameof(GetBucketPolicy)))
+        {
+            WriteAnonymousPolicy(json, record);
+        }
+
         if (listable is not null)
         {
             WriteArray(json, "folders", listable);
@@ -92,6 +100,14 @@ internal sealed class ConsolePermissions(
         }
 
         json.WriteEndArray();
+    }
+
+    private static void WriteAnonymousPolicy(Utf8JsonWriter json, BucketRecord bucket)
+    {
+        if (bucket.Configurations.TryGetValue(BucketAccess.PolicyName, out var policy) && MinioBucketPolicy.FindAnonymousForm(policy, bucket.Name) is { } form)
+        {
+            json.WriteString("anonymous_policy", form);
+        }
     }
 
     private static void WriteUsage(Utf8JsonWriter json, BucketUsage usage, BucketQuota quota)

@@ -2,6 +2,7 @@ using System.Text;
 using BleepStore.Metadata;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Rules.Policies.Minio;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Operations.Access;
@@ -31,7 +32,8 @@ internal sealed class GetBucketPolicy(PrincipalBinding binding) : IS3Operation
             return S3Errors.NoSuchBucketPolicy.With("BucketName", request.Bucket.Name);
         }
 
-        var bytes = Encoding.UTF8.GetBytes(await binding.UnbindAsync(policy, cancellationToken));
+        var text = await binding.UnbindAsync(policy, cancellationToken);
+        var bytes = Encoding.UTF8.GetBytes(request.Incoming.Dialect.IsMinio ? MinioBucketPolicy.ToDisplayForm(text, request.Bucket.Name) : text);
         return S3Response.FromContent(StatusCodes.Status200OK, new MemoryStream(bytes), bytes.Length, HeldContent.None)
             .With("Content-Type", "application/json");
     }

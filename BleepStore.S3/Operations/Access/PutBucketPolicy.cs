@@ -5,13 +5,14 @@ using BleepStore.S3.Operations.Objects;
 using BleepStore.S3.Requests;
 using BleepStore.S3.Rules.Configurations;
 using BleepStore.S3.Rules.Policies;
+using BleepStore.S3.Rules.Policies.Minio;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.S3.Operations.Access;
 
 /// <summary>PutBucketPolicy: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutBucketPolicy.html</summary>
-internal sealed class PutBucketPolicy(BucketConfigurations configurations, PrincipalBinding binding) : IS3Operation
+internal sealed partial class PutBucketPolicy(BucketConfigurations configurations, PrincipalBinding binding, ILogger<PutBucketPolicy> logger) : IS3Operation
 {
     private const string ConfirmHeader = "x-amz-confirm-remove-self-bucket-access";
 
@@ -37,14 +38,12 @@ internal sealed class PutBucketPolicy(BucketConfigurations configurations, Princ
 
         using var body = request.OpenBody(BodyRequirements.Document(S3Limits.MaxXmlBytes));
         var bytes = await body.ReadAllAsync(cancellationToken);
-        PolicyDocument policy;
-        string storedPolicy;
+        AcceptedPolicy accepted;
         try
         {
             var text = StrictUtf8.GetString(bytes);
             BucketPolicyRules.CheckSize(text);
-            policy = PolicyDocument.Parse(text, PolicyKind.Bucket, request.Bucket.Name);
-            storedPolicy = await binding.BindAsync(text, policy, cancellationToken);
+            accepted = await AcceptAsync(request, text, cancellationToken);
         }
         catch (PolicyException e)
         {
@@ -56,18 +55,55 @@ internal sealed class PutBucketPolicy(BucketConfigurations configurations, Princ
             return S3Errors.MalformedPolicy.WithMessage("This policy contains invalid Json");
         }
 
-        if (BucketAccess.ForBucket(request.Bucket).Block.BlockPublicPolicy && PublicPolicy.IsPublic(policy))
+        if (BucketAccess.ForBucket(request.Bucket).Block.BlockPublicPolicy && PublicPolicy.IsPublic(accepted.Policy))
         {
             return S3Errors.AccessDenied.WithMessage("Public policies are prevented by the BlockPublicPolicy setting of the bucket's public access block.");
         }
 
-        if (LocksOutCaller(request, policy))
+        if (LocksOutCaller(request, accepted.Policy))
         {
             return S3Errors.AccessDenied.WithMessage(
                 $"This policy would prevent you from changing the bucket policy again. To apply it anyway, set {ConfirmHeader} to true.");
         }
 
-        return await configurations.SetAsync(request, BucketAccess.PolicyName, storedPolicy, cancellationToken) is { } failed ? failed : S3Response.NoContent();
+        if (await configurations.SetAsync(request, BucketAccess.PolicyName, accepted.Stored, cancellationToken) is { } failed)
+        {
+            return failed;
+        }
+
+        if (accepted.Changes.Length > 0)
+        {
+            Log.Translated(logger, request.Bucket.Name, LogText.Escape(accepted.Changes, BucketPolicyRules.MaxBytes));
+        }
+
+        if (request.Incoming.Dialect.IsMinio && MinioBucketPolicy.FindAnonymousForm(accepted.Stored, request.Bucket.Name) is { } anonymousForm)
+        {
+            Log.DeniesSignedRequests(logger, request.Bucket.Name, anonymousForm);
+        }
+
+        return S3Response.NoContent();
+    }
+
+    // A policy that is valid on AWS always keeps AWS's meaning. Only one that AWS rejects is read as MinIO's.
+    private async ValueTask<AcceptedPolicy> AcceptAsync(S3Request request, string text, CancellationToken cancellationToken)
+    {
+        var bucket = request.Bucket.Name;
+        try
+        {
+            var policy = PolicyDocument.Parse(text, PolicyKind.Bucket, bucket);
+            return new AcceptedPolicy(policy, await binding.BindAsync(text, policy, cancellationToken), Changes: "");
+        }
+        catch (PolicyException) when (request.Incoming.Dialect.IsMinio)
+        {
+            if (MinioBucketPolicy.FindTranslation(text, bucket) is not { } translation)
+            {
+                throw;
+            }
+
+            var policy = PolicyDocument.Parse(translation.Document, PolicyKind.Bucket, bucket);
+            var stored = await binding.BindAsync(translation.Document, policy, cancellationToken);
+            return new AcceptedPolicy(policy, stored, string.Join(' ', translation.Changes));
+        }
     }
 
     // Checks whether the new policy denies s3:PutBucketPolicy to the caller, who could then not change the policy again. The account root
@@ -83,5 +119,20 @@ internal sealed class PutBucketPolicy(BucketConfigurations configurations, Princ
         var policyRequest = new PolicyRequest(
             "s3:PutBucketPolicy", BucketPolicyRules.Arn(request.Bucket.Name, key: null), PolicyCallers.Of(request.Caller), NoConditionKeys.Instance);
         return policy.Evaluate(policyRequest) == PolicyDecision.Deny;
+    }
+
+    private sealed record AcceptedPolicy(PolicyDocument Policy, string Stored, string Changes);
+
+    private static partial class Log
+    {
+        [LoggerMessage(5201, LogLevel.Warning, "Translated the policy of bucket {Bucket} from MinIO's syntax: {Changes}")]
+        public static partial void Translated(ILogger logger, string bucket, string changes);
+
+        [LoggerMessage(
+            5202,
+            LogLevel.Warning,
+            "A Deny for * in the policy of bucket {Bucket} also applies to signed requests, including the root user's. "
+            + "On MinIO, it applies only to anonymous requests. For MinIO's meaning, set this policy: {Policy}")]
+        public static partial void DeniesSignedRequests(ILogger logger, string bucket, string policy);
     }
 }

@@ -2,7 +2,6 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Requests;
-using BleepStore.S3.Wire.Checksums;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.S3.Wire.Xml;
 
@@ -73,12 +72,7 @@ internal sealed class ListObjectVersions(IMetadataStore metadata, ListingLimiter
         if (!version.IsDeleteMarker)
         {
             writer.ETag(version.ETag);
-            if (version.Checksum is { } checksum)
-            {
-                writer.Element("ChecksumAlgorithm", ((ChecksumAlgorithm)checksum.Algorithm).Info().Name);
-                writer.Element("ChecksumType", ((ChecksumType)checksum.Type).Name());
-            }
-
+            listing.WriteChecksumKind(writer, version);
             writer.Element("Size", version.Size);
         }
 

@@ -15,10 +15,12 @@ internal sealed class ObjectListing
 {
     private readonly string? _encoding;
     private readonly bool _hasDelimiter;
+    private readonly S3Dialect _dialect;
     private DateTimeOffset? _restoredAt;
 
-    private ObjectListing(S3Query query, int limit)
+    private ObjectListing(S3Query query, int limit, S3Dialect dialect)
     {
+        _dialect = dialect;
         Prefix = query["prefix"] ?? "";
         Delimiter = query["delimiter"] ?? "";
         Limit = limit;
@@ -30,26 +32,26 @@ internal sealed class ObjectListing
 
     public string Delimiter { get; }
 
-    /// <summary>The requested page size, capped at 1,000.</summary>
+    /// <summary>The requested page size, capped at the operation's maximum.</summary>
     public int Limit { get; }
 
     /// <summary>Reads prefix, delimiter, encoding and limit.</summary>
     /// <exception cref="S3Exception">InvalidArgument.</exception>
-    public static ObjectListing Read(S3Query query, string limitParameter)
+    public static ObjectListing Read(S3Query query, string limitParameter, int maxLimit = S3Limits.MaxListKeys, S3Dialect dialect = default)
     {
         if (query["encoding-type"] is { } encoding && !encoding.Equals("url", StringComparison.OrdinalIgnoreCase))
         {
             throw new S3Exception(S3Errors.Argument("encoding-type", encoding, "Invalid Encoding Method specified in Request"));
         }
 
-        return new ObjectListing(query, ReadLimit(query, limitParameter));
+        return new ObjectListing(query, ReadLimit(query, limitParameter, maxLimit), dialect);
     }
 
     /// <summary>Reads the parameters of a listing of objects or versions.</summary>
     /// <exception cref="S3Exception">InvalidArgument.</exception>
     public static ObjectListing Read(S3Request request, TimeProvider time)
     {
-        var listing = Read(request.Query, "max-keys");
+        var listing = Read(request.Query, "max-keys", S3Limits.MaxListKeys, request.Incoming.Dialect);
         if (request.Header("x-amz-optional-object-attributes")?.Contains("RestoreStatus", StringComparison.Ordinal) == true)
         {
             listing._restoredAt = time.GetUtcNow();
@@ -58,11 +60,11 @@ internal sealed class ObjectListing
         return listing;
     }
 
-    /// <summary>Parses a page size. The default and maximum are 1,000. Negative and non-numeric values are rejected.</summary>
-    public static int ReadLimit(S3Query query, string parameter)
+    /// <summary>Parses a page size. The default is the maximum. Negative and non-numeric values are rejected.</summary>
+    public static int ReadLimit(S3Query query, string parameter, int maxLimit)
     {
-        var limit = ReadNumber(query, parameter) ?? S3Limits.MaxListKeys;
-        return limit >= 0 ? Math.Min(limit, S3Limits.MaxListKeys) : throw new S3Exception(Negative(query, parameter, limit));
+        var limit = ReadNumber(query, parameter) ?? maxLimit;
+        return limit >= 0 ? Math.Min(limit, maxLimit) : throw new S3Exception(Negative(query, parameter, limit));
     }
 
     /// <summary>Parses an integer parameter, or returns null if it is absent. The caller validates the range.</summary>
@@ -116,12 +118,7 @@ internal sealed class ObjectListing
             writer.Element("Key", Encode(record.Key));
             writer.Element("LastModified", record.LastModified);
             writer.ETag(record.ETag);
-            if (record.Checksum is { } checksum)
-            {
-                writer.Element("ChecksumAlgorithm", ((ChecksumAlgorithm)checksum.Algorithm).Info().Name);
-                writer.Element("ChecksumType", ((ChecksumType)checksum.Type).Name());
-            }
-
+            WriteChecksumKind(writer, record);
             writer.Element("Size", record.Size);
             if (ownerNames is not null)
             {
@@ -132,6 +129,15 @@ internal sealed class ObjectListing
             WriteRestoreStatus(writer, record);
             writeExtension?.Invoke(writer, record);
             writer.End();
+        }
+    }
+
+    public void WriteChecksumKind(S3XmlWriter writer, ObjectRecord record)
+    {
+        if (_dialect.WritesOptionalElements && record.Checksum is { } checksum)
+        {
+            writer.Element("ChecksumAlgorithm", ((ChecksumAlgorithm)checksum.Algorithm).Info().Name);
+            writer.Element("ChecksumType", ((ChecksumType)checksum.Type).Name());
         }
     }
 

@@ -20,8 +20,8 @@ internal sealed class GetBucketEncryption(EncryptionSettings settings) : IS3Oper
 
     public ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
         => ValueTask.FromResult(EncryptionConfiguration.Document.Find(request.Bucket) is { } found
-            ? EncryptionConfiguration.Document.CreateResponse(found)
-            : settings.EncryptsByDefault ? EncryptionConfiguration.Document.CreateResponse(
-                new EncryptionConfiguration(EncryptionConfiguration.Aes256, KeyId: null, BucketKeyEnabled: false))
+            ? found.CreateResponse(request.Incoming.Dialect)
+            : settings.EncryptsByDefault
+                ? new EncryptionConfiguration(EncryptionConfiguration.Aes256, KeyId: null, BucketKeyEnabled: false).CreateResponse(request.Incoming.Dialect)
             : S3Errors.ServerSideEncryptionConfigurationNotFoundError.With("BucketName", request.Bucket.Name));
 }

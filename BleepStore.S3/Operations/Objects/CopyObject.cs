@@ -165,7 +165,7 @@ internal sealed class CopyObject(
             cancellationToken);
         return OutcomeErrors.Map(outcome, request) is { } error
             ? WriteConditions.WithCondition(error, condition)
-            : S3Response.FromXml(writer => CopyResult.Write(writer, copied, outcome.LastModified))
+            : S3Response.FromXml(writer => CopyResult.Write(writer, request, copied, outcome.LastModified))
                 .WithChanged(outcome)
                 .WithExpiration(request.Bucket, draft, outcome.LastModified)
                 .With(CopySource.VersionHeader, CopySource.VersionOf(request));

@@ -24,11 +24,15 @@ internal static class CopySourceRules
 /// <summary>Writes the response body for CopyObject and UploadPartCopy.</summary>
 internal static class CopyResult
 {
-    public static void Write(S3XmlWriter writer, CopiedContent content, DateTimeOffset lastModified)
+    public static void Write(S3XmlWriter writer, S3Request request, CopiedContent content, DateTimeOffset lastModified)
     {
         Start(writer, "CopyObjectResult", content.ETag, lastModified);
-        WriteChecksum(writer, content.Checksum);
-        writer.Element("ChecksumType", ChecksumType.FullObject.Name());
+        if (request.Incoming.Dialect.WritesOptionalElements || request.Header("x-amz-checksum-algorithm") is not null)
+        {
+            WriteChecksum(writer, content.Checksum);
+            writer.Element("ChecksumType", ChecksumType.FullObject.Name());
+        }
+
         writer.End();
     }
 

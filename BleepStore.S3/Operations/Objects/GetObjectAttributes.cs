@@ -42,9 +42,8 @@ internal sealed class GetObjectAttributes(PartReader parts, EncryptionRules encr
     {
         var requested = ReadAttributes(request);
         // AWS ignores a malformed limit.
-        var limit = S3Number.TryParse(request.Header(MaxPartsHeader), out int requestedLimit)
-            ? Math.Min(requestedLimit, S3Limits.MaxListKeys)
-            : S3Limits.MaxListKeys;
+        var maxLimit = request.Incoming.Dialect.MaxMultipartPage;
+        var limit = S3Number.TryParse(request.Header(MaxPartsHeader), out int requestedLimit) ? Math.Min(requestedLimit, maxLimit) : maxLimit;
         var marker = ReadNumber(request, MarkerHeader, absent: 0);
         if (request.Object is not { } record)
         {

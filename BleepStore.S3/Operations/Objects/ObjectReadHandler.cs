@@ -42,7 +42,7 @@ internal sealed class ObjectReadHandler(
 
     /// <summary>
     /// Rejects a response header override (a <c>response-*</c> parameter) if its name is unknown or the request is anonymous. As in AWS,
-    /// this check precedes authorization.
+    /// this check precedes authorization. In MinIO mode, <see cref="AnonymousOverrides"/> checks an anonymous request later.
     /// </summary>
     public static S3Error? ValidateOverrides(VerifiedRequest request)
     {
@@ -62,7 +62,7 @@ internal sealed class ObjectReadHandler(
                     + "Please refer to the S3 API documentation for a complete list of overridable response headers.");
             }
 
-            if (!request.IsSigned)
+            if (!request.IsSigned && !request.Incoming.Dialect.IsMinio)
             {
                 return S3Errors.InvalidRequest.WithMessage("Request specific response headers cannot be used for anonymous GET requests.");
             }
@@ -89,6 +89,12 @@ internal sealed class ObjectReadHandler(
             return ObjectVersions.Missing(request);
         }
 
+        var isOverriddenAnonymously = AnonymousOverrides.ArePresent(request);
+        if (isOverriddenAnonymously && AnonymousOverrides.Validate(request, record) is { } unsafeOverride)
+        {
+            return unsafeOverride;
+        }
+
         if (withContent && await archive.CheckAsync(record, cancellationToken) is { } archived)
         {
             return archived;
@@ -113,6 +119,7 @@ internal sealed class ObjectReadHandler(
             return response;
         }
 
+        response.With("X-Content-Type-Options", isOverriddenAnonymously ? "nosniff" : null);
         if (record.RestoreExpiry is { } expiry && expiry > time.GetUtcNow())
         {
             response.With("x-amz-restore", $"ongoing-request=\"false\", expiry-date=\"{HttpDate.Format(expiry)}\"");

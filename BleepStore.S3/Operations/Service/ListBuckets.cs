@@ -68,7 +68,7 @@ internal sealed class ListBuckets(IMetadataStore metadata, StoreRegion storeRegi
                 writer.Element("Name", bucket.Name);
                 writer.Element("CreationDate", bucket.CreatedAt);
                 writer.Optional("BucketRegion", withRegion ? bucket.Region : null);
-                writer.Element("BucketArn", BucketName.ToArn(bucket.Name));
+                writer.Optional("BucketArn", request.Incoming.Dialect.WritesOptionalElements ? BucketName.ToArn(bucket.Name) : null);
                 writer.End();
             }
 

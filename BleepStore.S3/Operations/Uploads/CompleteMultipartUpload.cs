@@ -111,9 +111,10 @@ internal sealed class CompleteMultipartUpload(
             },
             cancellationToken);
         crashPoints.Hit("complete.after");
+        var reported = upload.ChecksumAlgorithm != 0 || ReportsDefaultChecksum(request) ? checksum : null;
         return OutcomeErrors.Map(outcome, request) is { } error
             ? WriteConditions.WithCondition(error, condition)
-            : CreateResponse(request, outcome, record.ETag, checksum, parts.Length).WithEncryption(record.Encryption)
+            : CreateResponse(request, outcome, record.ETag, reported, parts.Length).WithEncryption(record.Encryption)
                 .WithExpiration(request.Bucket, record, outcome.LastModified);
     }
 
@@ -137,9 +138,21 @@ internal sealed class CompleteMultipartUpload(
             && completed.Key == request.Key
             && time.GetUtcNow() - completed.CompletedAt < Commands.CompleteUpload.Memory
             && completed.PartListDigest.Span.SequenceEqual(list.Digest())
-                ? CreateResponse(request, completed.Outcome, completed.ETag, completed.Checksum, list.Parts.Length)
+                ? CreateResponse(request, completed.Outcome, completed.ETag, ReplayedChecksum(request, list, completed.Checksum), list.Parts.Length)
                 : PartParameters.NoSuchUpload(request);
     }
+
+    // An upload without an algorithm gets a CRC64NVME checksum that the client did not ask for.
+    private static bool ReportsDefaultChecksum(S3Request request)
+        => request.Incoming.Dialect.WritesOptionalElements || ChecksumAlgorithms.HeaderNames.Any(name => request.Header(name) is not null);
+
+    // The upload's record is gone, so only the part list shows whether the client chose CRC64NVME.
+    private static ChecksumRecord? ReplayedChecksum(S3Request request, PartList list, ChecksumRecord? checksum)
+        => checksum?.Algorithm != (int)ChecksumAlgorithm.Crc64Nvme
+            || ReportsDefaultChecksum(request)
+            || list.Parts[0].Checksums.Any(sent => sent.Algorithm == ChecksumAlgorithm.Crc64Nvme)
+                ? checksum
+                : null;
 
     private async ValueTask<Dictionary<int, PartRecord>> ReadPartsAsync(string uploadId, CancellationToken cancellationToken)
     {
@@ -171,7 +184,7 @@ internal sealed class CompleteMultipartUpload(
             if (checksum is not null)
             {
                 writer.Element("Checksum" + ((ChecksumAlgorithm)checksum.Algorithm).Info().Name, ObjectHeaders.Format(checksum, partCount));
-                writer.Element("ChecksumType", ((ChecksumType)checksum.Type).Name());
+                writer.Optional("ChecksumType", PartParameters.FindTypeName(request, (ChecksumType)checksum.Type));
             }
 
             writer.End();

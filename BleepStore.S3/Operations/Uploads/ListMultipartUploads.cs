@@ -25,7 +25,7 @@ internal sealed class ListMultipartUploads(IMetadataStore metadata, ListingLimit
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var listing = ObjectListing.Read(request.Query, "max-uploads");
+        var listing = ObjectListing.Read(request.Query, "max-uploads", request.Incoming.Dialect.MaxMultipartPage);
         var keyMarker = request.Query["key-marker"] ?? "";
 
         // S3 ignores the upload ID marker if there is no key marker.
@@ -66,7 +66,7 @@ internal sealed class ListMultipartUploads(IMetadataStore metadata, ListingLimit
                 writer.Principal("Owner", upload.Acl.OwnerId, names[upload.Acl.OwnerId]);
                 writer.Element("StorageClass", upload.StorageClass);
                 writer.Element("Initiated", upload.InitiatedAt);
-                if (upload.ChecksumAlgorithm != 0)
+                if (upload.ChecksumAlgorithm != 0 && request.Incoming.Dialect.WritesOptionalElements)
                 {
                     writer.Element("ChecksumAlgorithm", ((ChecksumAlgorithm)upload.ChecksumAlgorithm).Info().Name);
                     writer.Element("ChecksumType", ((ChecksumType)upload.ChecksumType).Name());

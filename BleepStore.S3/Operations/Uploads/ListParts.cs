@@ -27,7 +27,8 @@ internal sealed class ListParts(IMetadataStore metadata, Authorizer authorizer, 
 
     public async ValueTask<S3Response> HandleAsync(S3Request request, CancellationToken cancellationToken)
     {
-        var limit = ObjectListing.ReadLimit(request.Query, "max-parts");
+        var dialect = request.Incoming.Dialect;
+        var limit = ObjectListing.ReadLimit(request.Query, "max-parts", dialect.MaxMultipartPage);
         var marker = ObjectListing.ReadNumber(request.Query, "part-number-marker") ?? 0;
         if (marker < 0)
         {
@@ -42,7 +43,7 @@ internal sealed class ListParts(IMetadataStore metadata, Authorizer authorizer, 
             return PartParameters.NoSuchUpload(request);
         }
 
-        var listing = ObjectListing.Read(request.Query, "max-parts");
+        var listing = ObjectListing.Read(request.Query, "max-parts", dialect.MaxMultipartPage);
         using var lease = await limiter.AcquireAsync(request.Tenant, cancellationToken);
         var parts = await metadata.ListPartsAsync(upload.UploadId, marker, limit + 1, cancellationToken);
         var isTruncated = limit > 0 && parts.Length > limit;
@@ -60,7 +61,7 @@ internal sealed class ListParts(IMetadataStore metadata, Authorizer authorizer, 
             if (upload.ChecksumAlgorithm != 0)
             {
                 writer.Element("ChecksumAlgorithm", ((ChecksumAlgorithm)upload.ChecksumAlgorithm).Info().Name);
-                writer.Element("ChecksumType", ((ChecksumType)upload.ChecksumType).Name());
+                writer.Optional("ChecksumType", PartParameters.FindTypeName(request, (ChecksumType)upload.ChecksumType));
             }
 
             writer.Element("PartNumberMarker", marker);

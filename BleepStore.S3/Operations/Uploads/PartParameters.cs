@@ -2,6 +2,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Requests;
+using BleepStore.S3.Wire.Checksums;
 using BleepStore.S3.Wire.Protocol;
 using Commands = BleepStore.Metadata.Commands;
 
@@ -66,4 +67,10 @@ internal static class PartParameters
     };
 
     public static S3Error NoSuchUpload(S3Request request) => S3Errors.NoSuchUpload.With("UploadId", request.Query["uploadId"] ?? "");
+
+    /// <summary>Returns the <c>ChecksumType</c> element's value, or null. MinIO mode omits the default type unless the request names it.</summary>
+    public static string? FindTypeName(S3Request request, ChecksumType type)
+        => request.Incoming.Dialect.WritesOptionalElements || type == ChecksumType.FullObject || request.Header("x-amz-checksum-type") is not null
+            ? type.Name()
+            : null;
 }

@@ -15,7 +15,7 @@ internal sealed record EncryptionConfiguration(string Algorithm, string? KeyId, 
     private const string NoneBlocked = "NONE";
 
     public static readonly ConfigurationDocument<EncryptionConfiguration> Document = new(
-        "encryption", "ServerSideEncryptionConfiguration", Parse, Write);
+        "encryption", "ServerSideEncryptionConfiguration", Parse, (writer, configuration) => Write(writer, configuration, withDefaults: true));
 
     /// <summary>
     /// The encryption type that writes may not use: <c>SSE-C</c>, or <c>NONE</c> if no type is blocked. Null if unspecified.
@@ -24,6 +24,13 @@ internal sealed record EncryptionConfiguration(string Algorithm, string? KeyId, 
 
     /// <summary>Whether SSE-C writes are blocked.</summary>
     public bool BlocksCustomerKeys => BlockedType == CustomerKeys;
+
+    public S3Response CreateResponse(S3Dialect dialect) => S3Response.FromXml(writer =>
+    {
+        writer.StartS3(Document.Root);
+        Write(writer, this, dialect.WritesOptionalElements);
+        writer.End();
+    });
 
     private static EncryptionConfiguration Parse(XmlNode node)
     {
@@ -52,14 +59,18 @@ internal sealed record EncryptionConfiguration(string Algorithm, string? KeyId, 
             : throw new S3Exception(S3Errors.NotImplemented.WithMessage("Dual-layer encryption (aws:kms:dsse) is not supported."));
     }
 
-    private static void Write(S3XmlWriter writer, EncryptionConfiguration configuration)
+    private static void Write(S3XmlWriter writer, EncryptionConfiguration configuration, bool withDefaults)
     {
         writer.Start("Rule");
         writer.Start("ApplyServerSideEncryptionByDefault");
         writer.Element("SSEAlgorithm", configuration.Algorithm);
         writer.Optional("KMSMasterKeyID", configuration.KeyId);
         writer.End();
-        writer.Element("BucketKeyEnabled", configuration.BucketKeyEnabled ?? false);
+        if (withDefaults || configuration.BucketKeyEnabled == true)
+        {
+            writer.Element("BucketKeyEnabled", configuration.BucketKeyEnabled ?? false);
+        }
+
         if (configuration.BlockedType is { } blocked)
         {
             writer.Start("BlockedEncryptionTypes");

@@ -1,4 +1,5 @@
 using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 
 namespace BleepStore.S3.Wire.Bodies;
 
@@ -12,9 +13,11 @@ internal sealed class RequestBody : IDisposable
     private readonly BodyDigests _digests;
     private readonly VerifiedStream _content;
     private readonly long? _declaredLength;
+    private readonly S3Dialect _dialect;
 
-    private RequestBody(BodyFraming framing, ExpectedDigests expected, BodyRequirements requirements)
+    private RequestBody(BodyFraming framing, ExpectedDigests expected, BodyRequirements requirements, S3Dialect dialect)
     {
+        _dialect = dialect;
         _framing = framing;
         _digests = new BodyDigests(expected, requirements.Algorithm, requirements.WantsCrc64Nvme);
         _content = new VerifiedStream(framing, _digests, expected.LengthBytes, requirements);
@@ -52,11 +55,12 @@ internal sealed class RequestBody : IDisposable
     public static RequestBody Open(IncomingRequest request, PayloadMode payload, BodyRequirements requirements)
     {
         var expected = ExpectedDigests.Read(request, payload, requirements);
-        return new RequestBody(CreateFraming(request.Body, payload, expected), expected, requirements);
+        return new RequestBody(CreateFraming(request.Body, payload, expected), expected, requirements, request.Dialect);
     }
 
     /// <summary>
     /// Buffers and verifies the entire body. Use this only for XML and JSON documents. To stream object data, use <see cref="Content"/>.
+    /// In MinIO mode, XML is returned in S3's spelling, so that authorization and the handler read the same document.
     /// </summary>
     /// <exception cref="S3Exception">The body is invalid or too large.</exception>
     public async ValueTask<byte[]> ReadAllAsync(CancellationToken cancellationToken)
@@ -79,7 +83,7 @@ internal sealed class RequestBody : IDisposable
         }
 
         Array.Resize(ref bytes, length);
-        return bytes;
+        return _dialect.IsMinio ? MinioXml.Normalize(bytes) : bytes;
     }
 
     /// <inheritdoc/>

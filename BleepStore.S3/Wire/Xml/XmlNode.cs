@@ -54,6 +54,9 @@ internal sealed record XmlNode
     /// <summary>The <c>xsi:type</c> attribute, if present.</summary>
     public string? Type { get; private init; }
 
+    /// <summary>Whether the element is outside the S3 namespace. Only <see cref="ParseInAnyNamespace"/> accepts such an element.</summary>
+    public bool IsForeign { get; private init; }
+
     /// <summary>The value, untrimmed.</summary>
     /// <exception cref="S3Exception">MalformedXML: the element has child elements.</exception>
     public string Text => Children.IsEmpty ? _text : throw Malformed($"must be a value, but contains the element {Shorten(Children[0].Name)}");
@@ -88,7 +91,33 @@ internal sealed record XmlNode
 
     /// <summary>Parses a document with any root element.</summary>
     /// <exception cref="S3Exception">MalformedXML.</exception>
-    public static XmlNode Parse(ReadOnlyMemory<byte> document)
+    public static XmlNode Parse(ReadOnlyMemory<byte> document) => Load(document, allowsForeign: false);
+
+    /// <inheritdoc cref="Parse(ReadOnlyMemory{byte})"/>
+    public static XmlNode ParseInAnyNamespace(ReadOnlyMemory<byte> document) => Load(document, allowsForeign: true);
+
+    /// <summary>Writes the element and its content without a namespace.</summary>
+    public void WriteTo(S3XmlWriter writer)
+    {
+        if (Type is null)
+        {
+            writer.Start(Name);
+        }
+        else
+        {
+            writer.Start(Name, Type);
+        }
+
+        writer.Text(_text);
+        foreach (var child in Children)
+        {
+            child.WriteTo(writer);
+        }
+
+        writer.End();
+    }
+
+    private static XmlNode Load(ReadOnlyMemory<byte> document, bool allowsForeign)
     {
         try
         {
@@ -98,7 +127,7 @@ internal sealed record XmlNode
             using var source = new StringReader(text);
             using var reader = XmlReader.Create(source, Settings);
             reader.MoveToContent();
-            var node = Read(reader, depth: 0);
+            var node = Read(reader, depth: 0, allowsForeign);
             while (reader.Read())
             {
                 if (reader.NodeType is not (XmlNodeType.Whitespace or XmlNodeType.None))
@@ -200,7 +229,7 @@ internal sealed record XmlNode
 
     private static bool IsS3Namespace(string uri) => uri is "" or S3Xml.Namespace or S3Xml.DocumentationNamespace or S3Xml.ControlNamespace;
 
-    private static XmlNode Read(XmlReader reader, int depth)
+    private static XmlNode Read(XmlReader reader, int depth, bool allowsForeign)
     {
         var name = reader.NodeType == XmlNodeType.Element ? reader.LocalName : throw XmlValues.Malformed("The document has no root element.");
         if (depth > S3Limits.MaxXmlDepth)
@@ -208,7 +237,8 @@ internal sealed record XmlNode
             throw MalformedAt(reader, name, "is nested too deeply");
         }
 
-        if (!IsS3Namespace(reader.NamespaceURI))
+        var isForeign = !IsS3Namespace(reader.NamespaceURI);
+        if (isForeign && !allowsForeign)
         {
             throw MalformedAt(reader, name, $"must be in the namespace {S3Xml.Namespace}, but is in '{Shorten(reader.NamespaceURI)}'");
         }
@@ -216,7 +246,7 @@ internal sealed record XmlNode
         var type = ReadType(reader, name);
         if (reader.IsEmptyElement)
         {
-            return new XmlNode(name, "", []) { Type = type };
+            return new XmlNode(name, "", []) { Type = type, IsForeign = isForeign };
         }
 
         var children = ImmutableArray.CreateBuilder<XmlNode>();
@@ -229,7 +259,7 @@ internal sealed record XmlNode
             switch (reader.NodeType)
             {
                 case XmlNodeType.Element:
-                    children.Add(Read(reader, depth + 1));
+                    children.Add(Read(reader, depth + 1, allowsForeign));
                     break;
                 case XmlNodeType.Text or XmlNodeType.CDATA or XmlNodeType.SignificantWhitespace or XmlNodeType.Whitespace:
                     pieces.Append(reader.Value);
@@ -247,7 +277,11 @@ internal sealed record XmlNode
         }
 
         // White space between child elements is layout, not content.
-        return new XmlNode(name, children.Count > 0 && string.IsNullOrWhiteSpace(text) ? "" : text, children.DrainToImmutable()) { Type = type };
+        return new XmlNode(name, children.Count > 0 && string.IsNullOrWhiteSpace(text) ? "" : text, children.DrainToImmutable())
+        {
+            Type = type,
+            IsForeign = isForeign,
+        };
     }
 
     private static ReadOnlySpan<byte> StripBom(ReadOnlySpan<byte> document) => document.StartsWith("\uFEFF"u8) ? document[3..] : document;

@@ -63,16 +63,19 @@ export const policy = (place, account, changed) =>
     const current = (await read(place, 'policy'))?.text,
       said = current && explainPolicy(current, { bucket: place.bucket }),
       may = place.may('PutBucketPolicy');
+    // In MinIO mode, the server offers a form of the policy whose Deny statements apply only to anonymous requests.
+    const anonymousForm = current?.includes('Deny') && (await place.session.permissions(place.signal, place.bucket)).anonymous_policy;
+    const warnings = anonymousForm ? ['A Deny for everyone also blocks signed requests, including the root user. On MinIO, it blocks only anonymous requests.'] : [];
     const after = isDone => {
       if (isDone) changed();
       return isDone;
     };
-    const change = async () =>
+    const change = async draft =>
       after(
         await edit({
           title: `Policy for ${place.bucket}`,
           label: 'Policy',
-          text: current ? JSON.stringify(JSON.parse(current), null, 2) : '',
+          text: draft ? JSON.stringify(JSON.parse(draft), null, 2) : '',
           examples: bucketExamples(place.bucket, account),
           check: value => explainPolicy(value, { bucket: place.bucket }),
           send: async value => {
@@ -101,8 +104,8 @@ export const policy = (place, account, changed) =>
       );
     return {
       text: current ? undefined : 'No bucket policy.',
-      more: current && saying(said.faults.length ? ['This policy cannot be summarized. Open it to see the details.'] : said.sentences),
-      actions: [may && [current ? 'Change' : 'Create', change]],
+      more: current && saying(said.faults.length ? ['This policy cannot be summarized. Open it to see the details.'] : said.sentences, warnings),
+      actions: [may && [current ? 'Change' : 'Create', () => change(current)], may && anonymousForm && ['Limit to anonymous requests', () => change(anonymousForm)]],
       others: current && place.may('DeleteBucketPolicy') ? [['Remove', 'trash', remove, 'danger']] : [],
     };
   });

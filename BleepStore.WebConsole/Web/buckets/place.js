@@ -3,7 +3,7 @@ import { edit, pretty } from '../panels/editor.js';
 import { nothing } from '../panels/panels.js';
 
 /** Loads the bucket's usage and the user's permissions on it. */
-export const placeOf = async ({ s3, session, signal }, bucket) => ({ s3, bucket, signal, ...(await session.permissions(signal, bucket)) });
+export const placeOf = async ({ s3, session, signal }, bucket) => ({ s3, session, bucket, signal, ...(await session.permissions(signal, bucket)) });
 
 /** The placeholder for users who cannot read any of the settings. */
 export const hidden = () => nothing('lock', 'You do not have permission to view these settings', 'Ask your administrator for access.');

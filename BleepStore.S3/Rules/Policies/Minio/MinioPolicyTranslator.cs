@@ -33,6 +33,8 @@ internal sealed class MinioPolicyTranslator
 
     private MinioPolicyTranslator(string? bucket, MinioPolicyLimits limits) => (_bucket, _limits) = (bucket, limits);
 
+    private bool KeepsDenials { get; init; }
+
     /// <summary>Translates the policy of a user, group or service account.</summary>
     /// <exception cref="PolicyException">The text is not a valid MinIO policy, or exceeds a limit.</exception>
     public static MinioPolicyTranslation TranslateIdentityPolicy(string text, MinioPolicyLimits? limits = null)
@@ -42,6 +44,11 @@ internal sealed class MinioPolicyTranslator
     /// <exception cref="PolicyException">The text is not a valid MinIO policy for this bucket.</exception>
     public static MinioPolicyTranslation TranslateBucketPolicy(string text, string bucket)
         => new MinioPolicyTranslator(bucket, MinioPolicyLimits.Default).Translate(text);
+
+    /// <summary>Like <see cref="TranslateBucketPolicy"/>, but a Deny for everyone also applies to signed requests, as on AWS.</summary>
+    /// <exception cref="PolicyException">The text is not a valid MinIO policy for this bucket.</exception>
+    public static MinioPolicyTranslation TranslateKeepingDenials(string text, string bucket)
+        => new MinioPolicyTranslator(bucket, MinioPolicyLimits.Default) { KeepsDenials = true }.Translate(text);
 
     private MinioPolicyTranslation Translate(string text)
     {
@@ -61,13 +68,14 @@ internal sealed class MinioPolicyTranslator
         var isAnonymousOnly = _bucket is not null && statements.Any(statement => statement.IsForEveryone && (statement.IsDeny || statement.RefersToCaller));
         if (isAnonymousOnly)
         {
-            _changes.Add("Limited every statement to anonymous requests, because MinIO does not apply bucket policies to signed requests.");
+            var limited = KeepsDenials ? "Allow statement" : "statement";
+            _changes.Add($"Limited every {limited} to anonymous requests, because MinIO does not apply bucket policies to signed requests.");
         }
 
         foreach (var statement in statements)
         {
             _number++;
-            Add(statement, isAnonymousOnly);
+            Add(statement, isAnonymousOnly && !(KeepsDenials && statement.IsDeny));
         }
 
         if (_changes.Count == 0 && _losses.Count == 0 && text.Length <= _limits.MaxTranslatedCharacters && FindError(text) is null)

@@ -29,8 +29,9 @@ internal sealed class MinioStatement
             _ => throw new PolicyException("The Effect of each statement must be Allow or Deny."),
         };
         var principal = fields.GetValueOrDefault("Principal");
-        IsForEveryone = ReadStrings(principal.ValueKind == JsonValueKind.Object ? ReadFields(principal, "AWS").GetValueOrDefault("AWS") : principal)
-            .Contains("*", StringComparer.Ordinal);
+        var principals = ReadStrings(principal.ValueKind == JsonValueKind.Object ? ReadFields(principal, "AWS").GetValueOrDefault("AWS") : principal);
+        HasPrincipal = !principals.IsEmpty;
+        IsForEveryone = principals.Contains("*", StringComparer.Ordinal);
         (IsNotAction, Actions) = ReadEither(fields, "Action");
         _patterns = [.. Actions.Select(MinioActions.Compile)];
         (IsNotResource, var resources) = ReadEither(fields, "Resource");
@@ -56,6 +57,8 @@ internal sealed class MinioStatement
     public string Sid { get; }
 
     public bool IsDeny { get; }
+
+    public bool HasPrincipal { get; }
 
     /// <summary>Whether the principal is the wildcard.</summary>
     public bool IsForEveryone { get; }
