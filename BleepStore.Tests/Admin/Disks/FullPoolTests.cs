@@ -41,8 +41,11 @@ public sealed class FullPoolTests : IAsyncDisposable
         await CopyAsync(3);
         var reserved = MeasureFiles() * 3;
         _capacity = MeasureFiles() + reserved + MinFree;
+
+        // Each disk adds the other disks' links to its own at its next measurement.
+        await TestTimeout.UntilAsync(async () => (await _store.ListAsync())["disks"]!.AsArray()
+            .All(disk => disk!["reserved_bytes"]!.GetValue<long>() == reserved && disk["available_bytes"]!.GetValue<long>() == 0));
         (await _store.RunAsync(ExitCodes.Failure, "disk", "list", "--check")).ShouldMatch("(?s)AVAILABLE +RESERVED.*reserved for linked copies");
-        (await _store.ListAsync())["disks"]![0]!["reserved_bytes"]!.GetValue<long>().ShouldBe(reserved);
         await Should.ThrowAsync<AmazonS3Exception>(() => _store.PutAsync("rejected", Length));
         var shared = ListFiles().FindAll(path => Path.GetFileName(path).StartsWith("0200", StringComparison.Ordinal));
         using (var file = File.OpenHandle(shared[0], FileMode.Open, FileAccess.Write, FileShare.ReadWrite))

@@ -10,7 +10,7 @@ using BleepStore.Metadata.Snapshots;
 using BleepStore.Metadata.Sqlite;
 using BleepStore.Provisioning.Store.Conversion;
 using BleepStore.Storage.Pool.Layout;
-using BleepStore.Tests.Support.Processes;
+using BleepStore.Tests.Support.Repository;
 using BleepStore.Transfer.Migration;
 
 namespace BleepStore.Tests.Transfer.Migration;
@@ -41,9 +41,8 @@ public sealed class StoredRecordTests : MigrationTest
     [Fact]
     public void Every_store_property_is_carried_or_has_a_reason()
     {
-        var writers = Directory.EnumerateDirectories(RepositoryPaths.Root, "BleepStore.*")
-            .Where(project => Path.GetFileName(project) != "BleepStore.Tests")
-            .SelectMany(project => Directory.EnumerateFiles(project, "*.cs", SearchOption.AllDirectories))
+        var writers = RepositoryFiles.Find(".cs")
+            .Where(file => !RepositoryFiles.Relative(file).StartsWith("BleepStore.Tests/", StringComparison.Ordinal))
             .SelectMany(file => PropertyWrite.Matches(File.ReadAllText(file)).Select(match => $"{Path.GetFileNameWithoutExtension(file)} {match.Groups["name"]}"))
             .Except(["UpdateProperty Name", "CarriedProperties name"]);
 

@@ -81,7 +81,7 @@ internal static class StoredRecords
         new(
             "pool/index/", StoreMoves.None, "The leader builds the index again.",
             "PoolIndexCommands Name", "PoolIndexCommands name", "PoolIndexCommands row.Name", "PoolIndexCommands PoolIndexRows.Term",
-            "PoolIndexSteps name", "PoolIndexSteps PoolIndexRows.Term"),
+            "PoolIndexSteps name", "PoolIndexSteps PoolIndexRows.Term", "MetadataIndexCatalog PoolIndexRows.Term"),
         new("remote-bucket-owner/", All, "", "RemoteBucketOwners NameOf"),
         new("backup/", OnSameStorage, "A restored store begins its own series of backups.", "BackupReceipt property"),
         new("restored", OnSameStorage, "A restore sets its own.", "CloneGuard name"),
