@@ -39,9 +39,10 @@ internal static class JobTable
     private static string Describe(JobView job)
     {
         var success = job.LastSuccess is { } time ? $"last success {DiskTable.Time(time)}" : "no success yet";
+        var name = job.Server is null ? job.Name : $"{job.Name} on {job.Server}";
         return job.State == "stalled"
-            ? $"{job.Name} has stalled: {success}."
-            : $"{job.Name} is {job.State}: {RedundancyText.Count(job.ConsecutiveFailures, "consecutive failure")}, "
+            ? $"{name} has stalled: {success}."
+            : $"{name} is {job.State}: {RedundancyText.Count(job.ConsecutiveFailures, "consecutive failure")}, "
                 + $"{(job.FailedItems > 0 ? $"{RedundancyText.Count(job.FailedItems, "failed item")}, " : "")}{success}. Last error: {job.LastError}";
     }
 }

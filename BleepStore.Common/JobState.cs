@@ -17,6 +17,7 @@ internal sealed class JobState : IDisposable
     private readonly TimeSpan _stallLimit;
     private readonly Action<Exception>? _log;
     private DateTimeOffset? _lastSuccess;
+    private long? _completedAt;
     private (string Reason, DateTimeOffset Time)? _lastFailure;
     private (long First, long Last) _failedAt;
     private long _progressAt;
@@ -112,6 +113,7 @@ internal sealed class JobState : IDisposable
             {
                 (Failures, _isLogged) = (0, false);
                 _history.LastSuccess = _lastSuccess = Time.GetUtcNow();
+                _completedAt = hasMore ? _completedAt : Time.GetTimestamp();
             }
         }
     }
@@ -168,7 +170,11 @@ internal sealed class JobState : IDisposable
             : JobHealth.Failing;
         var failure = Failures > 0 ? _lastFailure : _history.LastFailure;
         return new JobStatus(
-            _history.Name, health, _lastSuccess, Failures, _history.Failures, Math.Max(PassItems, _previousPass ?? 0), failure?.Reason, failure?.Time);
+            _history.Name, health, _lastSuccess, Failures, _history.Failures, Math.Max(PassItems, _previousPass ?? 0), failure?.Reason, failure?.Time)
+        {
+            NeedsLeadership = Job?.Leadership is not null,
+            CompletedAt = _completedAt,
+        };
     }
 
     public void Dispose()

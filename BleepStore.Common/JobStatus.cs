@@ -1,24 +1,24 @@
 namespace BleepStore.Common;
 
-/// <summary>How a job is doing, from best to worst.</summary>
+/// <summary>How a job is doing, from best to worst. Heartbeats carry the numbers.</summary>
 internal enum JobHealth
 {
     /// <summary>Another server is the leader and runs the job.</summary>
-    Standby,
+    Standby = 0,
 
     /// <summary>The job is held back until a conversion is confirmed.</summary>
-    Paused,
+    Paused = 1,
 
-    Ok,
+    Ok = 2,
 
     /// <summary>The last attempt failed, but the failures have not lasted long.</summary>
-    Retrying,
+    Retrying = 3,
 
     /// <summary>Every attempt for at least <see cref="JobState.FailingTime"/> has failed or skipped failed items.</summary>
-    Failing,
+    Failing = 4,
 
     /// <summary>A step has made no progress within the job's stall limit.</summary>
-    Stalled,
+    Stalled = 5,
 }
 
 /// <summary>The status of the jobs that share a name. The worst of them determines the health and the consecutive failures.</summary>
@@ -38,6 +38,18 @@ internal sealed record JobStatus(
 {
     /// <summary>True if the job needs an operator.</summary>
     public bool IsDegraded => Health >= JobHealth.Failing;
+
+    /// <summary>True if the job has a <see cref="Job.Leadership"/>.</summary>
+    public bool NeedsLeadership { get; init; }
+
+    /// <summary>The timestamp at which this server last completed a pass without a failure.</summary>
+    public long? CompletedAt { get; init; }
+
+    /// <summary>The server that ran the job, or null for this one.</summary>
+    public string? Server { get; init; }
+
+    /// <summary>True if only the leader may run the job, but it is not configured for it.</summary>
+    public bool IsUnattended { get; init; }
 }
 
 /// <summary>What the jobs of one name share. It outlives them, so that a job that starts again keeps its counters. Guarded by its lock.</summary>

@@ -7,6 +7,7 @@ using BleepStore.Maintenance.Ownership;
 using BleepStore.Maintenance.Presence;
 using BleepStore.Maintenance.Tiering;
 using BleepStore.Metadata;
+using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Content.Writing;
 using BleepStore.S3.Pipeline;
 using BleepStore.ServiceDefaults;
@@ -27,6 +28,9 @@ internal sealed record MaintenanceSettings(TimeSpan UploadLease, bool IsWritable
 
     /// <summary>True if tiers are configured.</summary>
     public bool HasTiers { get; init; }
+
+    /// <summary>The settings to compare with the other servers, or null if the store is not shared.</summary>
+    public IReadOnlyDictionary<string, string>? Shared { get; init; }
 }
 
 /// <summary>Registers the background work.</summary>
@@ -68,6 +72,7 @@ internal static class MaintenanceRegistration
         services.TryAddSingleton<IntegrityChecks>();
         services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<IntegrityChecks>());
         services.AddSingleton<IHealthCondition, JobsCondition>();
+        AddHeartbeatParts(services, settings);
         if (settings.Scrub is { } scrub)
         {
             services.AddSingleton(scrub);
@@ -86,6 +91,22 @@ internal static class MaintenanceRegistration
         }
 
         return services;
+    }
+
+    private static void AddHeartbeatParts(IServiceCollection services, MaintenanceSettings settings)
+    {
+        services.AddSingleton<StoreJobs>();
+        services.AddSingleton<IHeartbeatPart>(provider => provider.GetRequiredService<StoreJobs>());
+        if (settings is { IsWritable: true, Shared: { } shared })
+        {
+            services.AddSingleton(provider => new SettingsAgreement(
+                shared,
+                provider.GetRequiredService<RootKey>(),
+                provider.GetRequiredService<TimeProvider>(),
+                provider.GetRequiredService<ILogger<SettingsAgreement>>()));
+            services.AddSingleton<IHeartbeatPart>(provider => provider.GetRequiredService<SettingsAgreement>());
+            services.AddSingleton<IHealthCondition>(provider => provider.GetRequiredService<SettingsAgreement>());
+        }
     }
 
     // These services start in this order and stop in reverse. The heartbeat must outlive the others, because they write to the store.

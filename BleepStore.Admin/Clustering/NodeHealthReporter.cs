@@ -1,5 +1,6 @@
 using BleepStore.Cluster;
 using BleepStore.Maintenance.Integrity;
+using BleepStore.Maintenance.Presence;
 using BleepStore.Metadata;
 using BleepStore.Provisioning.Restart;
 using BleepStore.S3.Pipeline;
@@ -33,7 +34,10 @@ internal sealed class NodeHealthReporter(
         ReadConsistency.IsLocal = false;
         var lag = node.FindLagAsync(cancellationToken);
         var report = await health.CheckAsync(cancellationToken);
+
+        // A rolling restart waits for a healthy cluster after each node, so a difference that only the next restart ends must not count.
         var problems = report.Entries
+            .Where(check => check.Key != SettingsAgreement.CheckName)
             .Where(check => check.Key != MembersCondition.Key && check.Value.Status != HealthStatus.Healthy)
             .Select(check => $"{check.Key}: {check.Value.Description ?? check.Value.Exception?.Message ?? "See the log of that node."}");
         var replicas = node.Replicas;

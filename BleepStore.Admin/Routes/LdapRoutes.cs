@@ -1,5 +1,6 @@
 using BleepStore.Common;
 using BleepStore.Maintenance.Background;
+using BleepStore.Maintenance.Presence;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
@@ -12,7 +13,7 @@ namespace BleepStore.Admin.Routes;
 
 /// <summary>Routes under <c>/admin/ldap</c>. The <c>user</c> or <c>group</c> parameter takes a DN or a name.</summary>
 internal sealed class LdapRoutes(
-    IMetadataStore metadata, LdapDirectory directory, DirectoryIdentities records, DirectoryMappings mappings, IdentityEditor identities, JobRunner jobs)
+    IMetadataStore metadata, LdapDirectory directory, DirectoryIdentities records, DirectoryMappings mappings, IdentityEditor identities, StoreJobs jobs)
     : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes =>
@@ -52,7 +53,7 @@ internal sealed class LdapRoutes(
         var users = await records.ListAsync(IdentityKind.User, cancellationToken);
         var states = users.CountBy(records.StateOf, StringComparer.Ordinal).ToDictionary(StringComparer.Ordinal);
         var unbound = await mappings.ListUnappliedAsync(cancellationToken);
-        var job = Array.Find(jobs.List(), status => status is { Name: DirectorySync.JobName, Health: JobHealth.Failing or JobHealth.Stalled });
+        var job = Array.Find(jobs.List(), status => status.Name == DirectorySync.JobName && (status.IsDegraded || status.IsUnattended));
         var syncProblem = job is null ? null : job.Health == JobHealth.Stalled ? "The synchronization has stalled." : job.LastError;
         var isHealthy = Array.TrueForAll(servers, server => server.Problem is null) && job is null && unbound.Count == 0 && !states.ContainsKey("unverified");
         return AdminResponse.Ok(new LdapStatusView(isHealthy, servers, states, [.. unbound], syncProblem));

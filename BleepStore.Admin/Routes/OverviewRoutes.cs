@@ -4,9 +4,9 @@ using BleepStore.Admin.Observability.Health;
 using BleepStore.Admin.Observability.Metrics;
 using BleepStore.Cluster;
 using BleepStore.Cluster.Monitoring;
-using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Maintenance.Integrity;
+using BleepStore.Maintenance.Presence;
 using BleepStore.Metadata;
 using BleepStore.Provisioning.Restart;
 using BleepStore.Provisioning.Store;
@@ -26,8 +26,9 @@ namespace BleepStore.Admin.Routes;
 /// </summary>
 internal sealed class OverviewRoutes(
     OpenedStore store, BleepStoreOptions options, DiskReporter reporter, HealthMonitor health, DrainState drain, IntegrityChecks checks,
-    BackupHistory backups, ReplicationReporter replication, TierReporter tiers, JobRunner jobs, TimeProvider time,
-    CertificateExpiry certificates, MetadataDiskSpace metadataDisk, ClusterMonitor? monitor = null, RestartMonitor? restart = null) : IAdminRoutes
+    BackupHistory backups, ReplicationReporter replication, TierReporter tiers, StoreJobs jobs, TimeProvider time,
+    CertificateExpiry certificates, MetadataDiskSpace metadataDisk, ClusterMonitor? monitor = null, RestartMonitor? restart = null,
+    SettingsAgreement? agreement = null) : IAdminRoutes
 {
     public const string Path = "/admin/overview";
 
@@ -80,6 +81,7 @@ internal sealed class OverviewRoutes(
                 .. expiringSoon,
                 .. nextStart?.Warnings ?? [],
                 .. metadataDisk.ListWarnings(),
+                .. agreement?.ListWarnings() ?? [],
                 .. cluster?.Warnings ?? [],
                 .. space?.Disks.MetadataNotes ?? [],
                 .. DescribeDeadLetters(counts?.Backlog.DeadLetters),

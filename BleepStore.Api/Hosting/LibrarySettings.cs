@@ -42,12 +42,13 @@ internal static class LibrarySettings
         },
     };
 
-    public static MaintenanceSettings ForMaintenance(BleepStoreOptions options)
+    public static MaintenanceSettings ForMaintenance(BleepStoreOptions options, OpenedStore store)
         => new(options.Limits.UploadLease, IsWritable: !options.Server.IsReadOnly)
         {
             Scrub = options.Scrub,
             HasDirectory = options.ExternalUsers.Ldap is not null,
             HasTiers = !options.Tiers.IsEmpty,
+            Shared = store.Metadata.IsShared ? SharedSettings.Select(options.Effective) : null,
         };
 
     public static TransferSettings ForTransfer(BleepStoreOptions options, HostEnvironmentValues environment)

@@ -43,7 +43,7 @@ internal static class ServerRegistration
 
         services.AddS3(LibrarySettings.ForS3(options));
         services.AddEventDelivery(options.Queue);
-        services.AddMaintenance(LibrarySettings.ForMaintenance(options));
+        services.AddMaintenance(LibrarySettings.ForMaintenance(options, store));
         services.AddTransfer(LibrarySettings.ForTransfer(options, environment), store.Metadata, store.Storage);
         services.AddReplication(options.Replication, isWritable: !options.Server.IsReadOnly);
         services.AddDiskOperations(store, options);

@@ -20,7 +20,8 @@ namespace BleepStore.Maintenance.Presence;
 /// </summary>
 internal sealed partial class Heartbeat(
     IMetadataStore metadata, ReaderRegistry readers, NodeBoot boot, Rejoiner rejoiner, TimeProvider time, ILogger<Heartbeat> logger,
-    JobRunner? jobs = null, StorageTiers? tiers = null) : BackgroundService, IHealthCondition, IServerPresence, ILeadership
+    JobRunner? jobs = null, StorageTiers? tiers = null, IEnumerable<IHeartbeatPart>? parts = null)
+    : BackgroundService, IHealthCondition, IServerPresence, ILeadership
 {
     // Allows for clocks that run at slightly different rates.
     private const double LeaseMargin = 1.03;
@@ -36,6 +37,7 @@ internal sealed partial class Heartbeat(
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
     private readonly WorkSignal _sendNow = new();
     private readonly string? _tiers = TierDefinition.Summarize(tiers?.All.Select(tier => tier.Definition) ?? []);
+    private readonly IHeartbeatPart[] _parts = [.. parts ?? []];
     private long _beat = 1;
     private long _reportedAt;
     private string? _loggedFailure;
@@ -216,7 +218,7 @@ internal sealed partial class Heartbeat(
     internal async Task<TimeSpan> SendHeartbeatAsync(CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();
-        var own = Describe();
+        var own = _parts.Aggregate(Describe(), (heartbeat, part) => part.AddTo(heartbeat));
         _silence.Begin();
 
         // A server that yields stops its work first, and keeps the leadership for one more lease so that the work has ended.
@@ -242,6 +244,7 @@ internal sealed partial class Heartbeat(
         Interlocked.Exchange(ref _renewed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
         _silence.Observe(peers, usualGap: own.Lease - ShortInterval);
         OnPeersRead?.Invoke(peers);
+        Array.ForEach(_parts, part => part.Observe(own with { IsLeader = _isLeader }, peers));
         var delay = (CompareImpairments(own.Impairments, peers) ? ShortInterval : Interval) - time.GetElapsedTime(started);
         delay = delay < ShortInterval ? ShortInterval : delay;
         foreach (var peer in peers)

@@ -34,6 +34,13 @@ internal static class ServerRecordEncoding
         writer.OptionalText(15, record.RootKeyIds);
         writer.OptionalText(16, record.Tiers);
         ServerEventStatusEncoding.Write(writer, 20, record.Events);
+        writer.Number(40, record.SettingsStamp);
+        writer.OptionalText(41, record.SettingHashes);
+        foreach (var job in record.Jobs ?? [])
+        {
+            JobStatusEncoding.Write(writer, 42, job);
+        }
+
         return writer.Written;
     }
 
@@ -64,6 +71,9 @@ internal static class ServerRecordEncoding
                 case 20: record = record with { Events = ServerEventStatusEncoding.Read(reader.Message()) }; break;
                 case 30: record = record with { FeatureLevel = reader.Int32() }; break;
                 case 31: record = record with { ReplicationChanges = reader.Number() }; break;
+                case 40: record = record with { SettingsStamp = reader.Number() }; break;
+                case 41: record = record with { SettingHashes = reader.Text() }; break;
+                case 42: record = record with { Jobs = [.. record.Jobs ?? [], JobStatusEncoding.Read(reader.Message())] }; break;
             }
         }
 

@@ -60,6 +60,18 @@ public sealed record ServerRecord
 
     /// <summary>The fingerprints of the server's tiers, separated by spaces. Null if it has none.</summary>
     internal string? Tiers { get; init; }
+
+    /// <summary>A keyed hash of the settings that all servers must share. Zero if the server's release does not report it.</summary>
+    internal long SettingsStamp { get; init; }
+
+    /// <summary>A keyed hash for each of those settings. Null unless the stamps differ.</summary>
+    internal string? SettingHashes { get; init; }
+
+    /// <summary>The status of the leader's jobs. Most heartbeats leave it out.</summary>
+    internal JobStatus[]? Jobs { get; init; }
+
+    /// <summary>Identifies the server in a message.</summary>
+    internal string DisplayName => Node is null ? $"server {Name} (process {ProcessId})" : $"node {Node}";
 }
 
 /// <summary>The requests that a server cannot serve.</summary>

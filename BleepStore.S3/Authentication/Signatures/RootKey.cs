@@ -146,6 +146,9 @@ internal sealed class RootKey
         }
     }
 
+    /// <summary>Derives a key for another purpose from the current key.</summary>
+    public byte[] Derive(string purpose) => HKDF.DeriveKey(HashAlgorithmName.SHA256, _keys[0].Key, SizeBytes, info: Encoding.UTF8.GetBytes(purpose));
+
     public override string ToString() => $"root key {Id}";
 
     private byte[]? FindKey(ReadOnlySpan<byte> id)

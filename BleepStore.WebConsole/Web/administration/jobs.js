@@ -1,4 +1,4 @@
-// The state of each background job on this server.
+// The state of each background job of this server and of the maintenance leader.
 import { h } from '../lib/dom.js';
 import { count, date, number } from '../lib/format.js';
 import { badge } from '../panels/panels.js';
@@ -32,7 +32,7 @@ function render({ jobs: all }) {
 
 const row = job =>
   h('tr', {},
-    h('th', { scope: 'row' }, h('code', {}, job.name)),
+    h('th', { scope: 'row' }, h('code', {}, job.name), job.server && h('span', { class: 'soft' }, ` on ${job.server}`)),
     h('td', {}, badge(...(STATES[job.state] ?? [job.state]))),
     h('td', { 'data-label': 'Last success' }, date(job.last_success) || h('span', { class: 'soft' }, 'None yet')),
     h('td', { 'data-label': 'Consecutive failures' }, number(job.consecutive_failures), job.failed_items > 0 && ` (${count(job.failed_items, 'failed item')})`),
