@@ -66,6 +66,20 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
     [InlineData(
         "{mode: stateless, persistence: {drives: {count: 4}}}",
         "requires stateless.postgres.existingSecret", "Set config.storage.backend", "persistence.drives requires")]
+    [InlineData(
+        """
+        buckets:
+          - 0123
+          - name: logs
+            tags: {archived: no}
+            lifecycle: [{Filter: {Prefix: 2024.10}}]
+            policy: {Statement: [{Condition: {StringEquals: {team: 0123}}}]}
+        users: [{name: app, existingSecret: a, groups: [1.10]}]
+        config:
+          auth: {oidc: {providers: [{client_ids: [0123]}]}, roles: [{tags: {site: no}}]}
+          storage: {tiers: [{aws: {prefix: 2024.10}}]}
+        """,
+        "'/buckets/0'", "/tags/archived", "/Filter/Prefix", "/StringEquals/team", "/users/0/groups/0", "/client_ids/0", "/tags/site", "/aws/prefix")]
     public async Task Invalid_values_are_rejected(string values, params string[] messages)
     {
         var error = await Assert.ThrowsAsync<ToolFailedException>(() => api.HelmAsync(values, "template", HelmRelease.Chart, "--values=-"));
@@ -109,6 +123,36 @@ public sealed class HelmValuesTests(KubernetesApi api) : IClassFixture<Kubernete
         documents["quota"]!.ShouldContain("10000000000");
         documents["lifecycle"]!.ShouldContain("<Days>7</Days>");
         documents["policy"]!.ShouldContain("photos/${aws:username}/*");
+    }
+
+    [Fact]
+    public async Task The_buckets_of_a_user_give_the_same_policy_as_in_the_configuration_file()
+    {
+        const string Policy = "{Statement: {Effect: Deny, Action: '*', Resource: '*', Condition: {Bool: {'aws:SecureTransport': false}}}}";
+        const string Access = "buckets: {photos: write, logs: read, docs: write}, policies: " + Policy;
+        var rendered = await api.HelmAsync(
+            $"users: [{{name: app, existingSecret: a, {Access}}}]", "template", HelmRelease.Chart, "-f", "-", "-s", "templates/configmap.yaml");
+
+        var chart = ReadPolicies(rendered.Split("bleepstore.yaml: |")[1].Replace("_key_file: /app/secrets/a/", "_key: app-", StringComparison.Ordinal));
+        var file = ReadPolicies($"auth: {{users: [{{access_key: app, secret_key: app-secret-key, account: root, {Access}}}]}}");
+
+        (chart.Length, file.Length, chart[1]).ShouldBe((2, 2, file[1]));
+
+        static string[] ReadPolicies(string yaml)
+        {
+            using var file = new TemporaryFile(yaml);
+            var secrets = new Dictionary<string, string> { ["BLEEPSTORE__AUTH__ACCESS_KEY"] = "root-key", ["BLEEPSTORE__AUTH__SECRET_KEY"] = "root-secret-key" };
+            return [.. ConfigurationLoader.Load(file.Path, secrets, new Dictionary<string, SourcedValue>()).Auth.Users[0].Policies];
+        }
+    }
+
+    [Fact]
+    public async Task An_empty_request_timeout_omits_the_timeouts_of_a_route()
+    {
+        const string Values = "httpRoute: {s3: {host: a.example, parentRefs: [{name: public}]}}";
+
+        (await api.HelmAsync(Values, "template", HelmRelease.Chart, "--values=-")).ShouldContain("\n      timeouts: {request: 0s}\n");
+        (await api.HelmAsync(Values, "template", HelmRelease.Chart, "--values=-", "--set=httpRoute.s3.requestTimeout=")).ShouldNotContain("timeouts:");
     }
 
     [Fact]

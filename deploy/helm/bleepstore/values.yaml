@@ -155,12 +155,15 @@ httpRoute:
     parentRefs: []
     # The protocol of the Gateway's listener, for the URLs that the console creates.
     scheme: https
+    # 0s disables the timeout. An empty string omits the route's timeouts, which GKE's gateway rejects.
+    requestTimeout: 0s
     annotations: {}
     virtualHosts: false
   console:
     host: ""
     parentRefs: []
     scheme: https
+    requestTimeout: 0s
     annotations: {}
 
 # The release's pods can always reach each other and DNS.

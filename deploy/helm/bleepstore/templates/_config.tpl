@@ -90,7 +90,8 @@
   {{- end -}}
 {{- end -}}
 {{- with $statements -}}
-  {{- $_ := set $user "policies" (append ($user.policies | default list) (dict "Version" "2012-10-17" "Statement" .)) -}}
+  {{- $policies := $user.policies | default list -}}
+  {{- $_ := set $user "policies" (append (kindIs "slice" $policies | ternary $policies (list $policies)) (dict "Version" "2012-10-17" "Statement" .)) -}}
 {{- end -}}
 {{ toJson $user }}
 {{- end }}

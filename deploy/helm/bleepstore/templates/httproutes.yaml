@@ -19,8 +19,10 @@ spec:
   rules:
     - matches:
         - path: {type: PathPrefix, value: /}
+      {{- with dig "requestTimeout" "0s" $route }}
       # Envoy otherwise ends every transfer after 15 seconds.
-      timeouts: {request: 0s}
+      timeouts: {request: {{ . }}}
+      {{- end }}
       # Includes the API's defaults, so that GitOps tools see no difference.
       backendRefs:
         - {group: "", kind: Service, name: {{ include "bleepstore.fullname" $ }}{{ $suffix }}, port: {{ get $.Values.ports $port }}, weight: 1}
