@@ -136,6 +136,7 @@ internal static class ConfigurationLoader
         options = options with { Deletion = DeletionOptions.Read(settings, options) };
         settings.RejectUnknown();
         SkippedSettings.Reject(settings, environment);
+        EmptyVariables.Reject(settings);
         ConfigurationValidator.Check(options, settings);
         UnusedSettings.Check(options, settings);
         ImmutableArray<string> warnings =

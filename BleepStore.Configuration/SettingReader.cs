@@ -372,6 +372,10 @@ internal sealed class SettingReader(IConfigurationRoot configuration)
         return null;
     }
 
+    /// <inheritdoc cref="ISettingOrigin.FindEmptyVariable"/>
+    public string? FindEmptyVariable(string key)
+        => (configuration.Providers.LastOrDefault(source => source.TryGet(PathOf(key), out _)) as ISettingOrigin)?.FindEmptyVariable(PathOf(key));
+
     private static string PathOf(string key) => key.Replace('.', ':');
 
     /// <summary>Replaces list indexes with wildcards: <c>auth.users.0.id</c> becomes <c>auth.users.*.id</c>.</summary>

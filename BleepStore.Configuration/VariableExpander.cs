@@ -8,7 +8,8 @@ namespace BleepStore.Configuration;
 /// are not expanded again, because secrets may contain dollar signs.
 /// </summary>
 /// <param name="variables">Environment variables by name.</param>
-internal sealed class VariableExpander(IReadOnlyDictionary<string, string> variables)
+/// <param name="markEmpty">Returns the text for a variable that is empty without an explicit default, such as <c>${NAME:-}</c>.</param>
+internal sealed class VariableExpander(IReadOnlyDictionary<string, string> variables, Func<string, string>? markEmpty = null)
 {
     private const int MaxDepth = 8;
 
@@ -34,7 +35,7 @@ internal sealed class VariableExpander(IReadOnlyDictionary<string, string> varia
                 return NotSet(leading);
             }
 
-            result.Append(value);
+            Append(leading, value, result);
             text = text[(leading.Length + 1)..];
         }
         else if (depth == 0 && text is ['$', '$', ..] && LeadingName(text[1..]).Length > 0)
@@ -94,17 +95,26 @@ internal sealed class VariableExpander(IReadOnlyDictionary<string, string> varia
         {
             case ['-', .. var fallback] when !isSet:
                 return Expand(fallback, result, depth + 1);
-            case ['+', .. var other]:
-                return isSet ? Expand(other, result, depth + 1) : null;
+            case ['-']:
+                result.Append(value);
+                return null;
+            case ['+', .. var other] when isSet:
+                return Expand(other, result, depth + 1);
+            case ['+', ..]:
+                Append(name, value: null, result);
+                return null;
             case ['?', .. { Length: > 0 } message] when !isSet:
                 return $"the variable {name} is {(value is null ? "not set" : "empty")}: {message}";
             case [] or ['?'] when !isSet:
                 return value is null ? NotSet(name) : $"the variable {name} is empty.";
             default:
-                result.Append(value);
+                Append(name, value, result);
                 return null;
         }
     }
+
+    private void Append(string name, string? value, StringBuilder result)
+        => result.Append(markEmpty is not null && string.IsNullOrWhiteSpace(value) ? markEmpty(name) : value);
 
     private static string Malformed => "has a malformed placeholder; write ${NAME}, or $${ for a literal ${.";
 

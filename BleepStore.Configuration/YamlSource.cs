@@ -10,13 +10,15 @@ namespace BleepStore.Configuration;
 /// <summary>A YAML configuration source that tracks line numbers and expands environment variables in all values except policies.</summary>
 internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string> environment) : IConfigurationSource
 {
-    public IConfigurationProvider Build(IConfigurationBuilder builder) => new Provider(path, new VariableExpander(environment));
+    public IConfigurationProvider Build(IConfigurationBuilder builder)
+        => new Provider(path, new VariableExpander(environment), new VariableExpander(environment, EmptyVariables.Mark));
 
-    private sealed class Provider(string path, VariableExpander placeholders) : ConfigurationProvider, ISettingOrigin
+    private sealed class Provider(string path, VariableExpander placeholders, VariableExpander marking) : ConfigurationProvider, ISettingOrigin
     {
         private const int MaxDocumentDepth = 16;
 
         private readonly Dictionary<string, long> _lines = new(StringComparer.OrdinalIgnoreCase);
+        private readonly Dictionary<string, string?> _emptyVariables = new(StringComparer.OrdinalIgnoreCase);
         private readonly string _name = Path.GetFileName(path);
         private readonly List<string> _errors = [];
         private YamlDiagnostics _text = new("");
@@ -26,6 +28,8 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
         public IEnumerable<string> EmptyKeys => _lines.Keys.Where(path => !Data.ContainsKey(path));
 
         public string OriginOf(string path) => string.Create(CultureInfo.InvariantCulture, $"{_name}:{_lines.GetValueOrDefault(path)}");
+
+        public string? FindEmptyVariable(string path) => _emptyVariables.GetValueOrDefault(path);
 
         public override void Load()
         {
@@ -69,18 +73,22 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
                 case var _ when YamlDiagnostics.FindDroppedText(node) is { } reason:
                     AddError(at, node.Start.Line, reason);
                     break;
+                case var _ when !(node is YamlScalarNode empty && IsNull(empty)) && YamlForms.IsSinglePolicy(at, node):
+                    Add(Join(at, "0"), node);
+                    break;
                 case YamlMappingNode or YamlSequenceNode when DeclaredKeys.IsDocument(at):
                     // Store the whole document as one JSON string. It cannot be split into configuration keys, because its field names are
                     // case-sensitive and may contain colons.
-                    AddValue(at, ToJson(at, node, depth: 0)?.ToJsonString(), node.Start.Line);
+                    AddDocument(at, node);
                     break;
                 case YamlMappingNode { Children.Count: 0 } or YamlSequenceNode { Children.Count: 0 } when at.Length > 0:
                     _lines[at] = node.Start.Line;
                     break;
                 case YamlMappingNode map:
-                    foreach (var (key, value) in map.Children)
+                    // As in Compose, a top-level key that starts with x- only holds anchors.
+                    foreach (var (key, value) in YamlForms.ListEntries(map).Where(entry => at.Length > 0 || entry.Key is not ['x', '-', ..]))
                     {
-                        Add(Join(at, YamlDiagnostics.Restore(key.ToString())), value);
+                        Add(Join(at, key), value);
                     }
 
                     break;
@@ -125,7 +133,16 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
             }
 
             AddValue(at, Expand(at, scalar), scalar.Start.Line);
+            _emptyVariables[at] = EmptyVariables.FindWidening(at, Mark(scalar));
         }
+
+        private void AddDocument(string at, YamlNode node)
+        {
+            AddValue(at, ToJson(at, node, scalar => Expand(at, scalar), depth: 0)?.ToJsonString(), node.Start.Line);
+            _emptyVariables[at] = EmptyVariables.FindWidening(at, ToJson(at, node, Mark, depth: 0)?.ToJsonString() ?? "");
+        }
+
+        private string Mark(YamlScalarNode scalar) => marking.Expand(YamlDiagnostics.Restore(scalar.Value ?? "")).Text;
 
         private void AddValue(string at, string? value, long line)
         {
@@ -155,14 +172,14 @@ internal sealed class YamlSource(string path, IReadOnlyDictionary<string, string
         }
 
         // Every scalar becomes a string. Policies and S3's XML documents accept numbers and booleans in string form.
-        private JsonNode? ToJson(string at, YamlNode node, int depth) => node switch
+        private JsonNode? ToJson(string at, YamlNode node, Func<YamlScalarNode, string> expand, int depth) => node switch
         {
             _ when depth > MaxDocumentDepth => throw TooDeep(at),
             _ when YamlDiagnostics.FindDroppedText(node) is { } reason => throw new ConfigurationException(Describe(at, node.Start.Line, reason)),
             YamlMappingNode map => new JsonObject(
-                map.Children.Select(entry => KeyValuePair.Create(YamlDiagnostics.Restore(entry.Key.ToString()), ToJson(at, entry.Value, depth + 1)))),
-            YamlSequenceNode list => new JsonArray([.. list.Children.Select(item => ToJson(at, item, depth + 1))]),
-            YamlScalarNode scalar when !IsNull(scalar) => JsonValue.Create(Expand(at, scalar)),
+                YamlForms.ListEntries(map).Select(entry => KeyValuePair.Create(entry.Key, ToJson(at, entry.Value, expand, depth + 1)))),
+            YamlSequenceNode list => new JsonArray([.. list.Children.Select(item => ToJson(at, item, expand, depth + 1))]),
+            YamlScalarNode scalar when !IsNull(scalar) => JsonValue.Create(expand(scalar)),
             _ => null,
         };
 

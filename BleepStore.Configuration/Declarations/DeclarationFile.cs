@@ -36,7 +36,8 @@ internal sealed record DeclarationFile(DeclaredSetting[] Settings, string[] Othe
         {
             var setting = new DeclaredSetting(path.Replace(':', '.').ToLowerInvariant(), configuration[path]!, reader.OriginOfPath(path) ?? file);
             var isSecretFile = setting.Key.EndsWith(SecretFile.Suffix, StringComparison.Ordinal);
-            var (value, error) = isSecretFile && configuration[path[..^SecretFile.Suffix.Length]] is not null
+            var (value, error) = reader.FindEmptyVariable(setting.Key) is { } variable ? (null, EmptyVariables.Explain(variable) + ".")
+                : isSecretFile && configuration[path[..^SecretFile.Suffix.Length]] is not null
                     ? (null, "conflicts with the same key without _file; remove one of the two settings.")
                 : isSecretFile ? SecretFile.Read(setting.Key, setting.Value)
                 : DeclaredKeys.IsDocument(path) && DeclaredKeys.NamesFile(setting.Value) ? ReadDocument(setting.Value.Trim())

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Records;
 
@@ -18,6 +19,9 @@ internal sealed record DeclaredBucket(string Name, BucketSettings Settings, bool
 
     /// <summary>True if the replication rules are declared as <c>none</c>.</summary>
     public bool RemovesReplication { get; init; }
+
+    /// <summary>The settings that are declared but must not be applied, each with the reason.</summary>
+    public ImmutableArray<KeyValuePair<string, string>> Skipped { get; init; } = [];
 
     /// <summary>The policy that lets anyone download objects, but not list them.</summary>
     public static string PublicReadPolicy(string bucket)

@@ -23,6 +23,7 @@ internal sealed class DeclaredBucketReader(SettingReader settings, string entry,
     private const int MaxRetentionYears = 100;
 
     private readonly Dictionary<string, string?> _documents = new(StringComparer.Ordinal);
+    private readonly List<KeyValuePair<string, string>> _skipped = [];
 
     public static ImmutableArray<DeclaredBucket> ReadAll(SettingReader settings, Compatibility compatibility, DeliverySettings queue)
     {
@@ -94,6 +95,7 @@ internal sealed class DeclaredBucketReader(SettingReader settings, string entry,
         return new DeclaredBucket(name, new BucketSettings(replication is null ? versioning : true, objectLock, retention, documents), publicRead)
         {
             Entry = entry,
+            Skipped = [.. _skipped],
             Replication = replication,
             RemovesReplication = replicates && replication is null,
         };
@@ -153,7 +155,7 @@ internal sealed class DeclaredBucketReader(SettingReader settings, string entry,
         return new DefaultRetention(mode, days, years);
     }
 
-    /// <summary>Reads a document, given inline or as a file path. Returns false if it is not set or is invalid.</summary>
+    /// <summary>Reads a document, given inline or as a file path. Returns false if it is not set, is skipped or is invalid.</summary>
     /// <param name="convert">Validates the document and returns its stored form.</param>
     /// <param name="document">The stored form, or null to remove the document from the bucket.</param>
     private bool TryReadDocument(string setting, Func<string, string?> convert, out string? document)
@@ -161,6 +163,13 @@ internal sealed class DeclaredBucketReader(SettingReader settings, string entry,
         document = null;
         if (Read(setting, "", SettingTypes.Text).Trim() is not { Length: > 0 } text)
         {
+            return false;
+        }
+
+        if (settings.FindEmptyVariable($"{entry}.{setting}") is { } variable)
+        {
+            _skipped.Add(KeyValuePair.Create(setting, EmptyVariables.Explain(variable)));
+            settings.Warn($"{entry}.{setting}", $"is skipped, because {EmptyVariables.Explain(variable)}.");
             return false;
         }
 

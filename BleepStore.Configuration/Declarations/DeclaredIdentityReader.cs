@@ -86,7 +86,11 @@ internal sealed class DeclaredIdentityReader(SettingReader settings, string entr
 
     private DeclaredIdentity WithPolicies(DeclaredIdentity identity) => identity with
     {
-        Policies = [.. Items("policies").Select(item => ReadPolicy(item, PolicyKind.Identity, isRequired: true) ?? "")],
+        Policies =
+        [
+            .. Items("policies").Select(item => ReadPolicy(item, PolicyKind.Identity, isRequired: true) ?? ""),
+            .. BucketGrants.ReadPolicy(settings, entry + ".buckets"),
+        ],
         NamedPolicies =
         [
             .. Items("inline_policies").Select(item => KeyValuePair.Create(

@@ -8,7 +8,8 @@ namespace BleepStore.Configuration.Declarations;
 internal sealed record UserOptions
 {
     /// <summary>The settings that an account cannot have.</summary>
-    public static readonly ImmutableArray<string> UserSettings = ["policies", "inline_policies", "attached_policies", "groups", "disabled", "path", "tags"];
+    public static readonly ImmutableArray<string> UserSettings
+        = ["policies", "buckets", "inline_policies", "attached_policies", "groups", "disabled", "path", "tags"];
 
     private static readonly SettingType<string> IdType
         = SettingTypes.TextWhere(text => text.Length is > 0 and <= 128 && text.All(c => c is > ' ' and <= '~'), "at most 128 visible ASCII characters");

@@ -80,8 +80,8 @@ public sealed class ConfigurationLoaderTests
     [InlineData("encryption: {kms: {keys: a}}", "encryption.kms.keys (F:1) is a list: put each entry on its own line, starting with a hyphen.")]
     [InlineData("server: {website_domain: [a.b]}", "server.website_domain.0 (F:1) is not a known key; did you mean server.website_domains?")]
     [InlineData("lifecycle: {dai: 5s}", "lifecycle.dai (F:1) is not a known key; did you mean lifecycle.day?")]
-    [InlineData("auth: {users: [{access_key: ann, secret_key: longenough, account: bleepstore, policies: '{}'}]}",
-        "auth.users.0.policies (F:1) is a list: put each entry on its own line, starting with a hyphen.")]
+    [InlineData("auth: {users: [{access_key: ann, secret_key: longenough, account: bleepstore, inline_policies: '{}'}]}",
+        "auth.users.0.inline_policies (F:1) is a list: put each entry on its own line, starting with a hyphen.")]
     [InlineData("auth: {users: [{access_key: ann, secret_key: longenough, account: bleepstore, policies: ['{\"Statement\":{\"Efect\":\"Allow\"}}']}]}",
         "auth.users.0.policies.0 = {\"Statement\":{\"Efect\":\"Allow\"}} (F:1): must be a JSON policy or the path to a policy file. "
         + "Syntax errors in policy. Unknown field Efect")]

@@ -25,6 +25,7 @@ internal sealed class BucketPlanner(DeclarationScope scope, PolicyBinder binder,
         foreach (var (entry, bucket) in await DeclarationPlan.ReadAllAsync(
             all, async each => (each, await scope.Metadata.FindBucketAsync(each.Name, cancellationToken))))
         {
+            plan.Skipped.AddRange(entry.Skipped.Select(setting => new SkippedSetting(entry.Name, setting.Key, setting.Value)));
             CheckEventTargets(entry);
             var declared = await CheckTransitionsAsync(entry, cancellationToken);
             planned[declared.Name] = bucket is null ? await PlanCreationAsync(declared, cancellationToken)
