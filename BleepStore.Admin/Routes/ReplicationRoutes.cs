@@ -2,14 +2,15 @@ using System.Collections.Immutable;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Content.Writing;
+using BleepStore.S3.Rules.Clones;
 using BleepStore.S3.Rules.Replication;
 using BleepStore.Transfer.Replication;
 
 namespace BleepStore.Admin.Routes;
 
 /// <summary>Reports the status of bucket replication, and pauses, resumes and backfills it.</summary>
-internal sealed class ReplicationRoutes(IMetadataStore metadata, ReplicationReporter reporter, ReplicationControl control, WriteQueue writes, TimeProvider time)
-    : IAdminRoutes
+internal sealed class ReplicationRoutes(
+    IMetadataStore metadata, ReplicationReporter reporter, ReplicationControl control, CloneGuard clones, WriteQueue writes, TimeProvider time) : IAdminRoutes
 {
     private const int DefaultPageSize = 100;
     private const int MaxPageSize = 1000;
@@ -22,7 +23,7 @@ internal sealed class ReplicationRoutes(IMetadataStore metadata, ReplicationRepo
     [
         new("GET", "/admin/replication", GetAsync),
         new("POST", "/admin/replication/pause", (request, token) => ChangeAsync(request, control.PauseAsync, token)),
-        new("POST", "/admin/replication/resume", (request, token) => ChangeAsync(request, control.ResumeAsync, token)),
+        new("POST", "/admin/replication/resume", ResumeAllAsync),
         new("GET", "/admin/buckets/{}/replication", GetAsync),
         new("GET", "/admin/buckets/{}/replication/failures", ListFailuresAsync),
         new("GET", "/admin/buckets/{}/replication/differences", ListDifferencesAsync),
@@ -46,6 +47,15 @@ internal sealed class ReplicationRoutes(IMetadataStore metadata, ReplicationRepo
         }
 
         return AdminResponse.Ok(new ReplicationView(now, sequence, [.. statuses]));
+    }
+
+    private async ValueTask<AdminResponse> ResumeAllAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var response = await ChangeAsync(request, control.ResumeAsync, cancellationToken);
+
+        // A store without destinations must be able to stop being a copy too.
+        await clones.ConfirmAsync(cancellationToken);
+        return response;
     }
 
     private ValueTask<AdminResponse> BackfillAsync(AdminRequest request, CancellationToken cancellationToken)
