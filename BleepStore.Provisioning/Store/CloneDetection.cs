@@ -13,6 +13,8 @@ namespace BleepStore.Provisioning.Store;
 /// <param name="holdsCluster">True for a database cluster, which may have been converted from a Raft cluster.</param>
 internal sealed class CloneDetection(IMetadataStore metadata, StorageOwnership ownership, bool holdsCluster, TimeProvider time)
 {
+    private bool HasOtherPath => ownership.Marker?.Database.Path is { } written && ownership.Settings.Database.Path is { } opened && written != opened;
+
     /// <summary>Call it before the ownership token is renewed, and before declarations are applied or tiers are checked.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -42,15 +44,16 @@ internal sealed class CloneDetection(IMetadataStore metadata, StorageOwnership o
             return !homes.Contains(ownership.Clones.Home.Value);
         }
 
-        var hasOtherPath = ownership.Marker?.Database.Path is { } written && ownership.Settings.Database.Path is { } opened && written != opened;
-        return hasOtherPath || ImportState.Parse(await metadata.FindPropertyAsync(UpdateImportState.Property, cancellationToken)).Baseline is not null;
+        return HasOtherPath || ImportState.Parse(await metadata.FindPropertyAsync(UpdateImportState.Property, cancellationToken)).Baseline is not null;
     }
 
     // An owner file tells an external database from its copies. But a data directory that was copied to another host has a valid token, and
     // cannot see the original. A directory that was only renamed, or rebuilt from the pool's disks, keeps its tiers.
     private async ValueTask DisownTiersAsync(string? previous, CancellationToken cancellationToken)
     {
-        if (previous is null || ownership.Settings.Database.Path is not { } path || StoreHome.IsSuccessor(previous, path))
+        // Without a recorded home, only another path reveals a copy. A restored store has none either, but has created its own tokens.
+        var isElsewhere = previous is not null || HasOtherPath;
+        if (!isElsewhere || ownership.Settings.Database.Path is not { } path || StoreHome.IsSuccessor(previous ?? "", path))
         {
             return;
         }

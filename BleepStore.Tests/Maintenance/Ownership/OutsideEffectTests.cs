@@ -1,10 +1,14 @@
 using System.Text.RegularExpressions;
 using Amazon.S3.Model;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.S3.Rules.Clones;
 using BleepStore.Tests.EndToEnd.Tiers;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Repository;
 using BleepStore.Tests.Support.Servers;
 using BleepStore.Tests.Transfer.Replication;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace BleepStore.Tests.Maintenance.Ownership;
 
@@ -98,11 +102,22 @@ public sealed partial class OutsideEffectTests : IAsyncDisposable
         async Task<List<S3Object>> ListAsync() => (await standby.Client.ListObjectsAsync(Files, Token)).S3Objects ?? [];
     }
 
-    [Fact]
-    public async Task A_copy_that_cannot_see_the_original_only_reads_its_tier()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_copy_that_cannot_see_the_original_only_reads_its_tier(bool hasRecordedHome)
     {
         await _original.Store.StartAsync();
         await _original.Bucket.PutAsync("key", TieredBucket.Infrequent);
+        if (!hasRecordedHome)
+        {
+            // Release 0.3.0 recorded none.
+            var metadata = _original.Store.Server.Services.GetRequiredService<IMetadataStore>();
+            var home = await metadata.FindPropertyAsync(CloneGuard.Property, Token);
+            var removal = new UpdateProperty { Time = DateTimeOffset.UnixEpoch, Name = CloneGuard.Property, Expected = home, Value = null };
+            (await metadata.ExecuteAsync(removal, Token)).ShouldBeTrue();
+        }
+
         var copy = await CopyAsync(_directory.Join("staging"));
         Directory.Move(_original.Store.Home, _original.Join("other-host"));
 
@@ -135,6 +150,19 @@ public sealed partial class OutsideEffectTests : IAsyncDisposable
         await copy.StartAsync();
         await copy.RunSuccessfullyAsync("storage", "claim", "--tier", "cold");
         await copy.RunSuccessfullyAsync("storage", "status");
+    }
+
+    [Fact]
+    public async Task A_moved_store_without_destinations_can_be_confirmed()
+    {
+        await _original.Store.StartAsync();
+        var moved = await CopyAsync(_directory.Join("moved"));
+        moved.Settings["storage.tiers.0.local.root_dir"] = _directory.Join("new");
+        await moved.StartAsync();
+
+        await moved.RunSuccessfullyAsync("replication", "resume");
+
+        await moved.RunSuccessfullyAsync("storage", "status");
     }
 
     [Fact]
