@@ -90,6 +90,10 @@ internal sealed class TierOwnership(TierDefinition tier, TierConnector connect, 
                     return await TakeOverAsync(_connection!, cancellationToken) ? null : "Another database has claimed the tier in the meantime.";
                 }
             }
+            catch (StorageFullException)
+            {
+                return $"{tier.Location} is full, so it cannot record a new owner. Raise its quota or add space, and run the command again.";
+            }
             finally
             {
                 _gate.Release();

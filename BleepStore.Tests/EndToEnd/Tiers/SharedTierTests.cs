@@ -1,4 +1,5 @@
 using System.Net;
+using BleepStore.Maintenance.Tiering;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Storage;
 using BleepStore.Storage.Aws;
@@ -77,6 +78,24 @@ public sealed class SharedTierTests : IAsyncLifetime
         _quota.IsFull.ShouldBeFalse();
         await _site.Tier.CheckAsync(Token);
         await _site.Bucket.PutAsync("third", TieredBucket.Infrequent);
+    }
+
+    [Fact]
+    public async Task A_clone_cannot_claim_a_full_tier_and_learns_why()
+    {
+        await StartAsync("key");
+        await _site.Store.StopAsync();
+        await using var clone = new TieredSite(hasTier: false, _site);
+        clone.Use(_site.Store.Settings);
+        TestDeployment.CopyDirectory(_site.Store.Home, clone.Store.Home);
+        _quota.Fill(excess: 1);
+        await clone.Store.StartAsync();
+        ((TierOwnership)clone.Tier.Guard).Watch.Period = TimeSpan.Zero;
+
+        (await clone.FailAsync("storage", "claim", "--tier", "cold")).ShouldContain("cannot record a new owner");
+
+        await clone.Tier.CheckAsync(Token);
+        clone.Tier.IsOwned.ShouldBeFalse();
     }
 
     [Fact]
