@@ -13,9 +13,9 @@ using BleepStore.S3.Wire.Protocol;
 namespace BleepStore.Cli;
 
 /// <summary>An admin API client. Authenticates with the admin token if one is configured, and otherwise signs with the root credentials.</summary>
-internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMessageHandler? handler = null) : IDisposable
+internal sealed class AdminClient(BleepStoreOptions options, string? url, HttpMessageHandler? handler = null, TextWriter? warnings = null) : IDisposable
 {
-    private readonly HttpMessageHandler _handler = handler ?? ServerConnection.CreateHandler(options.Server);
+    private readonly HttpMessageHandler _handler = handler ?? ServerConnection.CreateHandler(options.Server, warnings ?? TextWriter.Null);
     private Uri _server = ResolveUrl(options, url);
     private bool _isPortChecked = url is null || handler is not null;
     private HttpClient? _http;

@@ -68,7 +68,7 @@ internal sealed class BucketCommands(CommandBuilder cli)
         }
 
         var options = connection.Options;
-        using var admin = new AdminClient(options, parsed.GetValue(_url));
+        using var admin = new AdminClient(options, parsed.GetValue(_url), warnings: cli.Errors);
         key = key with { Endpoint = options.Console.S3Url ?? connection.Server.GetLeftPart(UriPartial.Authority), Region = options.Server.Region };
         key = await BucketKeyOptions.CreateAsync(admin, key, () => CreateIfMissingAsync(connection, bucket, cancellationToken), cancellationToken);
         if (CommandConventions.FindFormat(parsed) is not null)
@@ -114,7 +114,7 @@ internal sealed class BucketCommands(CommandBuilder cli)
         {
             var server = await ServerConnection.ResolveS3UrlAsync(options.Server, parsed.GetValue(_url), cancellationToken);
             await DataDirectoryCheck.RunAsync(options, parsed.GetValue(_url), cancellationToken);
-            using var handler = ServerConnection.CreateHandler(options.Server);
+            using var handler = ServerConnection.CreateHandler(options.Server, cli.Errors);
             using var client = Connect(options, server, handler);
             try
             {

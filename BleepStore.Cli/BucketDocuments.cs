@@ -15,9 +15,9 @@ namespace BleepStore.Cli;
 /// Edits bucket configurations on the S3 port with the root credentials. It passes documents as text, because the AWS SDK drops the elements that it
 /// does not know.
 /// </summary>
-internal sealed class BucketDocuments(BleepStoreOptions options, Uri server) : IDisposable
+internal sealed class BucketDocuments(BleepStoreOptions options, Uri server, TextWriter warnings) : IDisposable
 {
-    private readonly HttpMessageHandler _handler = ServerConnection.CreateHandler(options.Server);
+    private readonly HttpMessageHandler _handler = ServerConnection.CreateHandler(options.Server, warnings);
 
     /// <summary>Creates a command that prints the result of <paramref name="run"/> as JSON.</summary>
     public static Command CreateCommand(
@@ -28,7 +28,7 @@ internal sealed class BucketDocuments(BleepStoreOptions options, Uri server) : I
         {
             var address = await ServerConnection.ResolveS3UrlAsync(loaded.Server, parsed.GetValue(url), cancellationToken);
             await DataDirectoryCheck.RunAsync(loaded, parsed.GetValue(url), cancellationToken);
-            using var documents = new BucketDocuments(loaded, address);
+            using var documents = new BucketDocuments(loaded, address, cli.Errors);
             try
             {
                 return await cli.PrintAsync((await run(parsed, documents, cancellationToken)).ToString());

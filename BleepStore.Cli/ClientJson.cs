@@ -2,12 +2,14 @@ using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using BleepStore.Admin.Disks;
 using BleepStore.Admin.Routes;
+using BleepStore.Provisioning.Store.Declarations;
 
 namespace BleepStore.Cli;
 
 /// <summary>Reads the responses of the admin API. It ignores unknown fields, which a newer server may send.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, GenerationMode = JsonSourceGenerationMode.Metadata)]
 [JsonSerializable(typeof(BucketSpaceRoutes.SpaceView))]
+[JsonSerializable(typeof(DeclarationReport))]
 [JsonSerializable(typeof(DisksView))]
 [JsonSerializable(typeof(JsonObject))]
 [JsonSerializable(typeof(OverviewView))]

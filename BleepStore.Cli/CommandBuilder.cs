@@ -49,7 +49,7 @@ internal sealed class CommandBuilder(IReadOnlyDictionary<string, string> environ
         string name, string description, IEnumerable<Symbol> symbols, Func<ParseResult, AdminClient, CancellationToken, Task<int>> action)
         => CreateConfigured(name, description, [.. symbols, AdminUrl], async (parsed, options, cancellationToken) =>
         {
-            using var client = new AdminClient(options, parsed.GetValue(AdminUrl));
+            using var client = new AdminClient(options, parsed.GetValue(AdminUrl), warnings: errors);
             return await action(parsed, client, cancellationToken);
         });
 

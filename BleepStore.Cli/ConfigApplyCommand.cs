@@ -15,10 +15,9 @@ namespace BleepStore.Cli;
 /// <summary>The <c>config apply</c> command, which applies the identities, targets and buckets of a file to a running server.</summary>
 internal sealed class ConfigApplyCommand(CommandBuilder cli)
 {
-    private const int MaxLineLength = 4096;
-
     private readonly Argument<string> _file = new("FILE") { Description = "YAML file in the format of the server's configuration" };
-    private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Print the differences without changing anything" };
+    private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Print the old and new values without changing anything" };
+    private readonly Option<bool> _exitCode = new("--exit-code") { Description = "With --dry-run, exit with code 6 if changes are pending" };
     private readonly Option<bool> _prune = new("--prune")
     {
         Description = "Also remove the declared users, groups, policies, roles and providers that FILE lacks",
@@ -29,7 +28,7 @@ internal sealed class ConfigApplyCommand(CommandBuilder cli)
         "apply",
         "Apply a file's users, groups, policies, roles, providers, replication targets and buckets to the running server. "
             + "Exits 2 if the file is invalid, and 1 if a setting is skipped.",
-        [_file, _dryRun, _prune, _json],
+        [_file, _dryRun, _exitCode, _prune, _json],
         RunAsync);
 
     private static async Task<string> SendAsync(AdminClient client, string target, string body, CancellationToken cancellationToken)
@@ -54,6 +53,11 @@ internal sealed class ConfigApplyCommand(CommandBuilder cli)
     private async Task<int> RunAsync(ParseResult parsed, AdminClient client, CancellationToken cancellationToken)
     {
         var (path, isDryRun, prunes) = (parsed.GetValue(_file)!, parsed.GetValue(_dryRun), parsed.GetValue(_prune));
+        if (parsed.GetValue(_exitCode) && !isDryRun)
+        {
+            throw new ConfigurationException("--exit-code requires --dry-run.");
+        }
+
         var file = DeclarationFile.Read(path, cli.Environment);
         if (file.Settings.Length == 0)
         {
@@ -62,24 +66,34 @@ internal sealed class ConfigApplyCommand(CommandBuilder cli)
         }
 
         var body = JsonSerializer.Serialize(new DeclarationRoutes.ApplyRequest(file.Settings, DeclarationFile.FindHash(path)), AdminJson.Default.ApplyRequest);
-        var query = $"?dry_run={(isDryRun ? "true" : "false")}&prune={(prunes ? "true" : "false")}";
+        var query = $"?values=true&dry_run={(isDryRun ? "true" : "false")}&prune={(prunes ? "true" : "false")}";
         var json = await SendAsync(client, DeclarationRoutes.ApplyPath + query, body, cancellationToken);
-        var report = JsonSerializer.Deserialize(json, AdminJson.Default.DeclarationReport)!;
+        var report = JsonSerializer.Deserialize(json, ClientJson.Default.DeclarationReport)!;
         await (parsed.GetValue(_json) ? cli.PrintAsync(json) : PrintAsync(report, isDryRun));
         if (file.OtherKeys.Length > 0)
         {
             await WriteAsync(cli.Errors, $"bleepstore: note: these keys apply only when a server starts with them: {string.Join(", ", file.OtherKeys)}");
         }
 
-        return report.Skipped.Length == 0 ? ExitCodes.Success : ExitCodes.Failure;
+        return report.Skipped.Length > 0 ? ExitCodes.Failure
+            : report.Changes.Length > 0 && parsed.GetValue(_exitCode) ? ExitCodes.ChangesPending
+            : ExitCodes.Success;
     }
 
     private async Task PrintAsync(DeclarationReport report, bool isDryRun)
     {
-        foreach (var (action, subject, details) in report.Changes)
+        foreach (var change in report.Changes)
         {
-            var line = isDryRun ? $"would {action} {subject}" : $"{action}d {subject}";
-            await WriteAsync(cli.Output, details.Length == 0 ? line : $"{line}: {string.Join(", ", details)}");
+            await WriteAsync(cli.Output, isDryRun ? $"would {change.Action} {change.Summarize()}" : $"{change.Action}d {change.Summarize()}");
+            foreach (var line in isDryRun ? PlanText.Describe(change) : [])
+            {
+                await WriteAsync(cli.Output, line);
+            }
+        }
+
+        foreach (var risk in PlanText.SummarizeRisks(report.Changes))
+        {
+            await WriteAsync(cli.Errors, "bleepstore: note: " + risk);
         }
 
         foreach (var note in report.Notes)
@@ -100,5 +114,5 @@ internal sealed class ConfigApplyCommand(CommandBuilder cli)
         int Count(string action) => report.Changes.Count(change => change.Action == action);
     }
 
-    private static Task WriteAsync(TextWriter writer, string line) => writer.WriteLineAsync(LogText.Escape(line, MaxLineLength));
+    private static Task WriteAsync(TextWriter writer, string line) => writer.WriteLineAsync(LogText.EscapeControls(line));
 }

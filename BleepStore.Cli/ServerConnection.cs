@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net.Security;
 using System.Security.Cryptography;
@@ -81,6 +82,10 @@ internal static class ServerConnection
 
         return handler;
     }
+
+    /// <summary>Creates a handler that also prints the server's warnings.</summary>
+    [SuppressMessage("Reliability", "CA2000", Justification = "The outer handler owns the inner one.")]
+    public static HttpMessageHandler CreateHandler(ServerOptions server, TextWriter warnings) => new WarningPrinter(CreateHandler(server), warnings);
 
     /// <summary>Returns the cause of a failed connection, and what to check.</summary>
     public static string Explain(Exception error) => error switch

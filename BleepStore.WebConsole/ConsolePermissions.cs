@@ -2,6 +2,7 @@ using System.Text.Json;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Signatures;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Operations;
@@ -23,7 +24,7 @@ namespace BleepStore.WebConsole;
 /// result is only a hint: each operation is still authorized when called.
 /// </summary>
 internal sealed class ConsolePermissions(
-    Authorizer authorizer, ListableFolders folders, IMetadataStore metadata, ListingLimiter listings, StorageClassRules classes)
+    Authorizer authorizer, ListableFolders folders, IMetadataStore metadata, ListingLimiter listings, StorageClassRules classes, IDeclaredBuckets declared)
 {
     private const int BucketPageSize = 1000;
 
@@ -71,6 +72,12 @@ internal sealed class ConsolePermissions(
         if (record is not null && prefix is null && request.Incoming.Dialect.IsMinio && allowed.Contains(nameof(GetBucketPolicy)))
         {
             WriteAnonymousPolicy(json, record);
+        }
+
+        if (record is not null && allowed.Overlaps([nameof(PutBucketPolicy), nameof(PutBucketLifecycleConfiguration)])
+            && await declared.FindSourceAsync(record, cancellationToken) is { } source)
+        {
+            json.WriteString("declared_in", source);
         }
 
         if (listable is not null)

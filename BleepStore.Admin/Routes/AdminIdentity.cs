@@ -64,7 +64,8 @@ internal sealed record IdentityView(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] int? Members,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool IsDisabled = false,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Dn = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Description = null);
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Description = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? DeclaredIn = null);
 
 /// <summary>Resolves the target account of an admin request.</summary>
 internal sealed class AdminAccounts(AccountDirectory accounts, RootAccount root)

@@ -27,6 +27,7 @@ namespace BleepStore.Admin.Routes;
 [JsonSerializable(typeof(CredentialRoutes.CredentialPage))]
 [JsonSerializable(typeof(CredentialRoutes.NewStatus))]
 [JsonSerializable(typeof(DeclarationRoutes.ApplyRequest))]
+[JsonSerializable(typeof(DeclarationRoutes.SourceView))]
 [JsonSerializable(typeof(Provisioning.Store.Declarations.DeclarationReport))]
 [JsonSerializable(typeof(DiskRoutes.AddDiskRequest))]
 [JsonSerializable(typeof(DiskRoutes.DiskRequest))]

@@ -1,7 +1,9 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 using BleepStore.Metadata.Records;
+using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Rules.Policies;
 using BleepStore.S3.Rules.Quotas;
 using BleepStore.S3.Wire.Xml;
@@ -9,7 +11,7 @@ using BleepStore.S3.Wire.Xml;
 namespace BleepStore.Admin.Routes;
 
 /// <summary>Reports all settings of a bucket in any account.</summary>
-internal sealed class BucketSettingsRoutes(BucketQuotas quotas) : IAdminRoutes
+internal sealed class BucketSettingsRoutes(BucketQuotas quotas, ServerDeclarations declarations) : IAdminRoutes
 {
     private static readonly string[] Documents =
     [
@@ -40,7 +42,8 @@ internal sealed class BucketSettingsRoutes(BucketQuotas quotas) : IAdminRoutes
             [.. bucket.Acl.Grants.Select(grant => $"{grant.Permission}: {grant.Grantee}")],
             [.. ReplicationPlan.Of(bucket)?.Destinations.Select(destination => destination.Arn) ?? []],
             bucket.Configurations.TryGetValue(BucketAccess.PolicyName, out var policy) ? JsonElement.Parse(policy) : null,
-            JsonElement.Parse(documents.ToJsonString())));
+            JsonElement.Parse(documents.ToJsonString()),
+            await declarations.FindSourceAsync(bucket, cancellationToken)));
     }
 
     // An element that can repeat is always an array, so that the shape does not depend on the number of rules.
@@ -67,7 +70,8 @@ internal sealed class BucketSettingsRoutes(BucketQuotas quotas) : IAdminRoutes
         string[] Acl,
         string[] ReplicatesTo,
         JsonElement? Policy,
-        JsonElement Configurations);
+        JsonElement Configurations,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? DeclaredIn = null);
 
     internal sealed record RetentionView(string Mode, int Days, int Years);
 }

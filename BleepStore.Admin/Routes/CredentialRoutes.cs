@@ -1,12 +1,13 @@
 using System.Text.Json.Serialization;
 using BleepStore.Metadata.Records;
+using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Rules.Policies;
 
 namespace BleepStore.Admin.Routes;
 
 /// <summary>Access key routes under <c>/admin/credentials</c>. A secret key is returned only in the response that creates it.</summary>
-internal sealed class CredentialRoutes(CredentialStore credentials, AdminAccounts accounts) : IAdminRoutes
+internal sealed class CredentialRoutes(CredentialStore credentials, AdminAccounts accounts, ServerDeclarations declarations) : IAdminRoutes
 {
     private const int DefaultPageSize = 100;
     private const int MaxPageSize = 1000;
@@ -94,7 +95,7 @@ internal sealed class CredentialRoutes(CredentialStore credentials, AdminAccount
 
     private static AdminResponse Missing => AdminResponse.NotFound("The access key does not exist.");
 
-    private static CredentialView View(CredentialRecord credential) => new(
+    private CredentialView View(CredentialRecord credential) => new(
         credential.AccessKey,
         credential.AccountId,
         credential.PrincipalId,
@@ -105,7 +106,8 @@ internal sealed class CredentialRoutes(CredentialStore credentials, AdminAccount
         credential.CreatedAt,
         credential.ExpiresAt,
         credential.Policy,
-        credential.Policy?.Length > PolicyLimits.MaxCharacters);
+        credential.Policy?.Length > PolicyLimits.MaxCharacters,
+        declarations.FindSource(credential));
 
     private static string? Validate(NewCredential body)
         => body.AccessKey is { } accessKey && !AccessKeys.IsAccessKey(accessKey) ? $"access_key must be {AccessKeys.AllowedAccessKeys}."
@@ -136,7 +138,8 @@ internal sealed class CredentialRoutes(CredentialStore credentials, AdminAccount
         DateTimeOffset CreatedAt,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DateTimeOffset? ExpiresAt = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Policy = null,
-        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool PolicyTooLarge = false);
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool PolicyTooLarge = false,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? DeclaredIn = null);
 
     internal sealed record CredentialPage(CredentialView[] Credentials, string? NextAfter);
 }

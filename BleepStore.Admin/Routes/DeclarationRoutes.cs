@@ -5,6 +5,7 @@ using BleepStore.Configuration;
 using BleepStore.Configuration.Declarations;
 using BleepStore.Maintenance.Background;
 using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
 using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Signatures;
@@ -17,7 +18,7 @@ namespace BleepStore.Admin.Routes;
 /// <summary>The routes behind <c>config apply</c> and <c>config export</c>.</summary>
 internal sealed class DeclarationRoutes(
     IMetadataStore metadata, RootKey rootKey, BleepStoreOptions options, RootAccount root, RemoteTargets targets, CloneGuard clones,
-    ReplicationChanges changes, AuditLog audit, NodeBoot boot, TimeProvider time) : IAdminRoutes
+    ReplicationChanges changes, AuditLog audit, NodeBoot boot, ServerDeclarations declarations, AdminAccounts accounts, TimeProvider time) : IAdminRoutes
 {
     public const string ApplyPath = "/admin/config/apply";
     public const string ExportPath = "/admin/config/export";
@@ -33,6 +34,7 @@ internal sealed class DeclarationRoutes(
     public IEnumerable<AdminRoute> Routes =>
     [
         new("POST", ApplyPath, ApplyAsync) { MaxBodyBytes = MaxBodyBytes },
+        new("GET", "/admin/config/declared", FindSourceAsync),
         new("GET", ExportPath, (_, _) => ValueTask.FromResult(Export(includesSecrets: false))),
         new("POST", ExportPath, async (request, token) =>
         {
@@ -85,6 +87,7 @@ internal sealed class DeclarationRoutes(
     private async ValueTask<AdminResponse> RunAsync(AdminRequest request, CancellationToken cancellationToken)
     {
         var (isDryRun, prunes) = (request.Flag("dry_run"), request.Flag("prune"));
+        var hasValues = request.Flag("values");
         var sent = Parse(await request.ReadBytesAsync(cancellationToken));
         if (metadata.IsShared
             && (await metadata.ListServersAsync(cancellationToken)).Servers.FirstOrDefault(each => each.FeatureLevel < RequiredLevel) is { } old)
@@ -114,7 +117,13 @@ internal sealed class DeclarationRoutes(
         };
         try
         {
-            return AdminResponse.Ok(isDryRun ? await applier.CompareAsync(cancellationToken) : (await applier.ApplyAsync(cancellationToken))!);
+            // Applying the server's own file shows that it, or a file that it names, has changed.
+            declarations.Refresh(isForced: mode.IsServerFile);
+            var report = isDryRun ? await applier.CompareAsync(cancellationToken) : (await applier.ApplyAsync(cancellationToken))!;
+            report = isDryRun && !mode.IsServerFile ? WithRestartNotes(report) : report;
+
+            // The CLI of release 0.3 rejects unknown fields.
+            return AdminResponse.Ok(hasValues ? report : report with { Changes = [.. report.Changes.Select(change => change with { Values = null })] });
         }
         finally
         {
@@ -125,17 +134,41 @@ internal sealed class DeclarationRoutes(
         }
     }
 
+    private DeclarationReport WithRestartNotes(DeclarationReport report)
+    {
+        var notes = report.Changes.Select(change => change.Subject).GroupBy(declarations.FindSource, StringComparer.Ordinal)
+            .Where(source => source.Key is not null)
+            .Select(source => $"A restart applies again what is declared in {source.Key} for: {Subjects.Abbreviate([.. source])}.");
+        return report with { Notes = [.. report.Notes, .. notes] };
+    }
+
+    private async ValueTask<AdminResponse> FindSourceAsync(AdminRequest request, CancellationToken cancellationToken)
+    {
+        var kind = request.Query("kind") switch
+        {
+            "user" => IdentityKind.User,
+            "group" => IdentityKind.Group,
+            "role" => IdentityKind.Role,
+            "policy" => IdentityKind.Policy,
+            "provider" => IdentityKind.OidcProvider,
+            _ => throw new AdminException(AdminResponse.BadRequest("kind must be user, group, role, policy or provider.")),
+        };
+        var account = await accounts.GetIdAsync(request, cancellationToken);
+        return await metadata.FindIdentityAsync(account, kind, request.Query("name") ?? "", cancellationToken) is { } identity
+            ? AdminResponse.Ok(new SourceView(await declarations.FindSourceAsync(identity, cancellationToken)))
+            : AdminResponse.NotFound($"The {request.Query("kind")} does not exist.");
+    }
+
     // One audit record cannot hold thousands of names, so each change gets its own record with the same request ID.
     private void Audit(AuditRecord request, DeclaredChange change)
     {
         lock (_auditLock)
         {
-            var record = request.CreateRelated();
-            (record.Resource, record.Status) = (change.Subject, StatusCodes.Status200OK);
-            record.Details.Add(("change", change.Action));
-            audit.Write(record);
+            audit.Write(change.Describe(request.CreateRelated()));
         }
     }
+
+    internal sealed record SourceView(string? DeclaredIn);
 
     /// <summary>The declared settings of a file, with the content of the files that it names.</summary>
     /// <param name="FileHash">Lets the server recognize its own configuration file.</param>

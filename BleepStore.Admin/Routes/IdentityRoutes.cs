@@ -1,7 +1,9 @@
+using System.Text.Json.Serialization;
 using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
 using BleepStore.S3.Operations.QueryApi.Iam;
@@ -13,7 +15,8 @@ namespace BleepStore.Admin.Routes;
 /// number and defaults to the root account.
 /// </summary>
 internal sealed class IdentityRoutes(
-    IMetadataStore metadata, CredentialStore credentials, IdentityEditor identities, AdminAccounts accounts, TimeProvider time) : IAdminRoutes
+    IMetadataStore metadata, CredentialStore credentials, IdentityEditor identities, AdminAccounts accounts, ServerDeclarations declarations,
+    TimeProvider time) : IAdminRoutes
 {
     private const int DefaultPageSize = 100;
     private const int MaxPageSize = 1000;
@@ -42,9 +45,21 @@ internal sealed class IdentityRoutes(
     {
         var limit = AdminPipeline.ParseLimit(request.Query("limit"), DefaultPageSize, MaxPageSize);
         var page = await metadata.ListAccountsAsync(request.Query("after"), limit + 1, cancellationToken);
-        return AdminResponse.Ok(new AccountPage(
-            [.. page.Take(limit).Select(account => new AccountView(account.Id, AccountNumber.Of(account.Id), account.DisplayName, account.Email))],
-            page.Length > limit ? page[limit - 1].Id : null));
+        var views = await page.Take(limit).ToAsyncEnumerable().Select(ViewAccountAsync).ToArrayAsync(cancellationToken);
+        return AdminResponse.Ok(new AccountPage(views, page.Length > limit ? page[limit - 1].Id : null));
+    }
+
+    private async ValueTask<AccountView> ViewAccountAsync(AccountRecord account, CancellationToken cancellationToken)
+    {
+        var root = await metadata.FindIdentityAsync(account.Id, IdentityKind.AccountRoot, "", cancellationToken);
+        var source = root is null ? null : await declarations.FindSourceAsync(root, cancellationToken);
+        return new AccountView(account.Id, AccountNumber.Of(account.Id), account.DisplayName, account.Email, source);
+    }
+
+    private async ValueTask<IdentityView> ViewAsync(IdentityRecord identity, CancellationToken cancellationToken)
+    {
+        var source = await declarations.FindSourceAsync(identity, cancellationToken);
+        return AdminIdentity.View(identity) with { DeclaredIn = source };
     }
 
     private async ValueTask<AdminResponse> ListAsync(AdminRequest request, IdentityKind kind, CancellationToken cancellationToken)
@@ -52,7 +67,7 @@ internal sealed class IdentityRoutes(
         var limit = AdminPipeline.ParseLimit(request.Query("limit"), DefaultPageSize, MaxPageSize);
         var account = await accounts.GetIdAsync(request, cancellationToken);
         var page = await metadata.EnumerateIdentitiesAsync(account, kind, request.Query("after"), cancellationToken)
-            .Take(limit + 1).Select(AdminIdentity.View).ToArrayAsync(cancellationToken);
+            .Take(limit + 1).Select(ViewAsync).ToArrayAsync(cancellationToken);
         var items = page.Take(limit).ToArray();
         var next = page.Length > limit ? page[limit - 1].Name : null;
         return AdminResponse.Ok(kind == IdentityKind.User ? new UserPage(items, next) : new GroupPage(items, next));
@@ -91,7 +106,7 @@ internal sealed class IdentityRoutes(
     {
         var account = await accounts.GetIdAsync(request, cancellationToken);
         return await metadata.FindIdentityAsync(account, kind, request.Argument, cancellationToken) is { } identity
-            ? AdminResponse.Ok(AdminIdentity.View(identity))
+            ? AdminResponse.Ok(await ViewAsync(identity, cancellationToken))
             : AdminIdentity.ToError(IdentityStatus.Missing, kind, request.Argument);
     }
 
@@ -126,7 +141,7 @@ internal sealed class IdentityRoutes(
         }
 
         return AdminResponse.Ok(new KeyList(await identities.EnumerateKeysAsync(user, cancellationToken)
-            .Select(key => new KeyView(key.AccessKey, key.Active, key.CreatedAt, key.ExpiresAt))
+            .Select(key => new KeyView(key.AccessKey, key.Active, key.CreatedAt, key.ExpiresAt, declarations.FindSource(key)))
             .ToArrayAsync(cancellationToken)));
     }
 
@@ -163,7 +178,9 @@ internal sealed class IdentityRoutes(
     /// <summary>A request to create a user or group.</summary>
     internal sealed record NewIdentity(string Name, string? Path = null);
 
-    internal sealed record AccountView(string Id, string Number, string DisplayName, string? Email);
+    internal sealed record AccountView(
+        string Id, string Number, string DisplayName, string? Email,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? DeclaredIn = null);
 
     internal sealed record AccountPage(AccountView[] Accounts, string? NextAfter);
 
@@ -171,7 +188,9 @@ internal sealed class IdentityRoutes(
 
     internal sealed record GroupPage(IdentityView[] Groups, string? NextAfter);
 
-    internal sealed record KeyView(string AccessKey, bool Active, DateTimeOffset CreatedAt, DateTimeOffset? ExpiresAt);
+    internal sealed record KeyView(
+        string AccessKey, bool Active, DateTimeOffset CreatedAt, DateTimeOffset? ExpiresAt,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? DeclaredIn = null);
 
     internal sealed record KeyList(KeyView[] Keys);
 

@@ -10,6 +10,7 @@ using BleepStore.Maintenance.Presence;
 using BleepStore.Metadata;
 using BleepStore.Provisioning.Restart;
 using BleepStore.Provisioning.Store;
+using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.ServiceDefaults;
@@ -27,10 +28,12 @@ namespace BleepStore.Admin.Routes;
 internal sealed class OverviewRoutes(
     OpenedStore store, BleepStoreOptions options, DiskReporter reporter, HealthMonitor health, DrainState drain, IntegrityChecks checks,
     BackupHistory backups, ReplicationReporter replication, TierReporter tiers, StoreJobs jobs, TimeProvider time,
-    CertificateExpiry certificates, MetadataDiskSpace metadataDisk, ClusterMonitor? monitor = null, RestartMonitor? restart = null,
-    SettingsAgreement? agreement = null) : IAdminRoutes
+    CertificateExpiry certificates, MetadataDiskSpace metadataDisk, RestartPreview preview, ClusterMonitor? monitor = null,
+    RestartMonitor? restart = null, SettingsAgreement? agreement = null) : IAdminRoutes
 {
     public const string Path = "/admin/overview";
+
+    private const int MaxRestartChanges = 100;
 
     // Verifying the disks of a healthy pool can take ten seconds.
     public static readonly TimeSpan PartTimeout = TimeSpan.FromSeconds(20);
@@ -48,9 +51,11 @@ internal sealed class OverviewRoutes(
         var counting = TryReadAsync("the object counts", CountAsync, cancellationToken);
         var listing = TryReadAsync("the disks", token => ReadDisksAsync(verifies, token), cancellationToken);
         var replicating = TryReadAsync("the replication status", ListDestinationsAsync, cancellationToken);
+        var previewing = TryReadAsync("what a restart would change", token => preview.GetAsync(mayBeCached: !verifies, token), cancellationToken);
         var (cluster, clusterError) = monitor is null ? default : await TryReadAsync("the cluster status", monitor.RefreshAsync, cancellationToken);
         var ((counts, countsError), (space, disksError), report) = (await counting, await listing, await checking);
         var (destinations, replicationError) = await replicating;
+        var (effects, previewError) = await previewing;
         var (expired, expiringSoon) = await expiring;
         var redundancy = space is null ? null : RedundancySummary.Of(space.Disks, cluster, options);
         var nextStart = options.Observability.RestartCheck ? restart?.Report : null;
@@ -86,6 +91,7 @@ internal sealed class OverviewRoutes(
                 .. space?.Disks.MetadataNotes ?? [],
                 .. DescribeDeadLetters(counts?.Backlog.DeadLetters),
                 .. DescribeStalled(destinations),
+                .. DescribeRestart(effects, countsError is null ? previewError : null),
             ],
             DescribeServer(await lastBackup),
             counts?.Usage,
@@ -98,6 +104,7 @@ internal sealed class OverviewRoutes(
         {
             Jobs = JobView.List(jobs),
             Tiers = counts?.Tiers,
+            RestartChanges = effects is { Changes.Length: > 0 } ? [.. effects.Changes.Take(MaxRestartChanges)] : null,
         };
     }
 
@@ -127,6 +134,19 @@ internal sealed class OverviewRoutes(
             { Value.Exception: TimeoutException or OperationCanceledException } => $"The {check.Key} health check timed out.",
             _ => $"The {check.Key} failed its health check: {check.Value.Exception?.Message ?? "See the server log."}",
         });
+
+    private IEnumerable<string> DescribeRestart(RestartEffects? effects, string? error)
+    {
+        var changes = effects?.Changes ?? [];
+        string?[] warnings =
+        [
+            error,
+            .. changes.Take(MaxRestartChanges).Select(preview.Describe),
+            changes.Length > MaxRestartChanges ? $"A restart would make {RedundancyText.Count(changes.Length - MaxRestartChanges, "more change")}." : null,
+            .. (effects?.Warnings ?? []).Take(MaxRestartChanges),
+        ];
+        return warnings.OfType<string>();
+    }
 
     private ServerSummary DescribeServer(DateTimeOffset? lastBackup) => new(
         BuildInformation.Version,

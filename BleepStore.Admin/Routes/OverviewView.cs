@@ -1,6 +1,8 @@
+using System.Text.Json.Serialization;
 using BleepStore.Admin.Disks;
 using BleepStore.Admin.Observability;
 using BleepStore.Cluster;
+using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.Transfer.Replication;
 
 namespace BleepStore.Admin.Routes;
@@ -30,6 +32,10 @@ internal sealed record OverviewView(
 
     /// <summary>The storage tiers. Null from a server of version 0.2.</summary>
     public TierView[]? Tiers { get; init; }
+
+    /// <summary>The first changes that a restart would make to the declared things, the risky ones first. Null if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DeclaredChange[]? RestartChanges { get; init; }
 }
 
 /// <summary>The server that responded.</summary>

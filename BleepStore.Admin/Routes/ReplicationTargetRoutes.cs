@@ -1,11 +1,13 @@
+using System.Text.Json.Serialization;
 using BleepStore.Metadata;
+using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Accounts;
 using BleepStore.S3.Authentication.Identities;
 
 namespace BleepStore.Admin.Routes;
 
 /// <summary>Manages the remote targets of bucket replication. No response contains a secret key.</summary>
-internal sealed class ReplicationTargetRoutes(IMetadataStore metadata, RemoteTargets targets, RootAccount root) : IAdminRoutes
+internal sealed class ReplicationTargetRoutes(IMetadataStore metadata, RemoteTargets targets, RootAccount root, ServerDeclarations declarations) : IAdminRoutes
 {
     public IEnumerable<AdminRoute> Routes =>
     [
@@ -15,7 +17,12 @@ internal sealed class ReplicationTargetRoutes(IMetadataStore metadata, RemoteTar
     ];
 
     private async ValueTask<AdminResponse> ListAsync(AdminRequest request, CancellationToken cancellationToken)
-        => AdminResponse.Ok(new TargetList(await targets.ListAsync(cancellationToken).ToArrayAsync(cancellationToken)));
+    {
+        var all = await targets.ListAsync(cancellationToken).ToArrayAsync(cancellationToken);
+        var sources = all.Select(target => KeyValuePair.Create(target.Name, declarations.FindSource(Subjects.Target(target.Name))))
+            .Where(source => source.Value is not null).ToDictionary(StringComparer.Ordinal);
+        return AdminResponse.Ok(new TargetList(all, sources.Count == 0 ? null : sources));
+    }
 
     private async ValueTask<AdminResponse> PutAsync(AdminRequest request, CancellationToken cancellationToken)
     {
@@ -76,5 +83,6 @@ internal sealed class ReplicationTargetRoutes(IMetadataStore metadata, RemoteTar
         int? RecheckSeconds = null,
         string? CaCertificate = null);
 
-    internal sealed record TargetList(RemoteTarget[] Targets);
+    internal sealed record TargetList(
+        RemoteTarget[] Targets, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] Dictionary<string, string?>? DeclaredIn = null);
 }

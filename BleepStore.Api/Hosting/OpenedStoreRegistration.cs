@@ -67,7 +67,7 @@ internal static class OpenedStoreRegistration
         }
 
         AddSingleServerWatch(services, store);
-        AddDeferredDeclaration(services, store);
+        AddDeclarations(services, store, environment);
         if (new MissingChecksumsCondition(store) is var checksums && checksums.FindProblem() is not null)
         {
             services.AddSingleton<IHealthCondition>(checksums);
@@ -108,8 +108,13 @@ internal static class OpenedStoreRegistration
         services.AddSingleton(store.Ownership.Clones.Home);
     }
 
-    private static void AddDeferredDeclaration(IServiceCollection services, OpenedStore store)
+    private static void AddDeclarations(IServiceCollection services, OpenedStore store, HostEnvironmentValues environment)
     {
+        services.AddSingleton(provider => new ServerDeclarations(
+            provider.GetRequiredService<BleepStoreOptions>(), environment.Restart, provider.GetRequiredService<RootAccount>(), store.Metadata));
+        services.AddSingleton<IDeclaredBuckets>(provider => provider.GetRequiredService<ServerDeclarations>());
+        services.AddSingleton(provider => new RestartPreview(store, provider.GetRequiredService<ServerDeclarations>(), environment));
+        services.AddSingleton<RestartWarnings>();
         if (store.DeferredSeeding is { } seeding)
         {
             services.AddSingleton(seeding);

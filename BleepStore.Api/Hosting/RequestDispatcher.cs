@@ -1,6 +1,7 @@
 using BleepStore.Admin.Observability;
 using BleepStore.Admin.Routes;
 using BleepStore.Minio;
+using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Wire.Protocol;
 using BleepStore.WebConsole;
@@ -13,7 +14,7 @@ namespace BleepStore.Api.Hosting;
 internal sealed class RequestDispatcher(
     ForwardedHeadersResolver forwarded, S3Pipeline s3, QueryPipeline query, AdminPipeline admin, SystemEndpoints systemEndpoints, DrainState drain,
     ConsolePages console, ConsoleS3Endpoint consoleS3, ConsoleApi consoleApi, ReadConsistencySelector reads, WrongPortHandler wrongPort,
-    MinioEndpoints? minio = null)
+    RestartWarnings restartWarnings, MinioEndpoints? minio = null)
 {
     public async Task InvokeAsync(HttpContext context)
     {
@@ -85,6 +86,7 @@ internal sealed class RequestDispatcher(
         }
 
         reads.Apply(context);
+        restartWarnings.Watch(context, isAdmin);
         try
         {
             await (isAdmin ? ServeAdminAsync(context) : ServeS3Async(context, listener));

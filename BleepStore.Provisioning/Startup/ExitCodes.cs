@@ -24,6 +24,9 @@ internal static class ExitCodes
     /// <summary>A check, such as fsck or scrub, found unrepaired corruption, or could not read the metadata or a disk.</summary>
     public const int DamageFound = 5;
 
+    /// <summary><c>config apply --dry-run --exit-code</c> found differences.</summary>
+    public const int ChangesPending = 6;
+
     /// <summary>A write could not be made durable. The process must restart to recover the on-disk state.</summary>
     public const int DurabilityLost = Storage.FileSystem.ProcessFatalErrors.ExitCode;
 
@@ -39,6 +42,7 @@ internal static class ExitCodes
           3   cannot bind a listen address
           4   cannot open the store (in use, corrupt, newer format, metadata and storage do not match, WAL missing, or root key missing)
           5   a check, backup or restore found corruption
+          6   changes are pending (config apply --dry-run --exit-code)
           74  a write could not be made durable, the database lost commits, or the node was removed from its cluster; see the log
           130 a check, backup or restore was interrupted
         """;

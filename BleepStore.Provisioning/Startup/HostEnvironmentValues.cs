@@ -2,6 +2,7 @@ using BleepStore.Cluster;
 using BleepStore.Common;
 using BleepStore.Configuration;
 using BleepStore.Metadata.Sqlite;
+using BleepStore.S3.Pipeline.Audit;
 using BleepStore.Storage;
 using BleepStore.Storage.FileSystem;
 using BleepStore.Storage.Pool.Disks;
@@ -49,6 +50,7 @@ internal sealed record HostEnvironmentValues
     public ILoggerFactory CreateLoggers(BleepStoreOptions options) => LoggerFactory.Create(logging =>
     {
         ReleasedLogCategories.Add(logging);
+        logging.AddFilter(AuditLog.Category, options.Logging.AuditLog ? LogLevel.Information : LogLevel.None);
         (ConfigureLogging ?? (builder => ConsoleLogging.Configure(builder, options.Logging, isStarted: () => false)))(logging);
     });
 

@@ -1,17 +1,22 @@
-using System.Collections.Concurrent;
+using System.Security.Cryptography;
 using BleepStore.Configuration;
-using BleepStore.Metadata.Records;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Accounts;
+using BleepStore.S3.Pipeline.Audit;
 using BleepStore.S3.Wire.Protocol;
 
 namespace BleepStore.Provisioning.Store;
 
-/// <summary>Applies the identities, targets and buckets of the server's own configuration, and logs what it cannot apply.</summary>
+/// <summary>Applies the identities, targets and buckets of the server's own configuration, and logs what it changes and what it cannot apply.</summary>
 internal sealed partial class StoreSeeding(DeclarationScope scope, uint boot, HostEnvironmentValues environment)
 {
+    private const int MaxNoteLength = 4096;
+
     private readonly DeclarationRollout _rollout = new(scope, boot);
+
+    /// <summary>True if the last run reported access that outlives its declaration.</summary>
+    public bool HasWarnings { get; private set; }
 
     public static async Task<StoreSeeding> CreateAsync(
         OpenedStore store, BleepStoreOptions options, HostEnvironmentValues environment, CancellationToken cancellationToken)
@@ -28,66 +33,112 @@ internal sealed partial class StoreSeeding(DeclarationScope scope, uint boot, Ho
     /// <summary>Throws what <see cref="SeedAsync"/> would throw for a declaration that does not fit the store. Changes nothing.</summary>
     public async Task CheckAsync(CancellationToken cancellationToken)
     {
-        if (!await IsReplacedAsync(cancellationToken))
+        if (await PreviewAsync(cancellationToken) is { Errors.Count: > 0 } plan)
         {
-            _ = await new DeclarationApplier(scope).CompareAsync(cancellationToken);
+            throw new ConfigurationException([.. plan.Errors]);
         }
     }
+
+    /// <summary>Returns the plan that a restart would execute, or null if a restart would defer it.</summary>
+    public async Task<DeclarationPlan?> PreviewAsync(CancellationToken cancellationToken)
+        => await IsReplacedAsync(cancellationToken) ? null : await new DeclarationApplier(scope).PlanAsync(cancellationToken);
 
     /// <summary>Returns false if the configuration differs from the store but was not applied, because a newer one has replaced it.</summary>
     public async Task<bool> SeedAsync(CancellationToken cancellationToken)
     {
-        var (disabled, newer) = (new ConcurrentQueue<CredentialRecord>(), default(string));
+        using var journal = new Journal(scope.Options, environment);
+        string? newer = null;
+        string[] routine = [];
+        var hints = new HashSet<string>(StringComparer.Ordinal);
         var applier = new DeclarationApplier(scope)
         {
-            OnKeyDisabled = disabled.Enqueue,
+            OnKeyDisabled = key => Log.KeyDisabled(journal.Logger, key.AccessKey, LogText.Escape(key.PrincipalId)),
+            OnChanged = change =>
+            {
+                if (!routine.Contains(change.Subject))
+                {
+                    journal.Record(change);
+                }
+            },
 
             // The check follows the planning, so that a plan that would revert another server's changes always sees that server's claim.
-            MayExecute = async (plan, token) => (newer = await _rollout.FindNewerServerAsync(claims: plan.Errors.Count == 0, token)) is null
-                || (plan.Errors.Count == 0 && !plan.Changes.Any()),
+            MayExecute = async (plan, token) =>
+            {
+                routine = [.. routine, .. FindRootCreation(plan)];
+                hints.UnionWith(plan.Hints);
+                HasWarnings = plan.Warnings.Count > 0;
+                newer = await _rollout.FindNewerServerAsync(claims: plan is { Errors.Count: 0, KeepsMissingEntries: false }, token);
+                return newer is null || (plan.Errors.Count == 0 && !plan.Changes.Any());
+            },
         };
-        var report = await applier.ApplyAsync(cancellationToken);
-        if (report is { Skipped: [], Notes: [] } && disabled.IsEmpty)
+        if (await applier.ApplyAsync(cancellationToken) is not { } report)
         {
-            return true;
+            Log.Deferred(journal.Logger, LogText.Escape(newer ?? ""));
+            return false;
         }
 
-        // The server's loggers do not exist yet. Most startups have nothing to report and need no temporary logger.
-        using var loggers = environment.CreateLoggers(scope.Options);
-        var logger = loggers.CreateLogger<StoreSeeding>();
-        foreach (var key in disabled)
+        foreach (var (bucket, setting, reason) in report.Skipped)
         {
-            Log.KeyDisabled(logger, key.AccessKey, LogText.Escape(key.PrincipalId));
+            Log.NotApplied(journal.Logger, bucket, setting, reason);
         }
 
-        foreach (var (bucket, setting, reason) in report?.Skipped ?? [])
+        foreach (var note in report.Notes)
         {
-            Log.NotApplied(logger, bucket, setting, reason);
+            var level = hints.Contains(note) ? LogLevel.Information : LogLevel.Warning;
+            var text = LogText.Escape(note, MaxNoteLength);
+            var logger = journal.Logger;
+            Log.Note(logger, level, text);
         }
 
-        foreach (var note in report?.Notes ?? [])
+        return true;
+    }
+
+    // Every new store gets its root account, so that is not worth a record.
+    private string[] FindRootCreation(DeclarationPlan plan)
+        => plan.Changes.Any(change => change.Action == DeclaredChange.Create && change.Subject == Subjects.Account(scope.RootId))
+            ? [Subjects.Account(scope.RootId), Subjects.Key(scope.Options.Auth.AccessKey)]
+            : [];
+
+    /// <summary>The log and the audit log of one run. The server's loggers do not exist yet, and most startups need no temporary ones.</summary>
+    private sealed class Journal(BleepStoreOptions options, HostEnvironmentValues environment) : IDisposable
+    {
+        private readonly Lazy<ILoggerFactory> _loggers = new(() => environment.CreateLoggers(options));
+        private readonly string _runId = Convert.ToHexString(RandomNumberGenerator.GetBytes(8));
+
+        public ILogger Logger => _loggers.Value.CreateLogger<StoreSeeding>();
+
+        public void Record(DeclaredChange change)
         {
-            Log.Kept(logger, LogText.Escape(note, 1024));
+            var risks = (change.WidensAccess ? " [widens access]" : "") + (change.DeletesData ? " [can delete data]" : "");
+            Log.Changed(Logger, change.Action, LogText.Escape(change.Summarize()), risks);
+            var record = new AuditRecord(new DefaultHttpContext(), _runId, "startup") { Action = "ApplyConfiguration", Principal = "configuration" };
+            record.Details.Add(("file", options.ConfigurationFile));
+            using var audit = new AuditLog(_loggers.Value, environment.Time);
+            audit.Write(change.Describe(record));
         }
 
-        if (report is null)
+        public void Dispose()
         {
-            Log.Deferred(logger, LogText.Escape(newer ?? ""));
+            if (_loggers.IsValueCreated)
+            {
+                _loggers.Value.Dispose();
+            }
         }
-
-        return report is not null;
     }
 
     private static partial class Log
     {
-        [LoggerMessage(5140, LogLevel.Warning, "Disabled access key {AccessKey}, because its owner {Owner} was removed from auth.users")]
+        [LoggerMessage(5140, LogLevel.Warning, "Disabled access key {AccessKey}, because its owner {Owner} or its account was removed from auth.users")]
         public static partial void KeyDisabled(ILogger logger, string accessKey, string owner);
 
         [LoggerMessage(4402, LogLevel.Warning, "Skipped {Setting} of bucket {Bucket} in server.buckets: {Reason}")]
         public static partial void NotApplied(ILogger logger, string bucket, string setting, string reason);
 
-        [LoggerMessage(7580, LogLevel.Warning, "{Note}")]
-        public static partial void Kept(ILogger logger, string note);
+        [LoggerMessage(EventId = 7580, Message = "{Note}")]
+        public static partial void Note(ILogger logger, LogLevel level, string note);
+
+        [LoggerMessage(7583, LogLevel.Information, "Applied the configuration: {Action}d {Change}{Risks}")]
+        public static partial void Changed(ILogger logger, string action, string change, string risks);
 
         [LoggerMessage(7581, LogLevel.Warning, "Deferred the declared identities and buckets, because server {Server} runs with a newer configuration")]
         public static partial void Deferred(ILogger logger, string server);

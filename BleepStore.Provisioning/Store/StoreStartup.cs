@@ -346,7 +346,7 @@ internal sealed class StoreStartup(BleepStoreOptions options, HostEnvironmentVal
     {
         var seeding = await StoreSeeding.CreateAsync(store, options, environment, cancellationToken);
         var isApplied = await seeding.SeedAsync(cancellationToken);
-        return isApplied ? store : store with { DeferredSeeding = seeding };
+        return store with { DeferredSeeding = isApplied ? null : seeding, HasDeclarationWarnings = seeding.HasWarnings };
     }
 
     // A new token would make the Raft metadata outdated, and it is still needed for an undo.

@@ -4,6 +4,7 @@ using BleepStore.Metadata;
 using BleepStore.Metadata.Commands;
 using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.Provisioning.Store.Declarations;
 using BleepStore.S3.Authorization;
 using BleepStore.S3.Pipeline;
 using BleepStore.S3.Requests;
@@ -187,9 +188,12 @@ internal sealed class TracedMetadataStore(IMetadataStore inner, ReadOnlyMode? re
         => Span.EndAsync(Start("ListTierUsage"), inner.ListTierUsageAsync(cancellationToken));
 
     public ValueTask<TResult> ExecuteAsync<TResult>(MetadataCommand<TResult> command, CancellationToken cancellationToken)
-        => readOnly is { Hold.IsCompleted: false } && AccessGuard.IsActive
+    {
+        RestartWarnings.Observe(command);
+        return readOnly is { Hold.IsCompleted: false } && AccessGuard.IsActive
             ? throw new S3Exception(readOnly.Rejection)
             : Span.EndAsync(Start(command.GetType().Name), AccessGuard.ExecuteAsync(inner, command, cancellationToken));
+    }
 
     public ValueTask<TimeBounds> CheckTimeAsync(DateTimeOffset now, CancellationToken cancellationToken) => inner.CheckTimeAsync(now, cancellationToken);
 

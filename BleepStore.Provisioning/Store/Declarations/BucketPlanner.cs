@@ -13,7 +13,7 @@ namespace BleepStore.Provisioning.Store.Declarations;
 internal sealed record PlannedBucket(DeclaredBucket Declared, BucketRecord Record);
 
 /// <summary>Plans the creation of the declared buckets and the changes to their settings. Settings that are not declared are kept.</summary>
-internal sealed class BucketPlanner(DeclarationScope scope, PolicyBinder binder, ReplicationPlanner replication, DeclarationPlan plan)
+internal sealed class BucketPlanner(DeclarationScope scope, PolicyBinder binder, ReplicationPlanner replication, BucketValues values, DeclarationPlan plan)
 {
     /// <summary>Returns the buckets by name.</summary>
     public async Task<Dictionary<string, PlannedBucket>> PlanAsync(CancellationToken cancellationToken)
@@ -47,13 +47,8 @@ internal sealed class BucketPlanner(DeclarationScope scope, PolicyBinder binder,
             before.DefaultRetention == after.DefaultRetention ? null : "default_retention",
             .. before.Configurations.Keys.Union(after.Configurations.Keys)
                 .Where(name => before.Configurations.GetValueOrDefault(name) != after.Configurations.GetValueOrDefault(name))
-                .Select(name => (!after.Configurations.ContainsKey(name) ? "-" : before.Configurations.ContainsKey(name) ? "" : "+") + name switch
-                {
-                    "tagging" => "tags",
-                    "notification" => "notifications",
-                    "publicAccessBlock" => "public_access_block",
-                    _ => name,
-                }),
+                .Select(name => (!after.Configurations.ContainsKey(name) ? "-" : before.Configurations.ContainsKey(name) ? "" : "+")
+                    + BucketValues.SettingOf(name)),
         ];
         return [.. differences.OfType<string>()];
     }
@@ -64,7 +59,11 @@ internal sealed class BucketPlanner(DeclarationScope scope, PolicyBinder binder,
         var owner = scope.RootId;
         var empty = new BucketRecord { Name = declared.Name, Region = scope.Options.Server.Region, OwnerId = owner, Acl = CannedAcl.Private(owner) };
         var bucket = (await ResolvePolicyAsync(declared, empty, cancellationToken)).ApplyTo(empty);
-        plan.Add(Phase.Buckets, new DeclaredChange(DeclaredChange.Create, $"bucket {bucket.Name}", []), async token
+        var change = new DeclaredChange(DeclaredChange.Create, Subjects.Bucket(bucket.Name), [])
+        {
+            Values = await values.CompareAsync(empty, bucket, cancellationToken),
+        };
+        plan.Add(Phase.Buckets, change, async token
             => (await scope.Metadata.ExecuteAsync(new CreateBucket { Time = scope.Time.GetUtcNow(), Bucket = bucket }, token)).IsDone);
         return new PlannedBucket(declared, bucket);
     }
@@ -90,7 +89,11 @@ internal sealed class BucketPlanner(DeclarationScope scope, PolicyBinder binder,
 
         if (wanted != bucket)
         {
-            plan.Add(Phase.Buckets, new DeclaredChange(DeclaredChange.Update, $"bucket {bucket.Name}", Compare(bucket, wanted)), async token
+            var change = new DeclaredChange(DeclaredChange.Update, Subjects.Bucket(bucket.Name), Compare(bucket, wanted))
+            {
+                Values = await values.CompareAsync(bucket, wanted, cancellationToken),
+            };
+            plan.Add(Phase.Buckets, change, async token
                 => (!removesRules || await replication.SetRulesAsync(bucket, rules: null, token)) && (await scope.Metadata.ExecuteAsync(
                     new ApplyBucketSettings(bucket.Name, bucket.BucketId, settings) { Time = scope.Time.GetUtcNow() }, token)).IsDone);
         }

@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using BleepStore.Configuration;
+using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
+using BleepStore.S3.Rules.Expiration;
 
 namespace BleepStore.Provisioning.Store.Declarations;
 
@@ -30,9 +32,13 @@ internal sealed class DeclarationApplier(DeclarationScope scope)
     /// <exception cref="ConfigurationException">The declaration does not fit the store.</exception>
     public async Task<DeclarationReport> CompareAsync(CancellationToken cancellationToken)
     {
-        var plan = RequireValid(await PlanAsync(cancellationToken));
-        return new DeclarationReport([.. plan.Changes], [.. plan.Skipped], [.. plan.Notes]);
+        var counter = new RuleCounter(scope.Metadata, new LifecycleCalendar(scope.Options.Lifecycle.Day), scope.Time.GetUtcNow());
+        var plan = RequireValid(await PlanAsync(counter, cancellationToken));
+        return new DeclarationReport([.. plan.Changes], [.. plan.Skipped], [.. plan.Hints, .. plan.Notes]);
     }
+
+    /// <summary>Builds a plan, which may have errors, without counting objects.</summary>
+    public Task<DeclarationPlan> PlanAsync(CancellationToken cancellationToken) => PlanAsync(counter: null, cancellationToken);
 
     /// <summary>Applies the declaration. Returns null if <see cref="MayExecute"/> has prevented it.</summary>
     /// <exception cref="ConfigurationException">The declaration does not fit the store.</exception>
@@ -40,6 +46,7 @@ internal sealed class DeclarationApplier(DeclarationScope scope)
     {
         var made = new ConcurrentQueue<DeclaredChange>();
         var order = new Dictionary<DeclaredChange, int>();
+        var hints = new List<string>();
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
             var plan = await PlanAsync(cancellationToken);
@@ -53,9 +60,10 @@ internal sealed class DeclarationApplier(DeclarationScope scope)
                 order.TryAdd(change, order.Count);
             }
 
+            hints.AddRange(plan.Hints);
             if (await plan.ExecuteAsync(Record, cancellationToken))
             {
-                return new DeclarationReport([.. made.OrderBy(change => order[change])], [.. plan.Skipped], [.. plan.Notes]);
+                return new DeclarationReport([.. made.OrderBy(change => order[change])], [.. plan.Skipped], [.. hints.Union(plan.Notes)]);
             }
         }
 
@@ -70,7 +78,7 @@ internal sealed class DeclarationApplier(DeclarationScope scope)
 
     private static DeclarationPlan RequireValid(DeclarationPlan plan) => plan.Errors.Count == 0 ? plan : throw new ConfigurationException([.. plan.Errors]);
 
-    private async Task<DeclarationPlan> PlanAsync(CancellationToken cancellationToken)
+    private async Task<DeclarationPlan> PlanAsync(RuleCounter? counter, CancellationToken cancellationToken)
     {
         var plan = new DeclarationPlan();
         foreach (var entry in scope.Options.Declaration.Identities.Concat(scope.Options.Auth.Users.Select(user => user.Identity))
@@ -80,13 +88,17 @@ internal sealed class DeclarationApplier(DeclarationScope scope)
                 + $"or the ID of the root account ({scope.RootId}) or of an account in auth.users.");
         }
 
-        var stored = await StoredIdentities.ReadAsync(scope, cancellationToken);
-        var removals = new RemovalPlanner(scope, stored, plan);
+        var isFileMissing = await new DeclarationSource(scope).PlanAsync(plan, cancellationToken);
+        var stored = await StoredIdentities.ReadAsync(scope, isFileMissing, cancellationToken);
+        var keys = await ReadKeysAsync(cancellationToken);
+        var owners = new RemovedOwnerPlanner(scope, stored, keys, plan, OnKeyDisabled);
+        var removals = new RemovalPlanner(scope, stored, owners, plan);
         await removals.PlanAsync(cancellationToken);
         var identities = new IdentityPlanner(scope, stored, removals.Remnants, plan);
         var binder = new PolicyBinder(scope, identities.Planned, stored, plan);
         await identities.PlanAsync(binder, cancellationToken);
-        await new KeyPlanner(scope, stored, plan, OnKeyDisabled).PlanAsync(cancellationToken);
+        new KeyPlanner(scope, stored, plan).Plan(keys);
+        await owners.PlanAsync(cancellationToken);
         if (scope.IsStartup && scope.Options.Server.Compatibility == Compatibility.Minio)
         {
             plan.Add(Phase.Revocations, change: null, async token =>
@@ -97,8 +109,24 @@ internal sealed class DeclarationApplier(DeclarationScope scope)
         }
 
         var replication = new ReplicationPlanner(scope, plan);
-        var buckets = await new BucketPlanner(scope, binder, replication, plan).PlanAsync(cancellationToken);
+        var buckets = await new BucketPlanner(scope, binder, replication, new BucketValues(counter), plan).PlanAsync(cancellationToken);
         await replication.PlanAsync(buckets, cancellationToken);
+        await new DeclaredBucketLedger(scope, plan).PlanAsync(buckets, cancellationToken);
         return plan;
+    }
+
+    // Only the declared keys are kept whole, because a key's policy can be large.
+    private async Task<List<CredentialRecord>> ReadKeysAsync(CancellationToken cancellationToken)
+    {
+        HashSet<string> declared = [scope.Options.Auth.AccessKey, .. scope.Options.Auth.Users.Select(user => user.AccessKey)];
+        return await scope.Metadata.EnumerateCredentialsAsync(cancellationToken)
+            .Select(key => declared.Contains(key.AccessKey) ? key : key with
+            {
+                WrappedSecret = default,
+                Policy = null,
+                Description = null,
+                RoleSession = key.RoleSession is null ? null : "",
+            })
+            .ToListAsync(cancellationToken);
     }
 }

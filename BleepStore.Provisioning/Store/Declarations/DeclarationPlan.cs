@@ -14,17 +14,7 @@ internal enum Phase
     Buckets,
     Replication,
     RemovedTargets,
-}
-
-/// <summary>One difference between the declaration and the store.</summary>
-/// <param name="Action"><c>create</c>, <c>update</c> or <c>remove</c>.</param>
-/// <param name="Subject">The kind and name, such as <c>user ann</c>.</param>
-/// <param name="Details">The settings that differ. Never a secret.</param>
-internal sealed record DeclaredChange(string Action, string Subject, string[] Details)
-{
-    public const string Create = "create";
-    public const string Update = "update";
-    public const string Remove = "remove";
+    Records,
 }
 
 /// <summary>A declared bucket setting that is not applied.</summary>
@@ -46,6 +36,15 @@ internal sealed class DeclarationPlan
 
     /// <summary>Explains where the store will keep something that the declaration lacks.</summary>
     public List<string> Notes { get; } = [];
+
+    /// <summary>The notes about access that outlives its declaration. The status repeats them.</summary>
+    public List<string> Warnings { get; } = [];
+
+    /// <summary>Explains consequences of the changes that the file's author may not expect.</summary>
+    public List<string> Hints { get; } = [];
+
+    /// <summary>True if the plan keeps declared entries only because the configuration file is missing.</summary>
+    public bool KeepsMissingEntries { get; set; }
 
     public IEnumerable<DeclaredChange> Changes => _steps.OrderBy(step => step.Phase).Select(step => step.Change).OfType<DeclaredChange>();
 
@@ -71,6 +70,12 @@ internal sealed class DeclarationPlan
         }
 
         return results;
+    }
+
+    public void Warn(string warning)
+    {
+        Notes.Add(warning);
+        Warnings.Add(warning);
     }
 
     /// <summary>Adds a step.</summary>

@@ -48,6 +48,9 @@ internal sealed class DeclarationScope(
 
     public bool IsStartup => apply is null;
 
+    /// <summary>True at startup, and if the applied file is the server's own.</summary>
+    public bool IsServerConfiguration => apply is not { IsServerFile: false };
+
     /// <summary>The IDs of the root account and of the declared accounts.</summary>
     public IEnumerable<string> Accounts => _accounts.Prepend(rootId);
 
@@ -83,14 +86,7 @@ internal sealed class DeclarationScope(
     }
 
     /// <summary>Returns the kind and name of an identity for a report.</summary>
-    public string Describe(IdentityRecord identity) => identity.Kind switch
-    {
-        IdentityKind.User => "user ",
-        IdentityKind.Group => "group ",
-        IdentityKind.Role => "role ",
-        IdentityKind.Policy => "policy ",
-        _ => "provider ",
-    } + (identity.AccountId == rootId ? identity.Name : $"{identity.AccountId}/{identity.Name}");
+    public string Describe(IdentityRecord identity) => Subjects.Identity(rootId, identity.AccountId, identity.Kind, identity.Name);
 
     /// <summary>Changes an identity. Returns false if a concurrent change prevents it.</summary>
     public async Task<bool> ReviseAsync(
@@ -107,5 +103,5 @@ internal sealed class DeclarationScope(
     }
 
     private CredentialOrigin OriginOf(bool isConfigured)
-        => isConfigured || apply is not { IsServerFile: false } ? CredentialOrigin.Configuration : CredentialOrigin.Applied;
+        => isConfigured || IsServerConfiguration ? CredentialOrigin.Configuration : CredentialOrigin.Applied;
 }

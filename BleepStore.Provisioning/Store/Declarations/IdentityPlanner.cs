@@ -30,6 +30,7 @@ internal sealed class IdentityPlanner(DeclarationScope scope, StoredIdentities s
 
     public async Task PlanAsync(PolicyBinder binder, CancellationToken cancellationToken)
     {
+        var values = new IdentityValues(scope, stored, FindMerged);
         foreach (var (key, declared) in scope.Identities)
         {
             var (current, planned) = (stored.Declared.GetValueOrDefault(key), Planned[key]);
@@ -51,7 +52,8 @@ internal sealed class IdentityPlanner(DeclarationScope scope, StoredIdentities s
             }
 
             var wanted = declared with { Document = document };
-            var differences = current is null ? [] : Compare(current, Merge(current, wanted));
+            var merged = Merge(current ?? planned, wanted);
+            var differences = current is null ? [] : Compare(current, merged);
             if (current is not null && differences.Length == 0)
             {
                 if (current.IsDisabled && declared.IsDisabled is null)
@@ -62,9 +64,13 @@ internal sealed class IdentityPlanner(DeclarationScope scope, StoredIdentities s
                 continue;
             }
 
+            var change = new DeclaredChange(current is null ? DeclaredChange.Create : DeclaredChange.Update, scope.Describe(planned), differences)
+            {
+                Values = await values.CompareAsync(current, merged, cancellationToken),
+            };
             plan.Add(
                 key.Kind switch { IdentityKind.Group => Phase.Groups, IdentityKind.User or IdentityKind.Role => Phase.Principals, _ => Phase.Definitions },
-                new DeclaredChange(current is null ? DeclaredChange.Create : DeclaredChange.Update, scope.Describe(planned), differences),
+                change,
                 token => scope.ReviseAsync(key, record => Revise(record, planned, current is null, wanted), planned.Id, token));
         }
     }
@@ -100,6 +106,10 @@ internal sealed class IdentityPlanner(DeclarationScope scope, StoredIdentities s
             ? null
             : $"{setting} {string.Join(' ', now.Except(old).Select(item => "+" + item).Concat(old.Except(now).Select(item => "-" + item)))}";
     }
+
+    private IdentityRecord? FindMerged(IdentityKey key) => scope.Identities.TryGetValue(key, out var declared)
+        ? Merge(Planned[key], declared with { Document = declared.Document is { } document ? scope.Expand(document) : null })
+        : null;
 
     // If the identity was deleted since it was read, the planned record has outdated keys and counts.
     private IdentityRecord Revise(IdentityRecord? record, IdentityRecord planned, bool isNew, DeclaredIdentity wanted)

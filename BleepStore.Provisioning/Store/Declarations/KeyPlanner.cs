@@ -2,44 +2,45 @@ using System.Security.Cryptography;
 using System.Text;
 using BleepStore.Configuration.Declarations;
 using BleepStore.Metadata.Commands;
-using BleepStore.Metadata.Listing;
 using BleepStore.Metadata.Records;
 using BleepStore.S3.Authentication.Identities;
 
 namespace BleepStore.Provisioning.Store.Declarations;
 
 /// <summary>Plans the accounts and access keys. A changed secret replaces the stored one, and a key that is no longer declared is disabled.</summary>
-internal sealed class KeyPlanner(DeclarationScope scope, StoredIdentities stored, DeclarationPlan plan, Action<CredentialRecord>? onDisabled)
+internal sealed class KeyPlanner(DeclarationScope scope, StoredIdentities stored, DeclarationPlan plan)
 {
-    private readonly RemovedUserKeys _removal = new(scope, onDisabled);
-
-    public async Task PlanAsync(CancellationToken cancellationToken)
+    /// <summary>Adds the steps to the plan.</summary>
+    /// <param name="keys">All stored keys. Only the declared ones need their secrets and policies.</param>
+    public void Plan(List<CredentialRecord> keys)
     {
         var declared = PlanAccounts();
-        HashSet<IdentityKey> owners = [.. scope.Identities.Keys, .. scope.Accounts.Select(id => new IdentityKey(id, IdentityKind.AccountRoot, ""))];
         var present = new Dictionary<string, CredentialRecord>(StringComparer.Ordinal);
-        var removed = new List<CredentialRecord>();
-        await foreach (var key in scope.Metadata.EnumerateCredentialsAsync(cancellationToken))
+        var kept = new List<CredentialRecord>();
+        foreach (var key in keys)
         {
-            var isOwnerRemoved = _removal.AwaitsRemoval(key) && !owners.Contains(RemovedUserKeys.OwnerOf(key));
-            if (isOwnerRemoved)
-            {
-                removed.Add(key);
-            }
-
             var accessKey = key.AccessKey;
             if (declared.ContainsKey(accessKey))
             {
                 present[accessKey] = key;
+                continue;
             }
-            else if (Retire(key) != key || !stored.ListedKeys.Contains(accessKey))
+
+            var retired = Retire(key);
+            if (retired != key || !stored.ListedKeys.Contains(accessKey))
             {
-                var change = Retire(key) == key ? null : new DeclaredChange(DeclaredChange.Remove, $"access key {accessKey}", []);
+                var change = retired == key ? null
+                    : new DeclaredChange(DeclaredChange.Remove, Subjects.Key(accessKey), []) { Values = KeyValues.Compare(scope.RootId, key, retired) };
                 plan.Add(Phase.Revocations, change, token => PutAsync(accessKey, current => current is null ? null : Retire(current), token));
+            }
+
+            if (retired is { Active: true, IsStoreRoot: false, Origin: CredentialOrigin.Configuration or CredentialOrigin.Applied })
+            {
+                kept.Add(key);
             }
         }
 
-        PlanRemovedOwners(removed);
+        RemainingAccess.Report(scope, stored, kept, plan);
         foreach (var (accessKey, (wanted, secret)) in declared)
         {
             PlanKey(present.GetValueOrDefault(accessKey), wanted, secret);
@@ -59,6 +60,9 @@ internal sealed class KeyPlanner(DeclarationScope scope, StoredIdentities stored
         ];
         return differences.OfType<string>().ToArray() is [_, ..] found ? found : ["now declared"];
     }
+
+    private static Dictionary<string, string?> SettingsOf(AccountRecord account)
+        => new(StringComparer.Ordinal) { ["display_name"] = account.DisplayName, ["email"] = account.Email };
 
     /// <summary>Returns the declared keys, whose records have no secret yet.</summary>
     private Dictionary<string, (CredentialRecord Wanted, string Secret)> PlanAccounts()
@@ -90,8 +94,17 @@ internal sealed class KeyPlanner(DeclarationScope scope, StoredIdentities stored
             var exists = stored.Accounts.TryGetValue(account.Id, out var before);
             var change = new DeclaredChange(
                 exists ? DeclaredChange.Update : DeclaredChange.Create,
-                $"account {account.Id}",
-                exists ? [before!.Email == account.Email ? "display_name" : "email"] : []);
+                Subjects.Account(account.Id),
+                exists ? [before!.Email == account.Email ? "display_name" : "email"] : [])
+            {
+                Values = ChangedValue.Between(before is null ? [] : SettingsOf(before), SettingsOf(account), _ => false),
+            };
+            if (!exists && account.Id != rootId)
+            {
+                plan.Hints.Add($"The entry {account.Id} in auth.users has no 'account: root', so it becomes a separate account (a tenant). "
+                    + "It can create its own buckets and users, and cannot use the root account's buckets. For an ordinary user, add 'account: root'.");
+            }
+
             plan.Add(Phase.Definitions, change, async token
                 => await scope.Metadata.ExecuteAsync(new PutAccount { Time = scope.Time.GetUtcNow(), Account = account }, token));
         }
@@ -117,31 +130,17 @@ internal sealed class KeyPlanner(DeclarationScope scope, StoredIdentities stored
         Origin = scope.OriginOfKey(accessKey),
     };
 
-    // This runs before the keys are written, because a declared key can move to another user.
-    private void PlanRemovedOwners(List<CredentialRecord> removed)
-    {
-        HashSet<IdentityKey> owners = [.. removed.Select(RemovedUserKeys.OwnerOf), .. stored.Removed.Keys.Where(key => key.Kind == IdentityKind.User)];
-        var revoked = removed.Where(key => key is { Active: false, DisabledBy: not KeyAuthority.None }).Select(key => key.AccessKey).ToHashSet();
-        if (owners.Count > 0)
-        {
-            plan.Add(Phase.RemovedUsers, change: null, token => _removal.DisableAsync(owners, revoked, token));
-        }
-
-        foreach (var key in removed.DistinctBy(RemovedUserKeys.OwnerOf).Where(key => !stored.Removed.ContainsKey(RemovedUserKeys.OwnerOf(key))))
-        {
-            var subject = key.IsAccountRoot ? $"account {key.AccountId}"
-                : key.AccountId == scope.RootId ? $"user {key.PrincipalId}"
-                : $"user {key.AccountId}/{key.PrincipalId}";
-            plan.Add(Phase.Definitions, new DeclaredChange(DeclaredChange.Remove, subject, []), _ => Task.FromResult(true));
-        }
-    }
-
     private void PlanKey(CredentialRecord? present, CredentialRecord wanted, string secret)
     {
         if (present is { IsStoreRoot: true } && !scope.IsStartup)
         {
             var entry = scope.Options.Auth.Users.First(user => user.AccessKey == wanted.AccessKey).Entry;
             plan.Errors.Add($"{scope.Describe(entry + ".access_key")}: is the root access key.");
+        }
+
+        if (present is { IsAccountRoot: false } && wanted is { IsAccountRoot: true, IsStoreRoot: false } && stored.Accounts.ContainsKey(wanted.AccountId))
+        {
+            plan.Hints.Add($"The entry of access key {wanted.AccessKey} has no 'account: root', so the key moves to the separate account {wanted.AccountId}.");
         }
 
         var merged = Merge(present, wanted, secret);
@@ -152,10 +151,11 @@ internal sealed class KeyPlanner(DeclarationScope scope, StoredIdentities stored
 
         if (merged != present || !stored.ListedKeys.Contains(wanted.AccessKey))
         {
-            var subject = $"access key {wanted.AccessKey}";
-            var change = present is null ? new DeclaredChange(DeclaredChange.Create, subject, [])
+            var subject = Subjects.Key(wanted.AccessKey);
+            var values = KeyValues.Compare(scope.RootId, present, merged);
+            var change = present is null ? new DeclaredChange(DeclaredChange.Create, subject, []) { Values = values }
                 : merged == present ? null
-                : new DeclaredChange(DeclaredChange.Update, subject, Compare(present, merged));
+                : new DeclaredChange(DeclaredChange.Update, subject, Compare(present, merged)) { Values = values };
             plan.Add(Phase.Keys, change, token => PutAsync(wanted.AccessKey, current => Merge(current, wanted, secret), token));
         }
     }
@@ -190,8 +190,8 @@ internal sealed class KeyPlanner(DeclarationScope scope, StoredIdentities stored
         };
     }
 
-    // No restart disables a pruned key again, so only an operator may enable it.
-    private CredentialRecord Retire(CredentialRecord key) => !scope.Removes(key.Origin) ? key
+    // No restart disables a pruned key again, so only an operator may enable it. A replaced root key ends even if the file is missing.
+    private CredentialRecord Retire(CredentialRecord key) => !scope.Removes(key.Origin) || (stored.IsFileMissing && !key.IsStoreRoot) ? key
         : scope.IsStartup ? key with { Active = false, IsStoreRoot = false }
         : key is { Active: true, IsStoreRoot: false } ? key with { Active = false, DisabledBy = KeyAuthority.Configuration }
         : key is { Active: false, DisabledBy: KeyAuthority.Owner or KeyAuthority.Administrator } ? key with { DisabledBy = KeyAuthority.Operator }

@@ -15,10 +15,12 @@ namespace BleepStore.Provisioning.Store.Declarations;
 /// Plans the removal of the identities that are no longer declared. A removal must not widen anyone's access, so a group or policy that still
 /// restricts another identity is reduced to its Deny statements instead of being deleted.
 /// </summary>
-internal sealed class RemovalPlanner(DeclarationScope scope, StoredIdentities stored, DeclarationPlan plan)
+internal sealed class RemovalPlanner(DeclarationScope scope, StoredIdentities stored, RemovedOwnerPlanner owners, DeclarationPlan plan)
 {
     // Covers the sessions that are issued between their revocation and the provider's deletion, and by servers with other clocks.
     private static readonly TimeSpan RevocationMargin = TimeSpan.FromMinutes(1);
+
+    private readonly List<(IdentityKey Provider, string Role)> _trusting = [];
 
     /// <summary>The removed groups and policies that stay.</summary>
     public HashSet<IdentityKey> Remnants { get; } = [];
@@ -93,6 +95,7 @@ internal sealed class RemovalPlanner(DeclarationScope scope, StoredIdentities st
 
                 foreach (var provider in providers.Where(provider => Trusts(identity, provider)))
                 {
+                    _trusting.Add((IdentityKey.Of(provider), scope.Describe(identity)));
                     plan.Add(Phase.RemovedUsers, change: null, token => EndSessionsAsync(summary, provider, token));
                 }
             }
@@ -131,7 +134,7 @@ internal sealed class RemovalPlanner(DeclarationScope scope, StoredIdentities st
             : null;
         if (remnant is null)
         {
-            var change = new DeclaredChange(DeclaredChange.Remove, subject, []);
+            var change = new DeclaredChange(DeclaredChange.Remove, subject, []) { Values = DescribeRemoval(identity, holders) };
             plan.Add(phase, change, token => ReviseAsync(identity, record => record.Kind == IdentityKind.User ? Release(record) : null, token));
             return;
         }
@@ -141,7 +144,11 @@ internal sealed class RemovalPlanner(DeclarationScope scope, StoredIdentities st
             + (holders.Length > 1 ? $" and {holders.Length - 1} more" : "") + ". It is deleted once nothing uses it.");
         if (remnant.Document != identity.Document || !identity.AttachedPolicies.IsEmpty || !remnant.InlinePolicies.SequenceEqual(identity.InlinePolicies))
         {
-            plan.Add(phase, new DeclaredChange(DeclaredChange.Update, subject, ["only Deny statements remain"]), token => ReviseAsync(
+            var change = new DeclaredChange(DeclaredChange.Update, subject, ["only Deny statements remain"])
+            {
+                Values = IdentityValues.CompareNarrowed(identity, remnant with { AttachedPolicies = [] }),
+            };
+            plan.Add(phase, change, token => ReviseAsync(
                 identity,
                 record => record with
                 {
@@ -152,6 +159,19 @@ internal sealed class RemovalPlanner(DeclarationScope scope, StoredIdentities st
                 },
                 token));
         }
+    }
+
+    private ChangedValue[] DescribeRemoval(IdentityRecord identity, IdentityRecord[] holders)
+    {
+        var key = IdentityKey.Of(identity);
+        return identity.Kind == IdentityKind.User
+            ? [.. IdentityValues.CompareNarrowed(identity, Release(identity)), .. owners.DescribeKeys(key)]
+            :
+            [
+                .. IdentityValues.CompareNarrowed(identity, after: null),
+                .. holders.Select(holder => new ChangedValue($"link of {scope.Describe(holder)}", identity.Name, New: null)),
+                .. _trusting.Where(entry => entry.Provider == key).Select(entry => new ChangedValue($"its sessions of {entry.Role}", "enabled", "denied")),
+            ];
     }
 
     /// <summary>Returns the group with the Deny statements of all its policies as inline policies. Returns null if it restricts nobody.</summary>

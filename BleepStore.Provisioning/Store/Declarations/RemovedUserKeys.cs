@@ -6,15 +6,17 @@ using BleepStore.S3.Authentication.Identities;
 namespace BleepStore.Provisioning.Store.Declarations;
 
 /// <summary>
-/// Disables every access key of a user or account root that is no longer declared, which also ends the sessions of those keys. This happens once per
+/// Disables every access key of a user or an account that is no longer declared, which also ends the sessions of those keys. This happens once per
 /// removal, so a key that an operator creates or enables afterwards keeps working.
 /// </summary>
 /// <param name="onDisabled">Called for each disabled key that was not declared.</param>
-internal sealed class RemovedUserKeys(DeclarationScope scope, Action<CredentialRecord>? onDisabled)
+internal sealed class RemovedUserKeys(DeclarationScope scope, RemovedAccounts accounts, Action<CredentialRecord>? onDisabled)
 {
     /// <summary>Identifies the user or account root that owns a key.</summary>
     public static IdentityKey OwnerOf(CredentialRecord key)
-        => key.IsAccountRoot ? new IdentityKey(key.AccountId, IdentityKind.AccountRoot, "") : IdentityKey.Of(key.AccountId, IdentityKind.User, key.PrincipalId);
+        => key.IsAccountRoot ? RootOf(key.AccountId) : IdentityKey.Of(key.AccountId, IdentityKind.User, key.PrincipalId);
+
+    public static IdentityKey RootOf(string account) => new(account, IdentityKind.AccountRoot, "");
 
     /// <summary>Returns true for a formerly declared key whose owner's removal has not been recorded.</summary>
     /// <remarks>
@@ -29,15 +31,18 @@ internal sealed class RemovedUserKeys(DeclarationScope scope, Action<CredentialR
     /// <param name="revoked">The declared keys that had already been disabled through an API.</param>
     public async Task<bool> DisableAsync(HashSet<IdentityKey> owners, HashSet<string> revoked, CancellationToken cancellationToken)
     {
-        // Repeat until nothing changes, because another server can create a key for the user until the user's last key is disabled.
-        while (await ReplaceAllAsync(owners, key => key.WithStatus(active: false, KeyAuthority.Operator), cancellationToken))
+        // Repeat until nothing changes, because another server can create a key or a role until the owner's last access has ended.
+        while (await BlockRolesAsync(owners, cancellationToken) || await ReplaceAllAsync(
+            key => owners.Contains(OwnerOf(key)) || owners.Contains(RootOf(key.AccountId)),
+            key => key.WithStatus(active: false, KeyAuthority.Operator),
+            cancellationToken))
         {
             cancellationToken.ThrowIfCancellationRequested();
         }
 
         // Record the removal last, so that the next run repeats the work if this one is interrupted.
         await ReplaceAllAsync(
-            owners,
+            key => owners.Contains(OwnerOf(key)),
             key => scope.Removes(key.Origin) && key is { Active: false, DisabledBy: < KeyAuthority.Configuration }
                 ? key with { DisabledBy = revoked.Contains(key.AccessKey) ? KeyAuthority.ConfigurationAfterRevocation : KeyAuthority.Configuration }
                 : key,
@@ -45,13 +50,21 @@ internal sealed class RemovedUserKeys(DeclarationScope scope, Action<CredentialR
         return true;
     }
 
+    /// <summary>Returns true if any role needed a change.</summary>
+    private async Task<bool> BlockRolesAsync(HashSet<IdentityKey> owners, CancellationToken cancellationToken)
+    {
+        var roots = owners.Where(owner => owner.Kind == IdentityKind.AccountRoot);
+        return (await DeclarationPlan.ReadAllAsync(roots, root => accounts.BlockRolesAsync(root.Account, cancellationToken))).Contains(true);
+    }
+
     /// <summary>Returns true if any key needed a change.</summary>
-    private async Task<bool> ReplaceAllAsync(HashSet<IdentityKey> owners, Func<CredentialRecord, CredentialRecord> change, CancellationToken cancellationToken)
+    private async Task<bool> ReplaceAllAsync(
+        Func<CredentialRecord, bool> isSelected, Func<CredentialRecord, CredentialRecord> change, CancellationToken cancellationToken)
     {
         var keys = new List<CredentialRecord>();
         await foreach (var key in scope.Metadata.EnumerateCredentialsAsync(cancellationToken))
         {
-            if (!key.IsStoreRoot && owners.Contains(OwnerOf(key)) && change(key) != key)
+            if (!key.IsStoreRoot && isSelected(key) && change(key) != key)
             {
                 keys.Add(key);
             }
@@ -61,7 +74,7 @@ internal sealed class RemovedUserKeys(DeclarationScope scope, Action<CredentialR
         {
             var command = new ReplaceAccessKey { Time = scope.Time.GetUtcNow(), Before = key, After = change(key) };
             var isDone = await scope.Metadata.ExecuteAsync(command, cancellationToken) == IdentityStatus.Done;
-            if (isDone && key is { Active: true, Origin: CredentialOrigin.Admin })
+            if (isDone && key is { Active: true, Origin: var origin } && !scope.Removes(origin))
             {
                 onDisabled?.Invoke(key);
             }

@@ -76,7 +76,11 @@ internal sealed class ReplicationPlanner(DeclarationScope scope, DeclarationPlan
         var differences = document is null ? [] : await CompareAsync(document, target, declared.SecretKey, cancellationToken);
         if (document is null || differences.Length > 0)
         {
-            var change = new DeclaredChange(document is null ? DeclaredChange.Create : DeclaredChange.Update, $"target {declared.Name}", differences);
+            var before = await Targets.FindAsync(declared.Name, cancellationToken);
+            var change = new DeclaredChange(document is null ? DeclaredChange.Create : DeclaredChange.Update, Subjects.Target(declared.Name), differences)
+            {
+                Values = TargetValues.Compare(before, target, hasNewSecret: document is null || differences.Contains("secret_key")),
+            };
             plan.Add(Phase.Definitions, change, async token => await Targets.PutAsync(target, declared.SecretKey, replaces: true, token) is not { } problem
                 ? true
                 : throw new ConfigurationException($"{scope.Describe(declared.Entry)}: {problem}"));
@@ -123,8 +127,11 @@ internal sealed class ReplicationPlanner(DeclarationScope scope, DeclarationPlan
             }
         }
 
-        plan.Add(Phase.RemovedTargets, new DeclaredChange(DeclaredChange.Remove, $"target {declared.Name}", []), async token
-            => await Targets.RemoveAsync(declared.Name, token));
+        var change = new DeclaredChange(DeclaredChange.Remove, Subjects.Target(declared.Name), [])
+        {
+            Values = TargetValues.Compare(await Targets.FindAsync(declared.Name, cancellationToken), after: null, hasNewSecret: false),
+        };
+        plan.Add(Phase.RemovedTargets, change, async token => await Targets.RemoveAsync(declared.Name, token));
     }
 
     private async Task PlanRulesAsync(PlannedBucket source, Dictionary<string, PlannedBucket> buckets, CancellationToken cancellationToken)
@@ -156,7 +163,10 @@ internal sealed class ReplicationPlanner(DeclarationScope scope, DeclarationPlan
 
         if (!isUnchanged || isRecreated)
         {
-            var change = new DeclaredChange(stored is null ? DeclaredChange.Create : DeclaredChange.Update, $"replication of bucket {source.Record.Name}", []);
+            var change = new DeclaredChange(stored is null ? DeclaredChange.Create : DeclaredChange.Update, Subjects.Replication(source.Record.Name), [])
+            {
+                Values = [BucketValues.CompareReplication(stored?.Document, rules.Document)],
+            };
             plan.Add(Phase.Replication, change, token => StoreRulesAsync(source.Declared, token));
         }
     }

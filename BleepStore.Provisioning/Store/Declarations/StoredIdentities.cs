@@ -22,9 +22,15 @@ internal sealed class StoredIdentities
     /// <summary>The access keys that the record of a user or an account root lists.</summary>
     public HashSet<string> ListedKeys { get; } = new(StringComparer.Ordinal);
 
-    public static async Task<StoredIdentities> ReadAsync(DeclarationScope scope, CancellationToken cancellationToken)
+    /// <summary>The identities that another declaration has made, and that this run does not remove.</summary>
+    public List<(string Subject, CredentialOrigin Origin)> Kept { get; } = [];
+
+    /// <summary>True if the server has started without its configuration file. Nothing is removed then.</summary>
+    public bool IsFileMissing { get; private init; }
+
+    public static async Task<StoredIdentities> ReadAsync(DeclarationScope scope, bool isFileMissing, CancellationToken cancellationToken)
     {
-        var stored = new StoredIdentities();
+        var stored = new StoredIdentities { IsFileMissing = isFileMissing };
         for (string? after = null; ;)
         {
             var page = await scope.Metadata.ListAccountsAsync(after, PageSize, cancellationToken);
@@ -34,8 +40,7 @@ internal sealed class StoredIdentities
                 stored.ListedKeys.UnionWith(keys);
                 foreach (var record in records)
                 {
-                    var key = IdentityKey.Of(record);
-                    (scope.Identities.ContainsKey(key) ? stored.Declared : stored.Removed)[key] = record;
+                    stored.Add(scope, record);
                 }
             }
 
@@ -59,7 +64,7 @@ internal sealed class StoredIdentities
             {
                 keys.AddRange(record.AccessKeys);
                 if (scope.Identities.ContainsKey(IdentityKey.Of(record))
-                    || (scope.Removes(record.Origin) && record is not { Kind: IdentityKind.User, SourceDocument: null }))
+                    || (IsOfInterest(scope, record.Origin) && record is not { Kind: IdentityKind.User, SourceDocument: null }))
                 {
                     records.Add(record);
                 }
@@ -67,5 +72,25 @@ internal sealed class StoredIdentities
         }
 
         return (account, records, keys);
+    }
+
+    private static bool IsOfInterest(DeclarationScope scope, CredentialOrigin origin)
+        => origin == CredentialOrigin.Configuration || (origin == CredentialOrigin.Applied && !scope.IsStartup);
+
+    private void Add(DeclarationScope scope, IdentityRecord record)
+    {
+        var key = IdentityKey.Of(record);
+        if (scope.Identities.ContainsKey(key))
+        {
+            Declared[key] = record;
+        }
+        else if (!IsFileMissing && scope.Removes(record.Origin))
+        {
+            Removed[key] = record;
+        }
+        else
+        {
+            Kept.Add((scope.Describe(record), record.Origin));
+        }
     }
 }

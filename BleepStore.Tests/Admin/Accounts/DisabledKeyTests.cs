@@ -112,7 +112,7 @@ public sealed class DisabledKeyTests : IDisposable
         await using (var server = await StartAsync(Without))
         {
             (await WorksAsync(server, "spare")).ShouldBeFalse();
-            (await WorksAsync(server, "bystander")).ShouldBeTrue();
+            (await WorksAsync(server, "bystander")).ShouldBe(removed != "account");
             (await new QueryClient(server, session["AccessKeyId"]!, session["SecretAccessKey"]!, session["SessionToken"])
                 .StsAsync("GetCallerIdentity")).Status.ShouldBe(403);
             await server.Log.WaitForAsync("Disabled access key spare");

@@ -31,10 +31,15 @@ public sealed class ConfigApplyTests : IAsyncDisposable
         (await _site.ApplyAsync(changed, "--dry-run", "--prune")).Split('\n').ShouldBe(
         [
             "would update user ann: attached_policies +arn:aws:iam::aws:policy/AmazonS3ReadOnlyAccess -arn:aws:iam::aws:policy/AmazonS3FullAccess",
+            "    attached_policies: [AmazonS3FullAccess] -> [AmazonS3ReadOnlyAccess]",
             "would remove user bob",
+            "    attached_policies: [AmazonS3FullAccess] -> (none)",
+            "    access key bob of user bob: enabled -> disabled",
             "would remove access key bob",
+            "    enabled: true -> false",
             "would remove group staff",
             "would update bucket files: +tags",
+            "    tags: (none) -> {TagSet: {Tag: {Key: a, Value: b}}}",
             "config apply (dry run): 0 created, 2 updated, 3 removed, 0 skipped",
             "bleepstore: note: these keys apply only when a server starts with them: server.port",
             "",

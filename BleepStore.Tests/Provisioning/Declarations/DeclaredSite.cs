@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using BleepStore.Api.CommandLine;
 using BleepStore.Tests.S3.QueryApi;
 using BleepStore.Tests.Support.Servers;
@@ -41,16 +42,18 @@ internal sealed class DeclaredSite : IAsyncDisposable
         return Join(name);
     }
 
-    public async Task StartAsync(string yaml = "")
-    {
-        await StopAsync();
-        _server = await TestServer.StartAsync(options =>
-        {
-            options.Set("server.admin_token", AdminToken);
-            (options.DataDirectory, options.ConfigFile) = (_directory.Join("data"), Write("bleepstore.yaml", yaml));
-            Configure?.Invoke(options);
-        });
-    }
+    public Task StartAsync(string yaml = "") => RestartAsync(Write("bleepstore.yaml", yaml));
+
+    public Task StartWithoutFileAsync() => RestartAsync(file: null);
+
+    public async Task<JsonNode> ReadStatusAsync() => JsonNode.Parse((await RunAsync(Server, "status", "--json")).Output)!;
+
+    /// <summary>Returns the changes that the last startup logged, such as <c>updated user ann</c>, in order of their text.</summary>
+    public string[] ListStartupChanges() =>
+    [
+        .. Server.Log.Lines.SelectMany(line => line.Split("Applied the configuration: ").Skip(1))
+            .Select(change => change.Split(':', '[')[0].Trim()).Order(StringComparer.Ordinal),
+    ];
 
     /// <summary>Runs a command that must exit with the given code, and returns all that it prints.</summary>
     public async Task<string> RunAsync(int exitCode, params string[] arguments)
@@ -72,6 +75,19 @@ internal sealed class DeclaredSite : IAsyncDisposable
     {
         await StopAsync();
         _directory.Dispose();
+    }
+
+    private async Task RestartAsync(string? file)
+    {
+        await StopAsync();
+        _server = await TestServer.StartAsync(options =>
+        {
+            options.Set("server.admin_token", AdminToken);
+            options.DataDirectory = _directory.Join("data");
+            options.ConfigFile = file;
+            options.HasRestartCheck = true;
+            Configure?.Invoke(options);
+        });
     }
 
     private async Task StopAsync()

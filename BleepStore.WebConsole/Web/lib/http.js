@@ -1,4 +1,5 @@
 // HTTP requests with UTF-8 headers. Uses XMLHttpRequest because fetch does not report upload progress.
+import { fail } from './notices.js';
 import { text as textOf } from './xml.js';
 
 export class RequestError extends Error {
@@ -50,7 +51,9 @@ export function request({ method, url, headers, body, progress, signal, asText }
       const isXml = xhr.responseType === 'document', xml = isXml ? xhr.response : undefined, text = isXml ? undefined : xhr.responseText;
       const json = text && /json/.test(xhr.getResponseHeader('Content-Type')) ? parsed(text) : undefined;
       if (xhr.status >= 200 && xhr.status < 300 && xml?.documentElement?.tagName !== 'Error') {
-        resolve({ status: xhr.status, xml, json, text, headers: headersOf(xhr) });
+        const received = headersOf(xhr);
+        if (received['x-bleepstore-warning']) fail(received['x-bleepstore-warning']);
+        resolve({ status: xhr.status, xml, json, text, headers: received });
       } else {
         reject(new RequestError(xhr.status, textOf(xml, 'Code') ?? json?.code, textOf(xml, 'Message') ?? json?.message));
       }

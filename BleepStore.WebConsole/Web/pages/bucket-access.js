@@ -3,6 +3,7 @@ import { cors, ownership, policy, publicAccess, website } from '../buckets/acces
 import { hidden, placeOf } from '../buckets/place.js';
 import { heading } from '../lib/page.js';
 import { href } from '../lib/router.js';
+import { declared } from '../panels/declared.js';
 import { group, panels } from '../panels/panels.js';
 
 export const page = {
@@ -21,6 +22,10 @@ export const page = {
       group('Permissions', isPublic, rules, place.may('GetBucketOwnershipControls') && ownership(place)),
       group('Web access', place.may('GetBucketCors') && cors(place), place.may('GetBucketWebsite') && website(place)),
     ];
-    return [heading({ crumbs: [['Buckets', href('buckets')], [bucket]], tabs: context.tabs(place.may) }), groups.some(Boolean) ? panels(groups) : hidden()];
+    return [
+      heading({ crumbs: [['Buckets', href('buckets')], [bucket]], tabs: context.tabs(place.may) }),
+      declared('bucket', place.declared_in),
+      groups.some(Boolean) ? panels(groups) : hidden(),
+    ];
   },
 };

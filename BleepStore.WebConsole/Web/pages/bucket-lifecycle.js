@@ -3,6 +3,7 @@ import { rules } from '../buckets/lifecycle.js';
 import { hidden, placeOf } from '../buckets/place.js';
 import { heading } from '../lib/page.js';
 import { href } from '../lib/router.js';
+import { declared } from '../panels/declared.js';
 import { group, panels } from '../panels/panels.js';
 
 export const page = {
@@ -15,6 +16,7 @@ export const page = {
       place = await placeOf(context, bucket);
     return [
       heading({ crumbs: [['Buckets', href('buckets')], [bucket]], tabs: context.tabs(place.may) }),
+      declared('bucket', place.declared_in),
       place.may('GetBucketLifecycleConfiguration') ? panels(group('Automatic cleanup', rules(place))) : hidden(),
     ];
   },

@@ -5,6 +5,7 @@ import { rules } from '../buckets/replication-rules.js';
 import { h, style } from '../lib/dom.js';
 import { heading } from '../lib/page.js';
 import { href } from '../lib/router.js';
+import { declared } from '../panels/declared.js';
 import { group } from '../panels/panels.js';
 
 style('administration/server.css');
@@ -18,9 +19,10 @@ export const page = {
   render: context =>
     withKey(context, async () => {
       const { bucket } = context.params,
-        { may } = await context.session.permissions(context.signal, bucket);
+        { may, declared_in: source } = await context.session.permissions(context.signal, bucket);
       return [
         heading({ crumbs: [['Buckets', href('buckets')], [bucket]], tabs: context.tabs(may) }),
+        declared('bucket', source),
         may('PutBucketReplication') && h('div', { class: 'panels full' }, group('Configuration', rules(context, bucket))),
         await replication(context, bucket),
       ];

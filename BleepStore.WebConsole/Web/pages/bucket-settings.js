@@ -6,6 +6,7 @@ import { accessLog, notifications, tags } from '../buckets/records.js';
 import { contents, removal } from '../buckets/removal.js';
 import { heading } from '../lib/page.js';
 import { href } from '../lib/router.js';
+import { declared } from '../panels/declared.js';
 import { group, panels } from '../panels/panels.js';
 
 export const page = {
@@ -21,6 +22,7 @@ export const page = {
     };
     return [
       heading({ crumbs: [['Buckets', href('buckets')], [bucket]], tabs: context.tabs(place.may) }),
+      declared('bucket', place.declared_in),
       panels(
         group('Overview', contents(place, changed), !!place.quota && quota(context, place), place.may('GetBucketTagging') && tags(place)),
         group(

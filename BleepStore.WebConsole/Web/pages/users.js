@@ -7,6 +7,7 @@ import { withKey } from '../administration/key.js';
 import { list, managedPolicy, self } from '../administration/lists.js';
 import { heading } from '../lib/page.js';
 import { href } from '../lib/router.js';
+import { declaredIdentity } from '../panels/declared.js';
 import { parts } from '../panels/panels.js';
 
 const labels = { users: 'Users', groups: 'Groups', roles: 'Roles', policies: 'Policies', directory: 'Directory', accounts: 'Accounts', you: 'You' };
@@ -33,7 +34,9 @@ async function view(context) {
     may = await mayChange(context);
   if (name && (place === 'policies' || Object.hasOwn(kinds, place))) {
     const found = place === 'policies' ? await managedPolicy(context, name, may) : await identityPage(context, place, name);
-    return [heading({ crumbs: [[labels[place], to(place)], [name.split('/').pop()]] }), found];
+    const title = name.split('/').pop(),
+      mark = !name.startsWith('arn:aws:iam::aws:') && (await declaredIdentity(context, kinds[place]?.one ?? 'policy', title));
+    return [heading({ crumbs: [[labels[place], to(place)], [title]] }), mark, found];
   }
   const { add, element } =
     place === 'accounts' ? accounts(context) : place === 'directory' ? directory(context) : place === 'you' ? { element: self(context) } : list(context, place, may);

@@ -1,0 +1,123 @@
+using BleepStore.Configuration;
+using BleepStore.Configuration.Declarations;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Records;
+using BleepStore.Provisioning.Startup;
+using BleepStore.S3.Accounts;
+
+namespace BleepStore.Provisioning.Store.Declarations;
+
+/// <summary>Knows what the server's configuration declares now, which is what a restart would apply, and where each stored thing is declared.</summary>
+/// <param name="inputs">Null if the configuration cannot be read again.</param>
+internal sealed class ServerDeclarations(BleepStoreOptions started, RestartInputs? inputs, RootAccount root, IMetadataStore metadata) : IDeclaredBuckets
+{
+    public const string Applied = "a file given to 'config apply'";
+
+    private const string OutsideFile = "the server's environment or flags";
+
+    private readonly Lock _lock = new();
+    private volatile Snapshot _current = new(started, DeclarationFile.FindHash(started.ConfigurationFile), SourcesOf(started, root.Id));
+
+    public string RootId => root.Id;
+
+    public bool HasEntries => _current.Sources.Count > 0;
+
+    /// <summary>Reads the configuration again if its file has changed. While the file is missing or invalid, the last valid one counts.</summary>
+    /// <param name="isForced">True to read it in any case, because the files that it names may have changed.</param>
+    public Snapshot Refresh(bool isForced = false)
+    {
+        lock (_lock)
+        {
+            if (inputs is not null && DeclarationFile.FindHash(started.ConfigurationFile) is { } hash && (isForced || hash != _current.Hash))
+            {
+                _current = Read(inputs.Load, hash);
+            }
+
+            return _current;
+        }
+    }
+
+    /// <summary>Returns where the server's configuration declares a subject, or null.</summary>
+    public string? FindSource(string subject) => _current.Sources.GetValueOrDefault(Subjects.EntryOf(subject));
+
+    public string? FindSource(CredentialRecord key)
+        => FindSource(Subjects.Key(key.AccessKey)) ?? (key is { Origin: CredentialOrigin.Applied, DisabledBy: < KeyAuthority.Configuration } ? Applied : null);
+
+    public async ValueTask<string?> FindSourceAsync(BucketRecord bucket, CancellationToken cancellationToken)
+        => FindSource(Subjects.Bucket(bucket.Name)) ?? (await DeclaredBucketLedger.IsAppliedAsync(metadata, bucket, cancellationToken) ? Applied : null);
+
+    public async ValueTask<string?> FindSourceAsync(IdentityRecord identity, CancellationToken cancellationToken)
+    {
+        var source = FindSource(Subjects.Identity(root.Id, identity.AccountId, identity.Kind, identity.Name));
+        if (source is not null || identity.Origin == CredentialOrigin.Admin)
+        {
+            return source;
+        }
+
+        if (identity is not { Kind: IdentityKind.User or IdentityKind.AccountRoot, SourceDocument: null })
+        {
+            return identity.Origin == CredentialOrigin.Applied ? Applied : null;
+        }
+
+        // Only its keys show that such a user or account is still declared.
+        foreach (var accessKey in identity.AccessKeys)
+        {
+            source ??= await metadata.FindCredentialAsync(accessKey, cancellationToken) is { } key ? FindSource(key) : null;
+        }
+
+        return source;
+    }
+
+    private static Dictionary<string, string> SourcesOf(BleepStoreOptions options, string rootId)
+    {
+        var accounts = options.Auth.DeclaredAccounts;
+        var identities = options.Declaration.Identities.Concat(options.Auth.Users.Where(user => user.Account is not null).Select(user => user.Identity));
+        IEnumerable<(string Subject, string Entry)> entries =
+        [
+            .. identities.Select(each => (Subjects.Identity(rootId, AccountOf(each), each.Kind, each.Name), each.Entry)),
+            .. options.Auth.Users.Where(user => user.Account is null).Select(user => (Subjects.Account(user.Id), user.Entry)),
+            .. options.Auth.Users.Where(user => user.HasKey).Select(user => (Subjects.Key(user.AccessKey), user.Entry)),
+            .. options.Declaration.Targets.Select(target => (Subjects.Target(target.Name), target.Entry)),
+            .. options.Server.DeclaredBuckets.Select(bucket => (Subjects.Bucket(bucket.Name), bucket.Entry)),
+            .. options.Server.Buckets.Select(name => (Subjects.Bucket(name), "server.buckets")),
+        ];
+        var inFile = DeclarationSource.KeysInFile(options).SelectMany(PrefixesOf).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        return entries.DistinctBy(entry => entry.Subject, StringComparer.OrdinalIgnoreCase).ToDictionary(
+            entry => entry.Subject, entry => inFile.Contains(entry.Entry) ? options.ConfigurationFile! : OutsideFile, StringComparer.OrdinalIgnoreCase);
+
+        string AccountOf(DeclaredIdentity identity) => identity.Account is { } id && accounts.Contains(id) ? id : rootId;
+    }
+
+    private static IEnumerable<string> PrefixesOf(string key)
+    {
+        var parts = key.Split('.');
+        return parts.Select((_, last) => string.Join('.', parts, 0, last + 1));
+    }
+
+    private Snapshot Read(Func<BleepStoreOptions> reload, string hash)
+    {
+        try
+        {
+            var loaded = reload();
+            var options = started with
+            {
+                Auth = started.Auth with { Users = loaded.Auth.Users },
+                Server = started.Server with { Buckets = loaded.Server.Buckets, DeclaredBuckets = loaded.Server.DeclaredBuckets },
+                Declaration = loaded.Declaration,
+                Queue = loaded.Queue,
+                Tiers = loaded.Tiers,
+                Effective = loaded.Effective,
+            };
+            return new Snapshot(options, hash, SourcesOf(options, root.Id));
+        }
+        catch (ConfigurationException)
+        {
+            // The restart check reports an invalid file.
+            return _current with { Hash = hash };
+        }
+    }
+
+    /// <summary>The declarations at one time.</summary>
+    /// <param name="Sources">Where each subject is declared.</param>
+    internal sealed record Snapshot(BleepStoreOptions Options, string? Hash, Dictionary<string, string> Sources);
+}

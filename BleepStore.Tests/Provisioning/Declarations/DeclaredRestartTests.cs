@@ -1,0 +1,147 @@
+using System.Text.Json.Nodes;
+using BleepStore.Metadata;
+using BleepStore.Metadata.Commands;
+using BleepStore.Metadata.Records;
+using BleepStore.Tests.S3.QueryApi;
+using Microsoft.Extensions.DependencyInjection;
+using static BleepStore.Tests.Provisioning.Declarations.DeclaredSite;
+
+namespace BleepStore.Tests.Provisioning.Declarations;
+
+/// <summary>A restart announces and records what it changes, and removes only what a present file has dropped.</summary>
+public sealed class DeclaredRestartTests : IAsyncDisposable
+{
+    private const string Tenant = $"auth: {{users: [{{access_key: partner, secret_key: {Secret}}}]}}";
+
+    private static readonly string Store = $$"""
+        auth:
+          groups: [{name: staff, attached_policies: [AmazonS3FullAccess]}]
+          users: [{{User("ann", "groups: [staff]")}}]
+        server: {buckets: [{name: site, public_read: true}]}
+        """;
+
+    private readonly DeclaredSite _site = new();
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public ValueTask DisposeAsync() => _site.DisposeAsync();
+
+    [Fact]
+    public async Task Declared_things_name_their_file()
+    {
+        await _site.StartAsync(Store);
+        await _site.RunAsync(0, "user", "create", "bob");
+
+        foreach (var command in (string[])["user show ann", "user list", "user key list ann", "group show staff", "bucket show site"])
+        {
+            (await _site.RunAsync(0, command.Split(' '))).ShouldMatch("\"declared_in\": \".*bleepstore.yaml\"");
+        }
+
+        (await _site.RunAsync(0, "user", "show", "bob")).ShouldNotContain("declared_in");
+    }
+
+    [Fact]
+    public async Task A_change_through_any_API_that_a_restart_would_undo_is_reported_and_the_restart_records_it()
+    {
+        await _site.StartAsync(Store);
+        (await _site.RunAsync(0, "user", "policy", "attach", "ann", "AmazonS3ReadOnlyAccess")).ShouldNotContain("restart");
+        (await _site.ReadStatusAsync())["restart_changes"].ShouldBeNull();
+
+        (await _site.RunAsync(0, "group", "policy", "detach", "staff", "AmazonS3FullAccess")).ShouldMatch("warning: A restart would update group staff.*bleepstore.yaml");
+        (await _site.Root.IamAsync("RemoveUserFromGroup", ("UserName", "ann"), ("GroupName", "staff"))).Ok();
+        (await _site.Root.S3Async("DELETE", "/site?policy")).Status.ShouldBe(204);
+
+        await _site.Server.Log.WaitForAsync("A restart would update user ann: groups +staff");
+        await _site.Server.Log.WaitForAsync("A restart would update bucket site: +policy");
+        var warnings = (await _site.ReadStatusAsync())["warnings"]!.AsArray().Select(warning => $"{warning}");
+        warnings.Count(warning => warning.Contains("restore any access that was revoked", StringComparison.Ordinal)).ShouldBe(3);
+
+        await _site.StartAsync(Store);
+        _site.ListStartupChanges().ShouldBe(["updated bucket site", "updated group staff", "updated user ann"]);
+        await _site.Server.Log.WaitForAsync("api=startup action=\"ApplyConfiguration\" resource=\"bucket site\"");
+    }
+
+    [Fact]
+    public async Task The_status_follows_the_file_on_disk()
+    {
+        await _site.StartAsync(Store);
+
+        _site.Write("bleepstore.yaml", "server: {buckets: [site]}");
+        (await _site.ReadStatusAsync())["warnings"]!.ToString().ShouldContain("A restart would remove user ann");
+        _site.Write("bleepstore.yaml", "server: {bukets: [site]}");
+        (await _site.ReadStatusAsync())["warnings"]!.ToString().ShouldContain("A restart would remove user ann", Case.Sensitive, "The last valid file counts.");
+    }
+
+    [Fact]
+    public async Task A_start_without_the_file_removes_nothing_but_a_file_without_the_entry_does()
+    {
+        await _site.StartAsync(Store);
+        var spare = (await _site.Root.IamAsync("CreateAccessKey", ("UserName", "ann"))).Ok();
+        var (key, secret) = await _site.Root.CreateUserWithKeyAsync("bob");
+        (await _site.Root.IamAsync("AddUserToGroup", ("UserName", "bob"), ("GroupName", "staff"))).Ok();
+
+        await _site.StartWithoutFileAsync();
+        (await _site.ReadStatusAsync())["warnings"]!.ToString().ShouldContain("started without a configuration file");
+        await _site.StartAsync(Store);
+        (await ListsAsync(_site.As(spare)), await ListsAsync(new(_site.Server, key, secret))).ShouldBe((true, true));
+
+        await _site.StartWithoutFileAsync();
+        await _site.StartAsync();
+        await _site.StartAsync(Store);
+        (await ListsAsync(_site.As(spare)), await ListsAsync(_site.As("ann"))).ShouldBe((false, true));
+    }
+
+    [Fact]
+    public async Task Removing_an_account_ends_the_access_of_its_users_and_roles_and_declaring_it_again_names_them()
+    {
+        await _site.StartAsync();
+        await _site.ApplyAsync(Tenant);
+        var (key, role) = await PopulateTenantAsync();
+        var (outsider, secret) = await _site.Root.CreateUserWithKeyAsync("outsider");
+        (await _site.Root.IamAsync("PutUserPolicy", ("UserName", "outsider"), ("PolicyName", "sts"), ("PolicyDocument", QueryClient.Allow("sts:*")))).Ok();
+        var session = (await new QueryClient(_site.Server, outsider, secret).StsAsync("AssumeRole", ("RoleArn", role), ("RoleSessionName", "out"))).Ok();
+        (await ListsAsync(_site.As(key)), await ListsAsync(_site.As(session))).ShouldBe((true, true));
+
+        var plan = await _site.ApplyAsync("server: {buckets: [site]}", "--prune", "--dry-run");
+        plan.ShouldContain("of user partner/exporter: enabled -> disabled");
+        plan.ShouldContain("role partner/reader: enabled -> denied");
+        await _site.ApplyAsync("server: {buckets: [site]}", "--prune");
+        (await ListsAsync(_site.As(key)), await ListsAsync(_site.As(session))).ShouldBe((false, false));
+
+        (await _site.ApplyAsync(Tenant, "--dry-run")).ShouldContain($"stay disabled: user partner/exporter ({key["AccessKeyId"]}), role partner/reader");
+        await _site.ApplyAsync(Tenant);
+        (await ListsAsync(_site.As("partner")), await ListsAsync(_site.As(key)), await ListsAsync(_site.As(session))).ShouldBe((true, false, false));
+    }
+
+    [Fact]
+    public async Task The_users_of_an_account_that_an_earlier_release_removed_are_reported_and_keep_working()
+    {
+        await _site.StartAsync(Tenant);
+        var (key, _) = await PopulateTenantAsync();
+        var metadata = _site.Server.Services.GetRequiredService<IMetadataStore>();
+        var removed = (await metadata.FindCredentialAsync("partner", Token))! with { Active = false, DisabledBy = KeyAuthority.Configuration };
+        await metadata.ExecuteAsync(new PutCredential { Time = TimeProvider.System.GetUtcNow(), Credential = removed }, Token);
+
+        await _site.StartAsync();
+
+        (await ListsAsync(_site.As(key))).ShouldBeTrue();
+        await _site.Server.Log.WaitForAsync("The account partner was removed, but these still have access: user partner/exporter");
+        (await _site.ReadStatusAsync())["warnings"]!.AsArray().Select(JsonText).ShouldContain(warning => warning.Contains("role partner/reader"));
+
+        static string JsonText(JsonNode? node) => $"{node}";
+    }
+
+    private static async Task<bool> ListsAsync(QueryClient client) => (await client.S3Async("GET", "/")).Status == 200;
+
+    private async Task<(QueryResult Key, string Role)> PopulateTenantAsync()
+    {
+        var partner = _site.As("partner");
+        var policy = ("PolicyArn", "arn:aws:iam::aws:policy/AmazonS3FullAccess");
+        var trust = QueryClient.Trust((await _site.Root.StsAsync("GetCallerIdentity")).Ok()["Arn"]!);
+        (await partner.IamAsync("CreateUser", ("UserName", "exporter"))).Ok();
+        (await partner.IamAsync("AttachUserPolicy", ("UserName", "exporter"), policy)).Ok();
+        var role = (await partner.IamAsync("CreateRole", ("RoleName", "reader"), ("AssumeRolePolicyDocument", trust))).Ok()["Arn"]!;
+        (await partner.IamAsync("AttachRolePolicy", ("RoleName", "reader"), policy)).Ok();
+        return ((await partner.IamAsync("CreateAccessKey", ("UserName", "exporter"))).Ok(), role);
+    }
+}
