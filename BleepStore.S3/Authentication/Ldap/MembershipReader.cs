@@ -10,7 +10,8 @@ internal sealed class MembershipReader(LdapSession session, DomainControllers co
 
     public async Task<Memberships> ReadAsync(DirectoryEntry user, LdapFilter groupFilter, CancellationToken cancellationToken)
     {
-        var filter = groupFilter.UsesLogin ? groupFilter.ForAny(await ListLoginsAsync(user, cancellationToken)) : groupFilter;
+        var unverified = new List<string>();
+        var filter = groupFilter.UsesLogin ? groupFilter.ForAny(await ListLoginsAsync(user, unverified, cancellationToken)) : groupFilter;
         var search = new LdapSearch("", filter, schema.GroupAttributes) { Values = new(user.Name, user.Dn), Limit = MaxGroups };
         var groups = Memberships.None;
         foreach (var baseDn in settings.GroupBases)
@@ -22,26 +23,43 @@ internal sealed class MembershipReader(LdapSession session, DomainControllers co
                 : groups with { Failures = groups.Failures.Add(result.Problem) };
         }
 
+        if (unverified.Count > 0)
+        {
+            // Any group may list the user under the name that was left out.
+            groups = groups with { SearchedBases = [], Failures = groups.Failures.AddRange(unverified) };
+        }
+
         return user.IsFromCatalog ? await AddFromControllersAsync(groups, search, cancellationToken) : groups;
     }
 
     // Users can often edit a secondary attribute such as mail, and must not get another person's groups by entering that person's name.
-    private async Task<List<string>> ListLoginsAsync(DirectoryEntry user, CancellationToken cancellationToken)
+    private async Task<List<string>> ListLoginsAsync(DirectoryEntry user, List<string> unverified, CancellationToken cancellationToken)
     {
         var logins = user.Logins.ToList();
         foreach (var alias in user.Aliases)
         {
             var isShared = false;
+            string? problem = null;
             foreach (var baseDn in settings.UserBases)
             {
                 var search = new LdapSearch(baseDn, settings.UserFilter, LdapSearch.NoAttributes) { Values = new(alias, "") };
                 var result = await session.SearchAsync(search, cancellationToken);
-                isShared |= result.Entries.Exists(entry => entry.Dn != user.Dn);
+                isShared |= result.Result == LdapResult.SizeLimitExceeded || result.Entries.Exists(entry => entry.Dn != user.Dn);
+                problem ??= result.IsBaseAbsent ? null : result.Problem;
             }
 
-            if (!isShared)
+            if (isShared)
+            {
+                continue;
+            }
+
+            if (problem is null)
             {
                 logins.Add(alias);
+            }
+            else
+            {
+                unverified.Add(problem);
             }
         }
 

@@ -80,6 +80,28 @@ public sealed class DirectoryNameTests
         found.ShouldNotContain("cn=foreign");
     }
 
+    [Theory]
+    [InlineData("limits users size=1", true)]
+    [InlineData("limits users size.unchecked=2", false)]
+    public async Task A_search_limit_does_not_give_a_user_the_groups_of_a_name_that_another_user_has(string limit, bool isComplete)
+    {
+        await using var ldap = await OpenLdapServer.StartAsync();
+        await ldap.SetAsync(Ann, "mail", "bob");
+        await ldap.DeleteAsync(Editors);
+        await ldap.ChangeAsync(Entry($"cn=foreign,{Groups}", "objectClass: posixGroup", "cn: foreign", "gidNumber: 1", "memberUid: bob"));
+        await using var site = await LdapSite.StartAsync(ldap.Configure, options => options
+            .Set("auth.ldap.user_filter", "(|(uid=%s)(mail=%s))").Set("auth.ldap.group_filter", "(memberUid=%s)"));
+        await site.AllowAsync("--group", "foreign");
+        await site.RunAsync(0, "ldap", "attach", "AmazonS3ReadOnlyAccess", "--user", "ann");
+        var ann = await site.SignInAsync("ann");
+
+        await ldap.RestartAsync(limit);
+        var error = await Record.ExceptionAsync(site.SyncAsync);
+
+        (await CanWriteAsync(ann)).ShouldBeFalse();
+        (error is null).ShouldBe(isComplete, error?.Message);
+    }
+
     [Fact]
     public async Task A_configured_mapping_leaves_a_renamed_group_for_the_one_that_has_the_DN()
     {
