@@ -25,6 +25,9 @@ internal sealed record BleepStoreOptions
     /// <summary>The full path of the configuration file, or null if there is none.</summary>
     public string? ConfigurationFile { get; init; }
 
+    /// <summary>True if the configuration or a file that it names came from a pipe, which cannot be read again.</summary>
+    public bool IsFromPipe { get; init; }
+
     /// <summary>The <c>cluster</c> section, or null for a standalone server.</summary>
     public ClusterSettings? Cluster { get; init; }
 

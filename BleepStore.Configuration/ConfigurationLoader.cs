@@ -22,35 +22,9 @@ internal static class ConfigurationLoader
     public static BleepStoreOptions Load(
         string? file, IReadOnlyDictionary<string, string> environment, IReadOnlyDictionary<string, SourcedValue> flags)
     {
-        if (file is not null && !File.Exists(file))
-        {
-            throw new ConfigurationException($"--config = {file}: no such file.");
-        }
-
-        using var configuration = new ConfigurationManager();
-        IConfigurationBuilder builder = configuration;
-        builder.Add(new FixedSource(EnvironmentSettings.ReadAddresses(environment)));
-        var addresses = ((IConfigurationRoot)configuration).Providers.ToArray();
-        file ??= File.Exists(DefaultFile) ? DefaultFile : null;
-        if (file is not null)
-        {
-            builder.Add(new YamlSource(file, environment));
-            file = Path.GetFullPath(file);
-        }
-
-        builder.Add(new FixedSource(EnvironmentSettings.Read(environment)));
-        builder.Add(new FixedSource(flags));
-        if (!"minio".Equals(configuration["server:compatibility"], StringComparison.OrdinalIgnoreCase))
-        {
-            return Read(new SettingReader(configuration), environment) with { ConfigurationFile = file };
-        }
-
-        // Precedence of the MINIO_ environment variables: above the ASP.NET Core address variables, but below the YAML file, the
-        // BLEEPSTORE__ variables and the flags.
-        var sources = ((IConfigurationRoot)configuration).Providers.Except(addresses).ToArray();
-        var minio = new MinioSettings(environment, path => sources.Any(source => source.TryGet(path, out _) || source.GetChildKeys([], path).Any()));
-        builder.Add(new FixedSource(minio.Translate(flags)));
-        return Read(new SettingReader(configuration), environment) with { ConfigurationFile = file, MinioWarnings = minio.Warnings };
+        var pipesBefore = ConfigurationText.PipesRead;
+        var options = ReadSources(file, environment, flags);
+        return options with { IsFromPipe = ConfigurationText.PipesRead != pipesBefore };
     }
 
     /// <summary>Loads options from the given values only, ignoring files and environment variables.</summary>
@@ -102,6 +76,40 @@ internal static class ConfigurationLoader
         SkippedSettings.Reject(settings, new Dictionary<string, string>());
         ConfigurationValidator.Check(options, settings);
         return settings.Errors.Count == 0 ? options with { Effective = settings.Effective } : throw new ConfigurationException([.. settings.Errors]);
+    }
+
+    private static BleepStoreOptions ReadSources(
+        string? file, IReadOnlyDictionary<string, string> environment, IReadOnlyDictionary<string, SourcedValue> flags)
+    {
+        if (file is not null && !File.Exists(file))
+        {
+            throw new ConfigurationException($"--config = {file}: no such file.");
+        }
+
+        using var configuration = new ConfigurationManager();
+        IConfigurationBuilder builder = configuration;
+        builder.Add(new FixedSource(EnvironmentSettings.ReadAddresses(environment)));
+        var addresses = ((IConfigurationRoot)configuration).Providers.ToArray();
+        file ??= File.Exists(DefaultFile) ? DefaultFile : null;
+        if (file is not null)
+        {
+            builder.Add(new YamlSource(file, environment));
+            file = Path.GetFullPath(file);
+        }
+
+        builder.Add(new FixedSource(EnvironmentSettings.Read(environment)));
+        builder.Add(new FixedSource(flags));
+        if (!"minio".Equals(configuration["server:compatibility"], StringComparison.OrdinalIgnoreCase))
+        {
+            return Read(new SettingReader(configuration), environment) with { ConfigurationFile = file };
+        }
+
+        // Precedence of the MINIO_ environment variables: above the ASP.NET Core address variables, but below the YAML file, the
+        // BLEEPSTORE__ variables and the flags.
+        var sources = ((IConfigurationRoot)configuration).Providers.Except(addresses).ToArray();
+        var minio = new MinioSettings(environment, path => sources.Any(source => source.TryGet(path, out _) || source.GetChildKeys([], path).Any()));
+        builder.Add(new FixedSource(minio.Translate(flags)));
+        return Read(new SettingReader(configuration), environment) with { ConfigurationFile = file, MinioWarnings = minio.Warnings };
     }
 
     private static BleepStoreOptions Read(SettingReader settings, IReadOnlyDictionary<string, string> environment)

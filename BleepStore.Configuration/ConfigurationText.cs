@@ -7,6 +7,10 @@ internal static class ConfigurationText
 {
     private const int MaxBytes = 16 << 20;
 
+    /// <summary>The number of files read by this thread that were pipes or terminals, whose content a second read would not return.</summary>
+    [field: ThreadStatic]
+    public static int PipesRead { get; private set; }
+
     /// <summary>Detects the file's encoding and returns its text.</summary>
     /// <exception cref="ConfigurationException">The file is too large or cannot be decoded.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
@@ -28,6 +32,7 @@ internal static class ConfigurationText
     private static ReadOnlySpan<byte> ReadBytes(string path)
     {
         using var file = File.OpenRead(path);
+        PipesRead += file.CanSeek ? 0 : 1;
         using var content = new MemoryStream();
         var buffer = new byte[4096];
         while (file.Read(buffer) is > 0 and var length)

@@ -12,7 +12,7 @@ internal static class RestartRegistration
 {
     public static void AddRestartCheck(this IServiceCollection services, BleepStoreOptions options, HostEnvironmentValues environment, OpenedStore store)
     {
-        if (environment.Restart is not { } inputs)
+        if (environment.Restart is not { } inputs || options.IsFromPipe)
         {
             return;
         }

@@ -4,6 +4,7 @@ using BleepStore.Metadata;
 using BleepStore.Provisioning.Startup;
 using BleepStore.Provisioning.Store;
 using BleepStore.S3.Authentication.Signatures;
+using BleepStore.S3.Rules.Encryption;
 using BleepStore.S3.Rules.Encryption.KeyServices;
 using BleepStore.Storage.Tiers;
 
@@ -20,6 +21,7 @@ internal sealed class RestartRehearsal(RestartSubject server)
 
     private readonly List<RestartFailure> _failures = [];
     private readonly List<string> _unverified = [];
+    private readonly List<string> _risks = [];
     private readonly List<VaultTrial> _trials = [];
     private volatile RestartStep _step = RestartStep.Configuration;
 
@@ -80,6 +82,7 @@ internal sealed class RestartRehearsal(RestartSubject server)
 
         // Startup does not wait for the remaining parts.
         _step = RestartStep.KmsKeys;
+        WarnOfLostKmsKeys(options);
         await CheckKmsKeysAsync(options, cancellationToken);
 
         _step = RestartStep.Tiers;
@@ -121,6 +124,21 @@ internal sealed class RestartRehearsal(RestartSubject server)
         await new AuthSettingsValidator(store.Metadata, store.RootKey, options).ValidateAsync(cancellationToken);
         var seeding = await StoreSeeding.CreateAsync(store, options, environment, cancellationToken);
         await seeding.CheckAsync(cancellationToken);
+    }
+
+    // This is not a failure, because the key may have no objects, or may have been destroyed on purpose.
+    private void WarnOfLostKmsKeys(BleepStoreOptions options)
+    {
+        var configured = new KmsKeyRing(options.Encryption.KmsKeys);
+        foreach (var running in server.Options.Encryption.KmsKeys)
+        {
+            var next = configured.Find(running.Id);
+            if (next is null || (!next.Material.IsEmpty && !running.Material.IsEmpty && !next.Material.SequenceEqual(running.Material)))
+            {
+                var change = next is null ? "is no longer in encryption.kms.keys" : "has other material now";
+                _risks.Add($"The {running} {change}. After a restart, its objects would be unreadable.");
+            }
+        }
     }
 
     private async Task CheckKmsKeysAsync(BleepStoreOptions options, CancellationToken cancellationToken)
@@ -180,6 +198,7 @@ internal sealed class RestartRehearsal(RestartSubject server)
         var result = _failures.Count > 0 ? RestartReport.Fails
             : _unverified.Count > 0 || _trials.Exists(trial => trial.IsUnverified) ? RestartReport.Unverified
             : RestartReport.Ok;
-        return new RestartReport(result, [.. _failures], [.. expiring, .. _trials.Select(trial => trial.Warning).OfType<string>(), .. _unverified], expiries);
+        string[] warnings = [.. _risks, .. expiring, .. _trials.Select(trial => trial.Warning).OfType<string>(), .. _unverified];
+        return new RestartReport(result, [.. _failures], warnings, expiries);
     }
 }

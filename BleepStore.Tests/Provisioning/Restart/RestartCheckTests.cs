@@ -1,4 +1,6 @@
+using System.IO.Pipes;
 using System.Net;
+using System.Text;
 using System.Text.Json.Nodes;
 using BleepStore.Api.CommandLine;
 using BleepStore.Provisioning.Restart;
@@ -59,6 +61,39 @@ public sealed class RestartCheckTests : IAsyncDisposable
 
         (await RunAsync("restart check")).ExitCode.ShouldBe(1);
         (await RunAsync("status")).ExitCode.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task A_secret_from_a_pipe_is_not_read_again()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "The test needs /dev/fd.");
+        await using var writer = new AnonymousPipeServerStream(PipeDirection.Out);
+        using var reader = writer.ClientSafePipeHandle;
+        _bed.Settings["auth.secret_key_file"] = "/dev/fd/" + writer.GetClientHandleAsString();
+        await writer.WriteAsync(Encoding.UTF8.GetBytes(RestartBed.Secret), Token);
+        writer.SafePipeHandle.Dispose();
+        await _bed.StartAsync();
+        _bed.Edit("auth.secret_key_file", _bed.PathOf("secret"));
+
+        var (exitCode, output) = await RunAsync("restart check");
+
+        exitCode.ShouldBe(0, output);
+        output.ShouldContain("came from a pipe");
+    }
+
+    [Fact]
+    public async Task A_KMS_key_that_a_restart_would_lose_is_a_warning()
+    {
+        _bed.Settings["encryption.kms.keys.0.id"] = "documents";
+        _bed.Settings["encryption.kms.keys.0.material"] = Convert.ToBase64String(new byte[32]);
+        await _bed.StartAsync();
+        (await _bed.CheckAsync()).Warnings.ShouldBeEmpty();
+
+        _bed.Edit("encryption.kms.keys.0.material", Convert.ToBase64String([1, .. new byte[31]]));
+        (await _bed.CheckAsync()).Warnings.ShouldHaveSingleItem().ShouldContain("documents has other material");
+
+        _bed.Edit("encryption.kms.", value: null);
+        (await _bed.CheckAsync()).Warnings.ShouldHaveSingleItem().ShouldContain("documents is no longer in encryption.kms.keys");
     }
 
     [Fact]
