@@ -78,6 +78,12 @@ internal sealed partial class S3ResponseWriter(RequestAdmission admission, TimeP
             headers["x-amz-bucket-region"] = region;
         }
 
+        // A HEAD response has no body. Without this header, MinIO's Go SDK takes a missing bucket for a missing key.
+        if (response is { Error: { } error, Status: >= 400 } && exchange.Incoming is { Dialect.IsMinio: true, Method: "HEAD" })
+        {
+            headers["x-minio-error-code"] = error.Code;
+        }
+
         if (exchange.IsRequesterCharged)
         {
             headers["x-amz-request-charged"] = "requester";

@@ -49,7 +49,9 @@ internal static class ObjectVersions
             return versionId is null ? S3Errors.NoSuchKey.With("Key", request.Key) : NoSuchVersion(request.Bucket, request.Key, versionId);
         }
 
-        if (versionId is null && !rejectDeleteMarker)
+        // MinIO treats a deleted key as missing in every request but a change of its lock.
+        var changesLock = request.Definition.Name is "PutObjectLegalHold" or "PutObjectRetention";
+        if (versionId is null && (!rejectDeleteMarker || (request.Incoming.Dialect.IsMinio && !changesLock)))
         {
             return S3Response.FromError(S3Errors.NoSuchKey.With("Key", request.Key)).With(MarkerHeader, "true").With(IdHeader, marker.VersionId);
         }

@@ -127,6 +127,13 @@ public sealed class MinioApplicationTests(MinioModeFixture fixture) : IClassFixt
         }
     }
 
+    [Fact]
+    public async Task A_failed_HEAD_request_names_its_error_only_in_MinIO_mode()
+    {
+        (await Minio.SendAsync("HEAD", "/no-such-bucket/k")).Header("x-minio-error-code").ShouldBe("NoSuchBucket");
+        (await fixture.Aws.SendAsync("HEAD", "/no-such-bucket/k")).Header("x-minio-error-code").ShouldBeNull();
+    }
+
     private static async Task<string> StartUploadAsync(TestServer server, string bucket)
         => $"/{bucket}/k?uploadId={(await server.SendAsync("POST", $"/{bucket}/k?uploads")).Element("UploadId")}";
 

@@ -51,8 +51,9 @@ internal sealed class ListObjects(IMetadataStore metadata, ListingLimiter limite
             listing.WriteParameters(writer);
             writer.Element("IsTruncated", page.NextAfter is not null);
 
-            // Without a delimiter, S3 omits NextMarker and the client continues from the last key.
-            writer.Optional("NextMarker", page.NextAfter is { } next && listing.Delimiter.Length > 0 ? listing.Encode(next) : null);
+            // Without a delimiter, S3 omits NextMarker and the client continues from the last key. MinIO always sends it.
+            var hasNextMarker = listing.Delimiter.Length > 0 || request.Incoming.Dialect.IsMinio;
+            writer.Optional("NextMarker", page.NextAfter is { } next && hasNextMarker ? listing.Encode(next) : null);
             listing.WriteObjects(writer, page.Objects, owners);
             listing.WriteCommonPrefixes(writer, page.CommonPrefixes);
             writer.End();

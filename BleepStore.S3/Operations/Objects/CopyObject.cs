@@ -166,6 +166,7 @@ internal sealed class CopyObject(
         return OutcomeErrors.Map(outcome, request) is { } error
             ? WriteConditions.WithCondition(error, condition)
             : S3Response.FromXml(writer => CopyResult.Write(writer, request, copied, outcome.LastModified))
+                .With("ETag", request.Incoming.Dialect.IsMinio ? S3Xml.Quote(copied.ETag) : null)
                 .WithChanged(outcome)
                 .WithExpiration(request.Bucket, draft, outcome.LastModified)
                 .With(CopySource.VersionHeader, CopySource.VersionOf(request));

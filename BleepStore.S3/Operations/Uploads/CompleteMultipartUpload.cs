@@ -10,6 +10,7 @@ using BleepStore.S3.Rules.Expiration;
 using BleepStore.S3.Wire.Bodies;
 using BleepStore.S3.Wire.Checksums;
 using BleepStore.S3.Wire.Protocol;
+using BleepStore.S3.Wire.Xml;
 using BleepStore.Storage;
 using Commands = BleepStore.Metadata.Commands;
 
@@ -188,5 +189,5 @@ internal sealed class CompleteMultipartUpload(
             }
 
             writer.End();
-        }).WithWritten(outcome);
+        }).WithWritten(outcome).With("ETag", request.Incoming.Dialect.IsMinio ? S3Xml.Quote(eTag) : null);
 }

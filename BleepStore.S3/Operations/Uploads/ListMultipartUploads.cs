@@ -50,7 +50,8 @@ internal sealed class ListMultipartUploads(IMetadataStore metadata, ListingLimit
             writer.Element("UploadIdMarker", uploadIdMarker);
 
             // As in the AWS examples, NextKeyMarker and NextUploadIdMarker identify the last upload even on the final page.
-            var last = page.IsTruncated || page.Uploads.IsEmpty ? null : page.Uploads[^1];
+            // MinIO leaves them empty there.
+            var last = page.IsTruncated || page.Uploads.IsEmpty || request.Incoming.Dialect.IsMinio ? null : page.Uploads[^1];
             writer.Element("NextKeyMarker", listing.Encode(page.NextKeyMarker ?? last?.Key ?? ""));
             writer.Element("NextUploadIdMarker", page.NextUploadIdMarker ?? last?.UploadId ?? "");
             writer.Optional("Prefix", listing.Prefix.Length + listing.Delimiter.Length == 0 ? null : listing.Encode(listing.Prefix));

@@ -61,11 +61,11 @@ internal sealed class ListParts(IMetadataStore metadata, Authorizer authorizer, 
             if (upload.ChecksumAlgorithm != 0)
             {
                 writer.Element("ChecksumAlgorithm", ((ChecksumAlgorithm)upload.ChecksumAlgorithm).Info().Name);
-                writer.Optional("ChecksumType", PartParameters.FindTypeName(request, (ChecksumType)upload.ChecksumType));
+                writer.Element("ChecksumType", ((ChecksumType)upload.ChecksumType).Name());
             }
 
             writer.Element("PartNumberMarker", marker);
-            writer.Optional("NextPartNumberMarker", page.IsEmpty ? "0" : page[^1].PartNumber.ToString(CultureInfo.InvariantCulture));
+            writer.Element("NextPartNumberMarker", page.IsEmpty || (dialect.IsMinio && !isTruncated) ? 0 : page[^1].PartNumber);
             writer.Element("MaxParts", limit);
             writer.Element("IsTruncated", isTruncated);
             foreach (var part in page)
