@@ -16,13 +16,14 @@ internal sealed class MinioServer : IAsyncDisposable
     public const string AccessKey = "test-user";
     public const string SecretKey = "test-secret";
 
-    private readonly string _directory = Directory.CreateTempSubdirectory("bleepstore-minio-").FullName;
+    private readonly string _directory;
     private readonly int _port = TestPorts.Allocate();
     private readonly ToolCommand _command;
     private DaemonProcess _process;
 
-    private MinioServer(IReadOnlyDictionary<string, string> variables)
+    private MinioServer(IReadOnlyDictionary<string, string> variables, string parent)
     {
+        _directory = Directory.CreateDirectory(Path.Join(parent, "bleepstore-minio-" + Path.GetRandomFileName())).FullName;
         _command = new ToolCommand("minio", "server", Path.Join(_directory, "data"), "--address", $"127.0.0.1:{_port}", "--quiet")
         {
             Environment = new Dictionary<string, string>(variables)
@@ -42,11 +43,17 @@ internal sealed class MinioServer : IAsyncDisposable
 
     public static Task<MinioServer> StartAsync() => StartAsync(new Dictionary<string, string>());
 
-    public static async Task<MinioServer> StartAsync(IReadOnlyDictionary<string, string> variables)
+    public static Task<MinioServer> StartAsync(IReadOnlyDictionary<string, string> variables) => StartAsync(variables, Path.GetTempPath());
+
+    /// <summary>Starts a server for many small requests. Its data is in memory if the system has a RAM disk.</summary>
+    public static Task<MinioServer> StartInMemoryAsync() => StartAsync(
+        new Dictionary<string, string> { ["MINIO_SCANNER_SPEED"] = "slowest", ["GOGC"] = "400" }, Directory.Exists("/dev/shm") ? "/dev/shm" : Path.GetTempPath());
+
+    private static async Task<MinioServer> StartAsync(IReadOnlyDictionary<string, string> variables, string parent)
     {
         if (!(Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator).Any(folder => File.Exists(Path.Join(folder, "minio"))))
             TestRequirement.Missing("minio was not found on PATH. Run ./test.sh --full to install it.");
-        var server = new MinioServer(variables);
+        var server = new MinioServer(variables, parent);
         using var client = server.Connect();
         await server._process.WaitUntilAsync(() => IsReadyAsync(client), CancellationToken.None);
         await client.PutBucketAsync(Bucket, CancellationToken.None);
