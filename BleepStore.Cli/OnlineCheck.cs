@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using BleepStore.Configuration;
-using BleepStore.Provisioning.Startup;
 
 namespace BleepStore.Cli;
 
