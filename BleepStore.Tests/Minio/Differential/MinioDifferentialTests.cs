@@ -78,6 +78,12 @@ public sealed class MinioDifferentialTests(ITestOutputHelper output)
                 _table.Add(step, difference, changes.Where(change => change.Target.StartsWith(path, StringComparison.Ordinal) || change.Method == "POST"));
             }
 
+            if (sequence.RepeatsMarker(step, responses))
+            {
+                _table.Add(step, new Difference("+marker", "the existing delete marker / a new one"), changes);
+                return;
+            }
+
             var isChange = step.Method is not ("GET" or "HEAD");
             if (isChange && step.Operation != "PutObjectAcl" && responses.HaveDiverged(step))
             {

@@ -24,8 +24,7 @@ internal sealed record ResponsePair(RawClientResponse Minio, RawClientResponse O
     /// <summary>Whether a change took effect on only one server, or had another effect on each.</summary>
     public bool HaveDiverged(Step step)
         => (Minio.Status / 100 == 2) != (Ours.Status / 100 == 2)
-            || (step.Operation == "DeleteObjects" && BothSucceeded
-                && (Count(Minio, "Error") != Count(Ours, "Error") || Count(Minio, "DeleteMarker") != Count(Ours, "DeleteMarker")))
+            || (step.Operation == "DeleteObjects" && BothSucceeded && Deletions(Minio) != Deletions(Ours))
             || (BothSucceeded && Effect(Minio) != Effect(Ours));
 
     public IEnumerable<Difference> Compare(Step step)
@@ -46,7 +45,8 @@ internal sealed record ResponsePair(RawClientResponse Minio, RawClientResponse O
         return BothSucceeded ? headers.Concat(Compare(ReadBody(Minio, isObject), ReadBody(Ours, isObject))) : headers;
     }
 
-    private static int Count(RawClientResponse response, string element) => response.Elements(element).Count;
+    private static (int Errors, int Markers, bool HasNullMarker) Deletions(RawClientResponse response)
+        => (response.Elements("Error").Count, response.Elements("DeleteMarker").Count, response.Elements("DeleteMarkerVersionId").Contains("null"));
 
     private static (bool HasVersion, string? Marker, string? ETag) Effect(RawClientResponse response)
         => (response.Header("x-amz-version-id") is not (null or "null"), response.Header("x-amz-delete-marker"), response.Header("ETag"));

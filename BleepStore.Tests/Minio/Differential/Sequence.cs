@@ -18,6 +18,7 @@ internal sealed partial class Sequence(string bucket, BucketKind kind, Random ra
     public static readonly string[] Keys = ["a.txt", "dir/b", "dir/sub/c", "x y+é=.pdf"];
 
     private readonly List<(string Minio, string Ours)> _ids = [];
+    private readonly HashSet<string> _minioMarkers = new(StringComparer.Ordinal);
 
     public string Bucket => bucket;
 
@@ -61,6 +62,23 @@ internal sealed partial class Sequence(string bucket, BucketKind kind, Random ra
         {
             Versions.Add((key, Remember(minio, ours)));
         }
+    }
+
+    /// <summary>Remembers MinIO's delete markers, and returns true if it answered a delete with an earlier one instead of adding one.</summary>
+    public bool RepeatsMarker(Step step, ResponsePair responses)
+    {
+        if (!responses.BothSucceeded || step.Label.EndsWith(": version", StringComparison.Ordinal))
+        {
+            return false;
+        }
+
+        var marker = step.Operation switch
+        {
+            "DeleteObject" => responses.Minio.Header("x-amz-version-id"),
+            "DeleteObjects" => responses.Minio.Elements("DeleteMarkerVersionId") is [var id, ..] ? id : null,
+            _ => null,
+        };
+        return marker is not (null or "null") && !_minioMarkers.Add(marker);
     }
 
     public string Expand(string text, bool isMinio) => Placeholder().Replace(text, match =>
