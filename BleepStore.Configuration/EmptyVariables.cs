@@ -27,6 +27,7 @@ internal static class EmptyVariables
         ["auth", "ldap", "user_filter" or "group_filter" or "user_base_dn" or "group_base_dn"] => FindInPart(marked),
         ["server", "cors_default_origins", ..] => FindInField("AllowedOrigin", marked),
         ["auth", .., "account"] or ["queue", "targets", _, "accounts", ..] or ["encryption", "kms", "keys", _, "accounts", ..] => FindAlone(marked),
+        ["replication", "targets", _, "bucket"] => FindAlone(marked),
         _ => null,
     };
 

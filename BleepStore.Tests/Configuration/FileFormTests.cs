@@ -52,6 +52,7 @@ public sealed class FileFormTests
     }
 
     [Theory]
+    [InlineData("replication: {targets: [{name: a, url: 'https://a', access_key: ann, secret_key: ann-secret-key, bucket: '${EMPTY}'}]}", true)]
     [InlineData("auth: {groups: [{name: staff, account: '${EMPTY}'}]}", true)]
     [InlineData("auth: {ldap: {servers: 'ldaps://a', bind_dn: cn=a, bind_password: b, user_base_dn: dc=a, user_filter: '(&(uid=%s)${EMPTY})'}}", true)]
     [InlineData("auth: {ldap: {user_filter: '${EMPTY}', user_base_dn: '${EMPTY}'}}", false)]

@@ -88,8 +88,8 @@ internal sealed class DeclarationApplier(DeclarationScope scope)
                 + $"or the ID of the root account ({scope.RootId}) or of an account in auth.users.");
         }
 
-        var isFileMissing = await new DeclarationSource(scope).PlanAsync(plan, cancellationToken);
-        var stored = await StoredIdentities.ReadAsync(scope, isFileMissing, cancellationToken);
+        var source = await DeclarationSource.ReadAsync(scope, cancellationToken);
+        var stored = await StoredIdentities.ReadAsync(scope, source.IsFileMissing, cancellationToken);
         var keys = await ReadKeysAsync(cancellationToken);
         var owners = new RemovedOwnerPlanner(scope, stored, keys, plan, OnKeyDisabled);
         var removals = new RemovalPlanner(scope, stored, owners, plan);
@@ -99,6 +99,7 @@ internal sealed class DeclarationApplier(DeclarationScope scope)
         await identities.PlanAsync(binder, cancellationToken);
         new KeyPlanner(scope, stored, plan).Plan(keys);
         await owners.PlanAsync(cancellationToken);
+        source.Plan(plan);
         if (scope.IsStartup && scope.Options.Server.Compatibility == Compatibility.Minio)
         {
             plan.Add(Phase.Revocations, change: null, async token =>

@@ -29,6 +29,7 @@ internal sealed class DeclarationScope(
 {
     private readonly HashSet<string> _accounts = options.Auth.DeclaredAccounts;
     private readonly HashSet<string> _configuredKeys = [.. (apply?.Server.Auth.Users ?? []).Select(user => user.AccessKey)];
+    private readonly HashSet<string> _configuredAccounts = apply?.Server.Auth.DeclaredAccounts ?? [];
     private readonly HashSet<IdentityKey> _configured = apply is null ? [] : [.. Resolve(apply.Server, rootId).Select(entry => entry.Key)];
 
     public IMetadataStore Metadata => metadata;
@@ -74,6 +75,8 @@ internal sealed class DeclarationScope(
     public CredentialOrigin OriginOf(IdentityKey key) => OriginOf(_configured.Contains(key));
 
     public CredentialOrigin OriginOfKey(string accessKey) => OriginOf(_configuredKeys.Contains(accessKey));
+
+    public CredentialOrigin OriginOfAccount(string account) => OriginOf(_configuredAccounts.Contains(account));
 
     public string Expand(string policy) => Declaration.Expand(policy, RootNumber);
 

@@ -8,11 +8,16 @@ namespace BleepStore.Provisioning.Store.Declarations;
 /// Tells a missing configuration file from a store that never had one. The store remembers whether its identities came from a file, because
 /// removing an entry from the environment variables must still revoke it.
 /// </summary>
-internal sealed class DeclarationSource(DeclarationScope scope)
+/// <param name="recorded">Null in a restored store, and in one of an earlier release.</param>
+internal sealed class DeclarationSource(DeclarationScope scope, string? recorded)
 {
     private const string Property = "declaration.source";
     private const string FromFile = "file";
     private const string FromElsewhere = "environment";
+
+    /// <summary>True if the server has started without the file that its identities came from.</summary>
+    public bool IsFileMissing
+        => scope.IsStartup && scope.Options.ConfigurationFile is null && (recorded == FromFile || (recorded is null && !DeclaresIdentities));
 
     private bool DeclaresIdentities => !scope.Options.Auth.Users.IsEmpty || !scope.Options.Declaration.Identities.IsEmpty;
 
@@ -29,14 +34,16 @@ internal sealed class DeclarationSource(DeclarationScope scope)
             .Select(setting => setting.Key);
     }
 
-    /// <summary>Returns true if the server has started without its file. Otherwise, plans to record where the identities come from.</summary>
-    public async Task<bool> PlanAsync(DeclarationPlan plan, CancellationToken cancellationToken)
+    public static async Task<DeclarationSource> ReadAsync(DeclarationScope scope, CancellationToken cancellationToken)
+        => new(scope, await scope.Metadata.FindPropertyAsync(Property, cancellationToken));
+
+    /// <summary>Plans to record where the identities come from. The plan must already have the identities and keys.</summary>
+    public void Plan(DeclarationPlan plan)
     {
-        // A restored store has no record, and neither has one of an earlier release.
-        var recorded = await scope.Metadata.FindPropertyAsync(Property, cancellationToken);
-        if (scope.IsStartup && scope.Options.ConfigurationFile is null && (recorded == FromFile || (recorded is null && !DeclaresIdentities)))
+        // If the environment declares everything that the file did, the entries have moved there.
+        if (IsFileMissing && (plan.KeepsMissingEntries || !DeclaresIdentities))
         {
-            return true;
+            return;
         }
 
         var source = HasFileEntries ? FromFile : FromElsewhere;
@@ -45,7 +52,5 @@ internal sealed class DeclarationSource(DeclarationScope scope)
             plan.Add(Phase.Records, change: null, async token => await scope.Metadata.ExecuteAsync(
                 new UpdateProperty { Time = scope.Time.GetUtcNow(), Name = Property, Expected = recorded, Value = source }, token));
         }
-
-        return false;
     }
 }

@@ -15,28 +15,43 @@ internal sealed class RemovedOwnerPlanner(
     public async Task PlanAsync(CancellationToken cancellationToken)
     {
         var removal = new RemovedUserKeys(scope, _accounts, onDisabled);
-        HashSet<IdentityKey> declared = [.. scope.Identities.Keys, .. scope.Accounts.Select(RemovedUserKeys.RootOf)];
-        var removed = keys.FindAll(key => !stored.IsFileMissing && removal.AwaitsRemoval(key) && !declared.Contains(RemovedUserKeys.OwnerOf(key)));
-        HashSet<IdentityKey> owners = [.. removed.Select(RemovedUserKeys.OwnerOf), .. stored.Removed.Keys.Where(key => key.Kind == IdentityKind.User)];
+        var ledger = await DeclaredAccountLedger.ReadAsync(scope, cancellationToken);
+        ledger.PlanDeclared(plan);
+        var removed = FindUndeclared(removal, ledger);
+        if (stored.IsFileMissing && removed.Count > 0)
+        {
+            plan.KeepsMissingEntries = true;
+            removed.Clear();
+        }
+
+        HashSet<IdentityKey> owners = [.. removed.Keys, .. stored.Removed.Keys.Where(key => key.Kind == IdentityKind.User)];
         var revoked = keys.Where(key => key is { Active: false, DisabledBy: not KeyAuthority.None }).Select(key => key.AccessKey).ToHashSet();
         if (owners.Count > 0)
         {
             plan.Add(Phase.RemovedUsers, change: null, token => removal.DisableAsync(owners, revoked, token));
         }
 
-        foreach (var key in removed.DistinctBy(RemovedUserKeys.OwnerOf).Where(key => !stored.Removed.ContainsKey(RemovedUserKeys.OwnerOf(key))))
+        foreach (var (owner, subject) in removed.Where(entry => !stored.Removed.ContainsKey(entry.Key)))
         {
-            var roles = key.IsAccountRoot ? await _accounts.DescribeRolesAsync(key.AccountId, cancellationToken) : [];
-            var change = new DeclaredChange(DeclaredChange.Remove, Subjects.OwnerOf(scope.RootId, key), [])
-            {
-                Values = [.. DescribeKeys(RemovedUserKeys.OwnerOf(key)), .. roles],
-            };
-            plan.Add(Phase.Definitions, change, _ => Task.FromResult(true));
+            var isAccount = owner.Kind == IdentityKind.AccountRoot;
+            var roles = isAccount ? await _accounts.DescribeRolesAsync(owner.Account, cancellationToken) : [];
+            var change = new DeclaredChange(DeclaredChange.Remove, subject, []) { Values = [.. DescribeKeys(owner), .. roles] };
+            plan.Add(Phase.Definitions, change, async token => !isAccount || await ledger.RecordRemovalAsync(owner.Account, token));
         }
 
-        foreach (var account in _keysByAccount.Where(account => WasRemoved(account) && !owners.Contains(RemovedUserKeys.RootOf(account.Key))))
+        foreach (var account in stored.Accounts.Keys.Where(account => !owners.Contains(RemovedUserKeys.RootOf(account))))
         {
-            await _accounts.ReportAsync(account.Key, [.. account], cancellationToken);
+            if (ledger.WasRemoved(account) || KeysShowRemoval(account))
+            {
+                await _accounts.ReportAsync(account, [.. _keysByAccount[account]], cancellationToken);
+            }
+        }
+
+        // An account that still has a declared key is reported with that key.
+        foreach (var (account, _) in InForce(ledger).Where(entry => !scope.IsStartup && !scope.Removes(entry.Origin) && !KeepsDeclaredKey(entry.Account)))
+        {
+            plan.Notes.Add($"The account {account} stays in force with its users and roles, although the file does not have it. "
+                + "To end it, apply the complete file with --prune.");
         }
     }
 
@@ -46,11 +61,36 @@ internal sealed class RemovedOwnerPlanner(
         .Where(key => owner.Kind == IdentityKind.AccountRoot || RemovedUserKeys.OwnerOf(key) == owner)
         .Select(key => new ChangedValue($"{Subjects.Key(key.AccessKey)} of {Subjects.OwnerOf(scope.RootId, key)}", "enabled", "disabled"));
 
-    // A key that was disabled through an API does not show a removal.
-    private bool WasRemoved(IGrouping<string, CredentialRecord> account)
+    /// <summary>Returns the users and accounts that this run should remove, each with its name for a report.</summary>
+    private Dictionary<IdentityKey, string> FindUndeclared(RemovedUserKeys removal, DeclaredAccountLedger ledger)
     {
-        var declared = account.Where(key => key is { IsAccountRoot: true, Origin: not CredentialOrigin.Admin }).ToList();
-        return account.Key != scope.RootId && declared.Count > 0
+        HashSet<IdentityKey> declared = [.. scope.Identities.Keys, .. scope.Accounts.Select(RemovedUserKeys.RootOf)];
+        var owners = new Dictionary<IdentityKey, string>();
+        foreach (var key in keys.Where(key => removal.AwaitsRemoval(key) && !declared.Contains(RemovedUserKeys.OwnerOf(key))))
+        {
+            owners.TryAdd(RemovedUserKeys.OwnerOf(key), Subjects.OwnerOf(scope.RootId, key));
+        }
+
+        foreach (var (account, _) in InForce(ledger).Where(entry => scope.Removes(entry.Origin)))
+        {
+            owners.TryAdd(RemovedUserKeys.RootOf(account), Subjects.Account(account));
+        }
+
+        return owners;
+    }
+
+    // A server of an earlier release removes an account without updating the ledger.
+    private IEnumerable<(string Account, CredentialOrigin Origin)> InForce(DeclaredAccountLedger ledger)
+        => ledger.Undeclared.Where(entry => !KeysShowRemoval(entry.Account));
+
+    private bool KeepsDeclaredKey(string account) => _keysByAccount[account]
+        .Any(key => key is { IsAccountRoot: true, Active: true, Origin: not CredentialOrigin.Admin } && !_declaredKeys.Contains(key.AccessKey));
+
+    // A key that was disabled through an API does not show a removal.
+    private bool KeysShowRemoval(string account)
+    {
+        var declared = _keysByAccount[account].Where(key => key is { IsAccountRoot: true, Origin: not CredentialOrigin.Admin }).ToList();
+        return account != scope.RootId && declared.Count > 0
             && declared.TrueForAll(key => key is { Active: false, DisabledBy: KeyAuthority.None or >= KeyAuthority.Configuration });
     }
 }

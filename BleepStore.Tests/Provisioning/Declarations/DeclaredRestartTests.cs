@@ -131,6 +131,53 @@ public sealed class DeclaredRestartTests : IAsyncDisposable
         static string JsonText(JsonNode? node) => $"{node}";
     }
 
+    [Fact]
+    public async Task An_account_whose_key_has_moved_to_a_user_is_reported_and_can_still_be_removed()
+    {
+        var moved = $"auth: {{users: [{User("partner")}]}}";
+        await _site.StartAsync();
+        await _site.ApplyAsync(Tenant);
+        var (key, _) = await PopulateTenantAsync();
+
+        (await _site.ApplyAsync(moved)).ShouldContain("The account partner stays in force with its users and roles");
+        (await ListsAsync(_site.As(key))).ShouldBeTrue();
+
+        (await _site.ApplyAsync(moved, "--prune", "--dry-run")).ShouldContain("of user partner/exporter: enabled -> disabled");
+        await _site.ApplyAsync(moved, "--prune");
+        (await ListsAsync(_site.As(key))).ShouldBeFalse();
+        await _site.ApplyAsync(moved, "--prune", "--dry-run", "--exit-code");
+        (await _site.ApplyAsync(Tenant, "--dry-run")).ShouldContain("stay disabled: user partner/exporter");
+    }
+
+    [Fact]
+    public async Task After_the_entries_have_moved_from_the_file_to_the_environment_removing_one_there_revokes_it()
+    {
+        string[] names = [];
+        await using var site = new DeclaredSite
+        {
+            Configure = options =>
+            {
+                foreach (var (index, name) in names.Index())
+                {
+                    options.Set($"auth.users.{index}.access_key", name);
+                    options.Set($"auth.users.{index}.secret_key", Secret);
+                }
+            },
+        };
+        await site.StartAsync(Tenant);
+
+        names = ["other"];
+        await site.StartWithoutFileAsync();
+        await site.StartWithoutFileAsync();
+        (await ListsAsync(site.As("partner"))).ShouldBeTrue();
+
+        names = ["other", "partner"];
+        await site.StartWithoutFileAsync();
+        names = ["other"];
+        await site.StartWithoutFileAsync();
+        (await ListsAsync(site.As("partner"))).ShouldBeFalse();
+    }
+
     private static async Task<bool> ListsAsync(QueryClient client) => (await client.S3Async("GET", "/")).Status == 200;
 
     private async Task<(QueryResult Key, string Role)> PopulateTenantAsync()
