@@ -11,7 +11,8 @@ namespace BleepStore.Provisioning.Store;
 
 /// <summary>The startup step that gives the <see cref="CloneGuard"/> its evidence, and takes a copy's ownership tokens for the tiers away.</summary>
 /// <param name="holdsCluster">True for a database cluster, which may have been converted from a Raft cluster.</param>
-internal sealed class CloneDetection(IMetadataStore metadata, StorageOwnership ownership, bool holdsCluster, TimeProvider time)
+/// <param name="place">Null unless the server is a node of a Raft cluster.</param>
+internal sealed class CloneDetection(IMetadataStore metadata, StorageOwnership ownership, bool holdsCluster, RaftPlace? place, TimeProvider time)
 {
     private bool HasOtherPath => ownership.Marker?.Database.Path is { } written && ownership.Settings.Database.Path is { } opened && written != opened;
 
@@ -22,6 +23,10 @@ internal sealed class CloneDetection(IMetadataStore metadata, StorageOwnership o
         {
             await ownership.Clones.RecordStartAsync(
                 previous => IsCopyAsync(previous, cancellationToken), previous => DisownTiersAsync(previous, cancellationToken), cancellationToken);
+            if (place is not null)
+            {
+                await place.RecordStartAsync(() => MarkCopiedClusterAsync(cancellationToken), cancellationToken);
+            }
         }
         catch (IOException e) when (e is MetadataFullException || !metadata.IsShared)
         {
@@ -58,6 +63,28 @@ internal sealed class CloneDetection(IMetadataStore metadata, StorageOwnership o
             return;
         }
 
+        await ForgetTierTokensAsync(cancellationToken);
+    }
+
+    private Task MarkCopiedClusterAsync(CancellationToken cancellationToken) => ownership.Clones.MarkCopyAsync(
+        async () =>
+        {
+            // The destinations would not pause by themselves, because the copy has the original's home. This works even if the metadata is full.
+            await foreach (var (queue, progress) in metadata.EnumerateProgressAsync(cancellationToken))
+            {
+                var pause = new UpdateReplicationProgress(progress.Bucket, queue, current => current is null ? null : current with { Home = "" })
+                {
+                    Time = time.GetUtcNow(),
+                };
+                await metadata.ExecuteAsync(pause, cancellationToken);
+            }
+
+            await ForgetTierTokensAsync(cancellationToken);
+        },
+        cancellationToken);
+
+    private async Task ForgetTierTokensAsync(CancellationToken cancellationToken)
+    {
         await foreach (var (name, value) in metadata.EnumeratePropertiesAsync(OwnershipLedger.TierRoot, after: null, cancellationToken))
         {
             if (name.EndsWith("/" + OwnershipLedger.Property, StringComparison.Ordinal))

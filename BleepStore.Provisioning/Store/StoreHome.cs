@@ -36,7 +36,8 @@ internal static class StoreHome
 
     private static string DescribeDirectory(string databasePath) => $"{databasePath} {IdentifyDirectory(Path.GetDirectoryName(databasePath)!)}\n";
 
-    private static string? IdentifyDirectory(string directory)
+    /// <summary>Returns the inode and birth time of a directory, or null if its file system may not keep them.</summary>
+    public static string? IdentifyDirectory(string directory)
     {
         try
         {

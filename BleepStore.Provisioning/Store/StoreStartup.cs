@@ -119,7 +119,7 @@ internal sealed class StoreStartup(BleepStoreOptions options, HostEnvironmentVal
         await ProtectMetadataAsync(store, cancellationToken);
         await FinishClusterConversionAsync();
         await FinishKeyRotationAsync(store, cancellationToken);
-        await new CloneDetection(metadata, ownership, options.Metadata.HoldsCluster, environment.Time).RunAsync(cancellationToken);
+        await DetectCopyAsync(store, cancellationToken);
         store = await SeedAsync(store, cancellationToken);
         store.Protection?.RequireLog();
         await RenewOwnershipUnlessConvertingAsync(store, cancellationToken);
@@ -314,6 +314,12 @@ internal sealed class StoreStartup(BleepStoreOptions options, HostEnvironmentVal
         {
             await conversion.FinishAsync();
         }
+    }
+
+    private Task DetectCopyAsync(OpenedStore store, CancellationToken cancellationToken)
+    {
+        var place = _cluster?.Raft is { } raft ? new RaftPlace(store.Metadata, raft, options.Cluster!, environment.Time) : null;
+        return new CloneDetection(store.Metadata, store.Ownership, options.Metadata.HoldsCluster, place, environment.Time).RunAsync(cancellationToken);
     }
 
     // Completes a root key rotation that a crash interrupted.

@@ -85,6 +85,17 @@ internal sealed class CloneGuard(IMetadataStore metadata, ReplicationHome home, 
         _isUnrecordedCopy = false;
     }
 
+    /// <summary>Marks a copy that has the same home as its original. Call it before anything writes outside the store.</summary>
+    /// <param name="onCopied">Withdraws the rights that the copy has inherited.</param>
+    public async Task MarkCopyAsync(Func<Task> onCopied, CancellationToken cancellationToken)
+    {
+        _isUnrecordedCopy = true;
+        await onCopied();
+        await UpdateAsync(ReplicationProgress.RestoredProperty, expected: null, "copied", cancellationToken);
+        await UpdateAsync(Property, First + home.Value, Later + home.Value, cancellationToken);
+        _isUnrecordedCopy = false;
+    }
+
     /// <summary>Records an operator's statement that this store has replaced the original.</summary>
     public async Task ConfirmAsync(CancellationToken cancellationToken)
     {

@@ -55,6 +55,29 @@ public sealed class TierTokenTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_claim_that_cannot_write_the_owner_file_has_no_effect()
+    {
+        await using var original = await OpenAsync(_metadata);
+        await using var clone = await OpenAsync(_cloned);
+        _file.Error = new StorageFullException("Full.");
+
+        var claim = ((TierOwnership)clone.Guard).ClaimAsync(acceptsEmpty: true, Token).AsTask();
+        await AdvanceUntilAsync(claim);
+        (await claim).ShouldNotBeNull().ShouldContain("is full");
+
+        _file.Error = null;
+        _time.Advance(TimeSpan.FromMinutes(1));
+        await clone.CheckAsync(Token);
+        clone.IsOwned.ShouldBeFalse();
+
+        claim = ((TierOwnership)clone.Guard).ClaimAsync(acceptsEmpty: true, Token).AsTask();
+        await AdvanceUntilAsync(claim);
+        (await claim).ShouldBeNull();
+        await original.CheckAsync(Token);
+        original.IsOwned.ShouldBeFalse();
+    }
+
+    [Fact]
     public async Task An_outdated_copy_of_the_bucket_is_reported()
     {
         await using var tier = await OpenAsync(_metadata);

@@ -111,6 +111,7 @@ internal static class StoredRecords
         new("declaration.bucket/", StoreMoves.None, "It only informs plans, and refers to bucket IDs.", "DeclaredBucketLedger Prefix"),
         new("declaration.rollout", StoreMoves.None, OfDatabase, "DeclarationRollout Property"),
         new("cluster/members", StoreMoves.None, OfDatabase, "MemberTable Property"),
+        new("cluster/places/", StoreMoves.None, "They name the nodes' own locations, which each start records.", "RaftPlace _property"),
         new("cluster/probe/", StoreMoves.None, OfDatabase, "DatabaseProbes name"),
     ];
 }
