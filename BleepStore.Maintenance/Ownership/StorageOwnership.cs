@@ -114,12 +114,18 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
                 return true;
             }
 
+            if (settings.Tier is not null)
+            {
+                await ReplaceForeignTokenAsync(cancellationToken);
+                return await CheckAsync(cancellationToken) is not null;
+            }
+
             await (History?.KeepAsync(cancellationToken) ?? ValueTask.CompletedTask);
 
             // Earlier boots (server runs) may have written blobs that only another copy of the metadata references. Those blobs look
             // unreferenced to this database, but must not be deleted. Mark every known boot as swept (already cleaned up), so that the
             // search for unreferenced blobs skips them.
-            foreach (var boot in (await metadata.ListBootsAsync(node: 0, cancellationToken)).Where(boot => !boot.Swept && settings.Tier is null))
+            foreach (var boot in (await metadata.ListBootsAsync(node: 0, cancellationToken)).Where(boot => !boot.Swept))
             {
                 await metadata.ExecuteAsync(new MarkBootSwept { Time = time.GetUtcNow(), Node = boot.Node, Boot = boot.Boot }, cancellationToken);
             }
@@ -182,6 +188,20 @@ internal sealed class StorageOwnership(IMetadataStore metadata, IOwnerFile? file
         return _mismatch is null ? marker : null;
 
         OwnershipToken? ConflictIn(Dictionary<string, LedgerSlot> ledger) => settings.Accepts(marker.Token, TokensOf(ledger, marker)) ? null : marker.Token;
+    }
+
+    // The ledger never accepts the token that is replaced, so a claim whose write fails leaves the tier with its owner.
+    private async ValueTask ReplaceForeignTokenAsync(CancellationToken cancellationToken)
+    {
+        var marker = await ReadMarkerAsync(cancellationToken);
+        var next = OwnershipToken.Create(marker.Token.Generation + 1);
+        await _ledger.UpdateAsync(slots => slots[marker.Slot] = new LedgerSlot([.. TokensOf(slots, marker).TakeLast(TokenHistory), next]), cancellationToken);
+        await file!.WriteAsync(new OwnerMarker(marker.Slot, next, settings.Database, settings.Storage).ToBytes(), cancellationToken);
+
+        // Another server may already have renewed the new token.
+        await _ledger.UpdateAsync(
+            slots => slots[marker.Slot] = new LedgerSlot([.. TokensOf(slots, marker).SkipWhile(token => token != next).DefaultIfEmpty(next)]),
+            cancellationToken);
     }
 
     private async ValueTask<bool> AdvanceInTurnAsync(OwnerMarker marker, CancellationToken cancellationToken)
