@@ -41,8 +41,9 @@ public sealed class KeyServiceFormatTests
             (await ListAsync(server, "declared"), await ListAsync(server, "applied")).ShouldBe((200, 200));
         }
 
-        // Without the file, only what it declared is removed.
-        await using var undeclared = await FormatFixture.StartAsync(settings);
+        // An emptied file removes only what it declared.
+        await File.WriteAllTextAsync(fixture.Join("bleepstore.yaml"), "", Token);
+        await using var undeclared = await FormatFixture.StartAsync(settings, options => options.ConfigFile = fixture.Join("bleepstore.yaml"));
         (await ListAsync(undeclared, "declared"), await ListAsync(undeclared, "applied")).ShouldBe((403, 200));
 
         static async Task<int> ListAsync(TestServer server, string user)
