@@ -26,6 +26,7 @@ public sealed class MinioApplicationTests(MinioModeFixture fixture) : IClassFixt
     [InlineData("http://s3.amazonaws.com/doc/2006-03-01/", "<LastModified>2025-01-01T00:00:00.000Z</LastModified><Size>4</Size>", 200)]
     [InlineData("http://s3.amazonaws.com/doc/2006-03-01", "", 200)]
     [InlineData("", "<ChecksumCrc32>AAAAAA==</ChecksumCrc32>", 400)]
+    [InlineData("", "<Part><PartNumber>2</PartNumber><ETag>a</ETag></Part>", 400)]
     public async Task Completion_accepts_harmless_XML_only_in_MinIO_mode(string xmlns, string extra, int status)
     {
         var bucket = await fixture.CreateBucketAsync();

@@ -50,8 +50,9 @@ internal static class MinioXml
     private static bool IsRedundant(XmlNode parent, XmlNode child) => (parent.Name, Spell(child.Name)) switch
     {
         // The number and the ETag are required, and identify the part. A misspelled checksum would go unverified, so it is kept.
+        // A part inside another part is kept too, because the object would silently lack it.
         ("Part", "ChecksumType" or "ChecksumAlgorithm") => true,
-        ("Part", var name) => name is not ("PartNumber" or "ETag") && !name.StartsWith("Checksum", StringComparison.OrdinalIgnoreCase),
+        ("Part", var name) => name is not ("Part" or "PartNumber" or "ETag") && !name.StartsWith("Checksum", StringComparison.OrdinalIgnoreCase),
         ("Object", "LastModified" or "StorageClass" or "Owner" or "IsLatest") => true,
         ("VersioningConfiguration", "ExcludeFolders") => HasText(child, "false") || HasText(child, ""),
         ("VersioningConfiguration", "MfaDelete" or "ExcludedPrefixes") => HasText(child, ""),
