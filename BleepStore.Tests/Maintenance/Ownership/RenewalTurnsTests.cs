@@ -43,7 +43,9 @@ public sealed class RenewalTurnsTests
     }
 
     /// <summary>Makes a store look as if several servers used it.</summary>
+#pragma warning disable CA1852 // The proxy is a subclass made at run time.
     internal class SharedStore : DispatchProxy
+#pragma warning restore CA1852
     {
         private IMetadataStore _inner = null!;
         private int _servers;
