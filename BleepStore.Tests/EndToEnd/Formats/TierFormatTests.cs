@@ -31,6 +31,14 @@ public sealed class TierFormatTests
             await VerifyIndexAsync(metadata);
         }
 
+        // The fixture is extracted to another path, so it counts as a copy. It reads its tier at once, but changes it only after a claim.
+        await using (var copy = await FormatFixture.StartAsync(settings))
+        {
+            await fixture.VerifyResponsesAsync(copy.Endpoint);
+            await FormatFixture.RunAsync(settings, "storage", "claim", "--tier", "cold", "--url", copy.AdminEndpoint!.ToString());
+            await copy.StopAsync(Token);
+        }
+
         await fixture.VerifyUpgradeAsync(settings);
         await FormatFixture.RunAsync(settings, "fsck", "--deep", "--tiers");
 

@@ -50,7 +50,7 @@ public sealed class StrictXmlTests(MinioModeFixture fixture) : IClassFixture<Min
         {
             var target = $"/{bucket}{suffix}".Replace("{upload}", await PrepareAsync(server, bucket), StringComparison.Ordinal);
             var valid = document.Replace("{owner}", server.AccessKey, StringComparison.Ordinal).Replace("{bucket}", bucket, StringComparison.Ordinal);
-            foreach (var (body, place) in Mutate(valid))
+            foreach (var (body, place) in Mutate(valid, isMinio: server == fixture.Minio))
             {
                 var response = await server.SendAsync(method, target, body);
                 response.Outcome.ShouldStartWith("400 Malformed", customMessage: body);
@@ -91,11 +91,13 @@ public sealed class StrictXmlTests(MinioModeFixture fixture) : IClassFixture<Min
         return upload;
     }
 
-    private static IEnumerable<(string Body, string Place)> Mutate(string document)
+    private static IEnumerable<(string Body, string Place)> Mutate(string document, bool isMinio)
     {
         foreach (var (index, original) in XElement.Parse(document).DescendantsAndSelf().Index())
         {
-            List<Action<XElement>> changes = [element => element.Add(new XElement("Stray")), element => element.SetAttributeValue("stray", "1")];
+            // MinIO mode ignores the extra fields of a part, but not a misspelled checksum.
+            var child = isMinio && original.Name.LocalName == "Part" ? "ChecksumStray" : "Stray";
+            List<Action<XElement>> changes = [element => element.Add(new XElement(child)), element => element.SetAttributeValue("stray", "1")];
             if (original.HasElements || original.IsEmpty)
             {
                 changes.Add(element => element.Add("stray"));
