@@ -11,7 +11,7 @@ using BleepStore.Storage.Tiers;
 namespace BleepStore.Provisioning.Restart;
 
 /// <summary>
-/// Repeats the decisions of one startup with startup's own code, but locks and writes nothing (ADR 57). It reads files and logs in anew, and
+/// Repeats the decisions of one startup with startup's own code, but locks and writes nothing (ADR 57). It reads files and logs in again, and
 /// queries the running server's metadata.
 /// </summary>
 internal sealed class RestartRehearsal(RestartSubject server)

@@ -48,7 +48,7 @@ internal sealed class StorageTier(TierDefinition definition, ITierGuard guard, T
     /// <summary>True if the latest check proved that the location belongs to this metadata.</summary>
     public bool IsOwned => _verdict.IsOwned;
 
-    /// <summary>True if the latest check found the tier at its location, whoever owns it. A failed read then concerns only that blob.</summary>
+    /// <summary>True if the latest check found the tier at its location, owned or not. A failed read then concerns only that blob.</summary>
     public bool IsReadable => _verdict is { IsOwned: true } or { IsForeign: true };
 
     /// <summary>True while another server of the store lacks the tier, such as during the rolling restart that adds it.</summary>
