@@ -22,6 +22,12 @@ internal readonly record struct RequestSummary
     /// <summary>S3 error code; null on success.</summary>
     public required string? ErrorCode { get; init; }
 
+    /// <summary>
+    /// Why the request was rejected, for operators only: it can name policies and reveal that an object exists. It never contains a secret,
+    /// but it can contain untrusted text. Null if the request succeeded or the cause is unknown.
+    /// </summary>
+    public string? Cause { get; init; }
+
     public required long BytesReceived { get; init; }
 
     public required long BytesSent { get; init; }
