@@ -164,7 +164,7 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
             Add("Scanned", status.Scanned is { } scanned ? RedundancyText.Count(scanned, "version") : null);
             Add("Failed", RedundancyText.Count(status.Failed, "change") + (status.Failed > status.Failures.Length ? "; see 'replication failures'" : ""));
             Array.ForEach(status.Failures, failure => Add("", $"{failure.Key} (version {failure.VersionId}): {failure.Reason}"));
-            Add("Differing", (status.IsSurveying || status.HasMoreDiffering ? "at least " : "") + RedundancyText.Count(status.Differing, "key")
+            Add("Differing", DescribeCount(status.Differing, "key", isComplete: !status.IsSurveying && !status.HasMoreDiffering)
                 + (status.IsSurveying ? " (still counting)" : "") + (status.Differing > 0 ? "; see 'replication differences'" : ""));
             Array.ForEach(status.DifferingReasons, entry => Add("", $"{RedundancyText.Count(entry.Count, "key")}, such as {entry.Key}: {entry.Reason}"));
             Add("Left out", RedundancyText.Count(status.LeftOut, "version"));
@@ -185,8 +185,12 @@ internal sealed class ReplicationStatusCommands(CommandBuilder cli)
     }
 
     private static string DescribeBacklog(DestinationStatus status)
-        => $"{(status.IsCounted ? "" : "at least ")}{RedundancyText.Count(status.Pending, "change")} ({ByteSizes.Describe(status.PendingBytes)})"
+        => DescribeCount(status.Pending, "change", status.IsCounted)
+            + (status.IsCounted || status.Pending > 0 ? $" ({ByteSizes.Describe(status.PendingBytes)})" : "")
             + (status.Rechecks > 0 ? $" and {RedundancyText.Count(status.Rechecks, "recheck")}" : "");
+
+    private static string DescribeCount(long count, string noun, bool isComplete)
+        => isComplete ? RedundancyText.Count(count, noun) : count > 0 ? $"at least {RedundancyText.Count(count, noun)}" : "unknown";
 
     private static string Escape(string? text) => LogText.EscapeControls(text ?? "");
 }

@@ -124,10 +124,17 @@ internal static class StatusScreen
     [
         string.Join(", ", replication.States.OrderBy(state => state.Key, StringComparer.Ordinal)
             .Select(state => $"{Count(state.Value, "destination")} {(state.Key == "outage" ? "unavailable" : state.Key)}")),
-        $"{(replication.IsCounted ? "" : "At least ")}{Count(replication.Pending, "change")} pending, {Count(replication.Failed, "failure")}, "
+        $"{DescribePending(replication)}, {Count(replication.Failed, "failure")}, "
             + $"recovery point {(replication.RecoveryPoint is { } point ? DiskTable.Time(point) : "unknown")}"
             + (replication.Differing > 0 ? $", {Count(replication.Differing, "key")} differing (see 'bleepstore replication status')" : ""),
     ];
+
+    private static string DescribePending(ReplicationSummary replication) => replication switch
+    {
+        { IsCounted: true } => $"{Count(replication.Pending, "change")} pending",
+        { Pending: 0 } => "Backlog not counted yet",
+        _ => $"At least {Count(replication.Pending, "change")} pending",
+    };
 
     private static string Uptime(long seconds) => seconds switch
     {
