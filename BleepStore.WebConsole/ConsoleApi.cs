@@ -7,16 +7,18 @@ using BleepStore.WebConsole.SignIn;
 namespace BleepStore.WebConsole;
 
 /// <summary>
-/// Serves the web console's endpoints for ZIP downloads, permission queries, bucket summaries and OpenID Connect sign-in. Requests for
-/// the first three are signed like S3 requests and run with the signer's permissions.
+/// Serves the web console's endpoints for ZIP downloads, permission queries, bucket summaries, file marks and OpenID Connect sign-in.
+/// Requests for the first four are signed like S3 requests and run with the signer's permissions.
 /// </summary>
 internal sealed partial class ConsoleApi(
     ConsoleAddresses addresses, S3RequestParser parser, VerifiedRequest.Verifier verifier, ConsoleArchive archive, ConsolePermissions permissions,
-    BucketSummaries summaries, OidcSignIn oidc, AuditLog audit, ILogger<ConsoleApi> logger)
+    BucketSummaries summaries, FileMarks marks, OidcSignIn oidc, AuditLog audit, ILogger<ConsoleApi> logger)
 {
     public const string PermissionsPath = ConsolePages.Path + "rights";
 
     public const string BucketsPath = ConsolePages.Path + "bucket-summaries";
+
+    public const string MarksPath = ConsolePages.Path + "file-marks";
 
     private const string ArchivePath = ConsolePages.Path + "archive";
 
@@ -25,7 +27,7 @@ internal sealed partial class ConsoleApi(
     /// <summary>Returns true if the request is for one of these endpoints.</summary>
     public bool CanHandle(HttpContext context)
         => addresses.IsEnabled
-            && ((context.Request.Method, context.Request.Path.Value) is ("POST", ArchivePath) or ("GET", PermissionsPath or BucketsPath)
+            && ((context.Request.Method, context.Request.Path.Value) is ("POST", ArchivePath or MarksPath) or ("GET", PermissionsPath or BucketsPath)
                 || oidc.CanHandle(context));
 
     /// <summary>
@@ -56,6 +58,7 @@ internal sealed partial class ConsoleApi(
             {
                 ArchivePath => archive.WriteAsync(context, request, bucket ?? ""),
                 BucketsPath => summaries.WriteAsync(context, request),
+                MarksPath => marks.WriteAsync(context, request, bucket ?? ""),
                 _ => permissions.WriteAsync(context, request, bucket),
             });
         }

@@ -16,6 +16,7 @@ internal static class ConsoleRegistration
         services.AddSingleton<ListableFolders>();
         services.AddSingleton<ConsolePermissions>();
         services.AddSingleton<BucketSummaries>();
+        services.AddSingleton<FileMarks>();
         services.AddSingleton<WebIdentityActions>();
         services.AddSingleton<OidcClient>();
         services.AddSingleton<OidcRoles>();
